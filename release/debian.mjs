@@ -1,16 +1,13 @@
 import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run, VERSION } from './workspace.mjs';
+import { ARCHITECTURES, normalizeModes, run, VERSION } from './workspace.mjs';
 
 const FILES = join(import.meta.dirname, 'debian');
-
-/** What Debian calls the architectures. */
-const NAMES = { x64: 'amd64', arm64: 'arm64' };
 
 /** Makes a package with its own Node.js, a user and a systemd unit. */
 export function buildDebianPackage({ tree, work, arch, out }) {
   const root = join(work, `debian-${arch}`);
-  cpSync(tree, join(root, 'usr/lib/metad'), { recursive: true });
+  cpSync(tree.dir, join(root, 'usr/lib/metad'), { recursive: true });
   mkdirSync(join(root, 'usr/bin'));
   for (const name of ['metad', 'metadctl'])
     symlinkSync(`../lib/metad/bin/${name}`, join(root, 'usr/bin', name));
@@ -18,12 +15,13 @@ export function buildDebianPackage({ tree, work, arch, out }) {
   // Not a conffile: if it changed, an upgrade over SSH would stop at a question.
   put('metad.yaml', 'usr/share/metad/metad.yaml');
   mkdirSync(join(root, 'etc/metad'), { recursive: true });
-  cpSync(join(tree, 'LICENSE'), join(root, 'usr/share/doc/metad/copyright'), { recursive: true });
+  cpSync(join(tree.dir, 'LICENSE'), join(root, 'usr/share/doc/metad/copyright'), { recursive: true });
   for (const script of ['postinst', 'prerm', 'postrm']) {
     put(script, `DEBIAN/${script}`);
     chmodSync(join(root, 'DEBIAN', script), 0o755);
   }
   writeFileSync(join(root, 'DEBIAN/control'), control(arch, root));
+  normalizeModes(root);
   run('dpkg-deb', ['--root-owner-group', '-Zxz', '-z3', '--build', root, out]);
 
   function put(from, to) {
@@ -35,7 +33,7 @@ function control(arch, root) {
   const [size] = run('du', ['-sk', root]).split('\t');
   return `Package: metad
 Version: ${VERSION}
-Architecture: ${NAMES[arch]}
+Architecture: ${ARCHITECTURES[arch].debian}
 Maintainer: The metad maintainers <maintainers@metad.invalid>
 Installed-Size: ${size}
 Depends: libc6 (>= 2.34), libstdc++6, libatomic1, adduser

@@ -1,39 +1,45 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { VERSION } from './workspace.mjs';
 
+// A component is a work of others that a release contains: `{ name, version, purl, licence, text }`. `licence` is an SPDX
+// expression, and `text` is the licence itself.
+
 const PACKAGE_DIR = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/;
 
-/**
- * Describes the packages in a bundle, found by the files of its modules, and others beside it. Returns their licences as a text, and the
- * list of parts in the format CycloneDX.
- */
-export function describeLicences(modules, others) {
-  const dirs = new Set([...modules.flatMap((file) => PACKAGE_DIR.exec(file)?.[0] ?? []), ...others]);
-  const parts = [...dirs].map(readPart).sort((a, b) => a.name.localeCompare(b.name));
-  const notices = parts.map(
-    ({ name, version, licence, text }) => `${name} ${version} (${licence})\n\n${text}\n`,
+/** The npm packages that contain these files. */
+export function componentsOf(files) {
+  const dirs = new Set(files.flatMap((file) => PACKAGE_DIR.exec(file)?.[0] ?? []));
+  return [...dirs].map(npmComponent).sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/** Throws if the package has no licence. */
+export function npmComponent(dir) {
+  const { name, version, license } = JSON.parse(readFileSync(join(dir, 'package.json'), 'utf8'));
+  const file = readdirSync(dir).find((entry) => /^licen[cs]e/i.test(entry));
+  if (license === undefined || file === undefined) throw new Error(`${dir} has no licence`);
+  const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
+  return { name, version, purl, licence: license, text: readFileSync(join(dir, file), 'utf8') };
+}
+
+/** Writes the licences of the components to `dir`, and their list in the format CycloneDX. */
+export function writeLicences(dir, components) {
+  const notices = components.map(
+    ({ name, version, licence, text }) => `${name} ${version} (${licence})\n\n${text.trim()}\n`,
   );
+  writeFileSync(join(dir, 'THIRD-PARTY-NOTICES.txt'), notices.join(`${'-'.repeat(80)}\n`));
   const sbom = {
     bomFormat: 'CycloneDX',
     specVersion: '1.6',
     version: 1,
     metadata: { component: { type: 'application', name: 'metad', version: VERSION } },
-    components: parts.map(({ name, version, licence }) => ({
+    components: components.map(({ name, version, purl, licence }) => ({
       type: 'library',
       name,
       version,
-      licenses: [{ license: { id: licence } }],
-      purl: `pkg:npm/${name.replace('@', '%40')}@${version}`,
+      purl,
+      licenses: [{ expression: licence }],
     })),
   };
-  return { notices: notices.join(`${'-'.repeat(80)}\n`), sbom: `${JSON.stringify(sbom, null, 2)}\n` };
-}
-
-function readPart(dir) {
-  const { name, version, license } = JSON.parse(readFileSync(join(dir, 'package.json'), 'utf8'));
-  const file = readdirSync(dir).find((entry) => /^licen[cs]e/i.test(entry));
-  if (license === undefined) throw new Error(`${dir} names no licence`);
-  const text = file === undefined ? '' : readFileSync(join(dir, file), 'utf8').trim();
-  return { name, version, licence: license, text };
+  writeFileSync(join(dir, 'sbom.cdx.json'), `${JSON.stringify(sbom, null, 2)}\n`);
 }

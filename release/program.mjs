@@ -1,19 +1,20 @@
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundle } from '../packages/cluster-api/bundle.mjs';
-import { describeLicences } from './licences.mjs';
-import { ROOT, readManifest, run, VERSION } from './workspace.mjs';
+import { componentsOf, npmComponent, writeLicences } from './licences.mjs';
+import { normalizeModes, ROOT, readManifest, run, VERSION } from './workspace.mjs';
 
 const SOURCE = join(ROOT, 'packages/cluster-api');
+export const ADDON = join(SOURCE, 'node_modules/better-sqlite3');
 
-/** Writes the npm package `metad` to `dir`: both programs as bundles. Returns its SBOM, too. */
+/** Writes the npm package `metad` to `dir`: both programs as bundles. Returns it with its components. */
 export async function stageProgram(dir) {
   const modules = await bundle({ dir: join(dir, 'dist'), sourcemap: false });
   cpSync(join(SOURCE, 'bin'), join(dir, 'bin'), { recursive: true });
   for (const name of ['LICENSE', 'README.md', 'CHANGELOG.md']) cpSync(join(ROOT, name), join(dir, name));
-  const addon = readManifest('packages/cluster-api/node_modules/better-sqlite3/package.json');
-  const { notices, sbom } = describeLicences(modules, [join(SOURCE, 'node_modules/better-sqlite3')]);
-  writeFileSync(join(dir, 'THIRD-PARTY-NOTICES.txt'), notices);
+  const addon = npmComponent(ADDON);
+  const components = [...componentsOf(modules), addon, sqliteComponent()];
+  writeLicences(dir, components);
   const manifest = {
     name: 'metad',
     version: VERSION,
@@ -25,10 +26,18 @@ export async function stageProgram(dir) {
     dependencies: { 'better-sqlite3': addon.version },
   };
   writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
-  return { dir, sbom };
+  return { dir, components };
+}
+
+/** SQLite is compiled into the addon. */
+function sqliteComponent() {
+  const header = readFileSync(join(ADDON, 'deps/sqlite3/sqlite3.h'), 'utf8');
+  const [, version] = /#define SQLITE_VERSION +"(.+)"/.exec(header);
+  const text = 'SQLite is in the public domain.';
+  return { name: 'sqlite', version, purl: `pkg:generic/sqlite@${version}`, licence: 'blessing', text };
 }
 
 export function buildNpmPackage(dir, out) {
-  mkdirSync(out, { recursive: true });
+  normalizeModes(dir);
   run('npm', ['pack', '--silent', '--pack-destination', out], { cwd: dir });
 }

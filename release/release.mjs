@@ -16,13 +16,14 @@ import { buildClient } from './client.mjs';
 import { buildDebianPackage } from './debian.mjs';
 import { buildNpmPackage, stageProgram } from './program.mjs';
 import { buildTarball, stageTree } from './tree.mjs';
-import { ROOT, run, VERSION } from './workspace.mjs';
+import { ARCHITECTURES, ROOT, run, VERSION } from './workspace.mjs';
 
-const ARCHITECTURES = ['x64', 'arm64'];
-const chosen = process.argv.length > 2 ? process.argv.slice(2) : ARCHITECTURES;
-const unknown = chosen.find((arch) => !ARCHITECTURES.includes(arch));
-if (unknown !== undefined)
-  throw new Error(`unknown architecture ${unknown}: use ${ARCHITECTURES.join(' or ')}`);
+const known = Object.keys(ARCHITECTURES);
+const chosen = process.argv.length > 2 ? process.argv.slice(2) : known;
+if (chosen.some((arch) => !known.includes(arch))) {
+  process.stderr.write(`Usage: npm run release -- [${known.join('] [')}]\n`);
+  process.exit(2);
+}
 
 const out = join(ROOT, 'dist/release');
 const work = mkdtempSync(join(tmpdir(), 'metad-release-'));
@@ -31,12 +32,11 @@ try {
   rmSync(out, { recursive: true, force: true });
   mkdirSync(out, { recursive: true });
   const program = await stageProgram(join(work, 'program'));
-  writeFileSync(join(out, `metad-${VERSION}.cdx.json`), program.sbom);
   buildNpmPackage(program.dir, out);
   await buildClient(join(work, 'client'), out);
   for (const arch of chosen) {
-    const tree = stageTree({ program: program.dir, work, arch });
-    buildTarball(tree, out);
+    const tree = stageTree({ program, work, arch });
+    buildTarball({ tree, work, arch, out });
     buildDebianPackage({ tree, work, arch, out });
   }
   writeChecksums();

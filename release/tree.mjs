@@ -1,47 +1,57 @@
-import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { NODE_PACKAGES, ROOT, run, VERSION } from './workspace.mjs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { writeLicences } from './licences.mjs';
+import { ADDON } from './program.mjs';
+import { downloadLibatomic, downloadNode } from './runtime.mjs';
+import { normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
 
-const ADDON = join(ROOT, 'packages/cluster-api/node_modules/better-sqlite3');
+/** Operators need these without a checkout. */
+const DOCUMENTS = ['LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'];
+const EXAMPLES = ['examples/confd', 'examples/monitoring', 'examples/proxies'];
 
-/** The programs are started by this. It follows links, so that one in /usr/bin works. */
-const launcher = (name) =>
-  `#!/bin/sh\nhere=$(dirname "$(readlink -f "$0")")\nexec "$here/../lib/node" "$here/../lib/metad/bin/${name}.js" "$@"\n`;
+/** Starts a program. It follows links, so that one in /usr/bin works. */
+const launcher = (name) => `#!/bin/sh
+lib=$(dirname "$(readlink -f "$0")")/../lib
+export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$lib"
+exec "$lib/node" "$lib/metad/bin/${name}.js" "$@"
+`;
 
-/** Makes a directory that runs wherever it is, with its own Node.js. */
+/** Makes a directory that runs wherever it is, with its own Node.js. Returns it with its components. */
 export function stageTree({ program, work, arch }) {
-  const tree = join(work, `metad-${VERSION}-linux-${arch}`);
-  const app = join(tree, 'lib/metad');
-  cpSync(program, app, { recursive: true });
-  const addon = join(app, 'node_modules/better-sqlite3');
-  for (const part of ['package.json', 'LICENSE', 'lib', `prebuilds/linux-${arch}.node`])
-    cpSync(join(ADDON, part), join(addon, part), { recursive: true });
-  cpSync(nodeFor(arch, work), join(tree, 'lib/node'));
-  mkdirSync(join(tree, 'bin'));
-  for (const name of ['metad', 'metadctl']) {
-    writeFileSync(join(tree, 'bin', name), launcher(name));
-    chmodSync(join(tree, 'bin', name), 0o755);
-  }
-  for (const name of ['LICENSE', 'README.md']) cpSync(join(ROOT, name), join(tree, name));
-  return tree;
+  const dir = join(work, `metad-${VERSION}-linux-${arch}`);
+  const app = join(dir, 'lib/metad');
+  copy(program.dir, ['package.json', 'bin', 'dist'], app);
+  copy(
+    ADDON,
+    ['package.json', 'lib', `prebuilds/linux-${arch}.node`],
+    join(app, 'node_modules/better-sqlite3'),
+  );
+  copy(ROOT, [...DOCUMENTS, ...EXAMPLES], dir);
+  const node = downloadNode(arch, work);
+  cpSync(node.file, join(dir, 'lib/node'));
+  mkdirSync(join(dir, 'bin'));
+  for (const name of ['metad', 'metadctl'])
+    writeFileSync(join(dir, 'bin', name), launcher(name), { mode: 0o755 });
+  const components = [...program.components, node.component];
+  writeLicences(dir, components);
+  return { dir, components };
 }
 
-export function buildTarball(tree, out) {
-  const name = tree.slice(tree.lastIndexOf('/') + 1);
+/** An archive can't depend on a package, so it gets the library that Node.js needs. */
+export function buildTarball({ tree, work, arch, out }) {
+  const name = basename(tree.dir);
+  const dir = join(work, 'tarballs', name);
+  cpSync(tree.dir, dir, { recursive: true });
+  const libatomic = downloadLibatomic(arch, work);
+  cpSync(libatomic.file, join(dir, 'lib/libatomic.so.1'));
+  writeLicences(dir, [...tree.components, libatomic.component]);
+  normalizeModes(dir);
   const owner = ['--owner=0', '--group=0', '--sort=name'];
-  run('tar', ['-C', join(tree, '..'), ...owner, '-cJf', join(out, `${name}.tar.xz`), name], {
+  run('tar', ['-C', dirname(dir), ...owner, '-cJf', join(out, `${name}.tar.xz`), name], {
     env: { ...process.env, XZ_OPT: '-T0 -3' },
   });
 }
 
-/** Gets Node.js from the npm registry. npm checks the file. */
-function nodeFor(arch, work) {
-  const name = `node-linux-${arch}`;
-  const dir = join(work, name);
-  mkdirSync(dir, { recursive: true });
-  const [packed] = JSON.parse(run('npm', ['pack', '--json', `${name}@${NODE_PACKAGES[name]}`], { cwd: dir }));
-  run('tar', ['-xzf', packed.filename], { cwd: dir });
-  const { version } = JSON.parse(readFileSync(join(dir, 'package/package.json'), 'utf8'));
-  if (version !== NODE_PACKAGES[name]) throw new Error(`${name} is ${version}, not ${NODE_PACKAGES[name]}`);
-  return join(dir, 'package/bin/node');
+function copy(from, paths, to) {
+  for (const path of paths) cpSync(join(from, path), join(to, path), { recursive: true });
 }
