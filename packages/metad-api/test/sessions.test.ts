@@ -49,6 +49,14 @@ describe('a request for a token', () => {
     }
   });
 
+  test('from a client of Amazon EC2 needs no set-up, but its token opens nothing later', async () => {
+    const node = await openNode(null);
+    const headers = await session(node, { headers: { 'x-aws-ec2-metadata-token-ttl-seconds': '60' } });
+    expect((await node.metadata('/secret', { headers })).status).toBe(200);
+    await node.write('PUT', '/v1/sessions', { default: 'required' });
+    expect((await node.metadata('/secret', { headers })).status).toBe(401);
+  });
+
   test('is answered with the token and its lifetime, also with the headers of Amazon EC2', async () => {
     const node = await openNode({ default: 'required' });
     const name = 'x-aws-ec2-metadata-token-ttl-seconds';

@@ -6,14 +6,15 @@ import { badRequest, type Checked, ok, type Problem, refuse } from '../http/prob
 import type { MetadSettings } from '../settings.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Mode, NO_POLICY, readPolicy, type SessionPolicy, stampOf } from './policy.ts';
-import { isValidToken, makeToken } from './token.ts';
+import { isValidToken, keyOf, makeToken, newKey } from './token.ts';
 
 /** `PUT` makes a token here. `GET` reads data, like everywhere. */
 export const TOKEN_PATH = '/latest/api/token';
 
 /** Each header also has the name that clients of Amazon EC2 send. */
 const TOKEN_HEADERS = ['x-metad-token', 'x-aws-ec2-metadata-token'];
-const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', 'X-aws-ec2-metadata-token-ttl-seconds'];
+const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
+const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER];
 const MAX_TTL_SECONDS = 6 * 60 * 60;
 
 const TOKEN_NEEDED: Problem = {
@@ -83,11 +84,12 @@ export class Sessions {
     return this.#modeWithoutToken(request, client) === 'required' ? TOKEN_NEEDED : null;
   }
 
-  /** Answers a request for a token. Null: sessions were never set up, so there are no tokens. */
+  /** Answers a request for a token. Null: sessions were never set up, and the client can do without one. */
   issue(request: TokenRequest): Checked<Answer> | null {
-    const { key } = this.policy;
-    if (key === null) return null;
     const name = TTL_HEADERS.find((header) => request.header(header.toLowerCase()) !== undefined);
+    // cloud-init gives up if EC2 refuses it a token. No read needs one before sessions are set up, so any key will do.
+    const key = this.policy.key ?? (name === EC2_TTL_HEADER ? keyOf(newKey()) : null);
+    if (key === null) return null;
     const ttl = name === undefined ? '' : (request.header(name.toLowerCase()) ?? '');
     const seconds = /^\d{1,5}$/.test(ttl) ? Number(ttl) : 0;
     if (name === undefined || seconds < 1 || seconds > MAX_TTL_SECONDS) return refuse(INVALID_TTL);
