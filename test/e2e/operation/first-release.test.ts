@@ -1,6 +1,11 @@
+import { hash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { beforeAll, expect, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
+import { send, versionOf } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
@@ -34,6 +39,48 @@ async function lead(id: number): Promise<void> {
   }, `node ${id} to lead`);
 }
 
+const MANY = Object.fromEntries(Array.from({ length: 11_000 }, (_, i) => [i, `${i}`]));
+
+/** Sends every kind of write to one node, and repeats it at another one. */
+async function writeEveryKind(name: string, nodes: readonly [first: number, second: number]): Promise<void> {
+  const path = `/v1/data/${name}`;
+  const writes: [status: number, method: string, path: string, body?: unknown, headers?: object][] = [
+    [200, 'PUT', path, { z: 'é', 2: [1, true], b: { c: '2' }, many: MANY }, { 'If-None-Match': '*' }],
+    [412, 'PUT', path, 'again', { 'If-None-Match': '*' }],
+    [200, 'POST', `${path}/b`, { d: '3' }, { 'If-Match': '*' }],
+    [200, 'DELETE', `${path}/many`],
+    [200, 'PUT', '/v1/mapping', { '10.0.0.1': { [name]: `/${name}`, gone: '/old' } }],
+    [200, 'DELETE', '/v1/mapping/10.0.0.1?subs=gone'],
+    [200, 'PUT', '/v1/rule', { '10.0.0.2': [], '10.0.0.1': [{ path: `/${name}`, mode: 1 }] }],
+    [200, 'DELETE', '/v1/rule?hosts=10.0.0.2'],
+    [200, 'POST', '/v1/batch', { if: [{ path: `/${name}/z`, equals: 'é' }], do: [{ delete: `${path}/z` }] }],
+    [200, 'POST', '/v1/batch', { do: [{ put: `${path}/z`, value: 'no change' }, { delete: `${path}/z` }] }],
+  ];
+  for (const [i, [status, method, path, body, more]] of writes.entries()) {
+    const headers = { 'Idempotency-Key': `${name}-${i}`, ...more };
+    const sendTo = (id: number) =>
+      send({ port: cluster.node(id).ports.manage, method, path, headers, body: JSON.stringify(body) });
+    const [reply, repeated] = [await sendTo(nodes[0]), await sendTo(nodes[1])];
+    expect([reply.status, repeated.status], `${method} ${path}: ${repeated.text}`).toEqual([status, status]);
+    if (status === 200) expect(versionOf(repeated)).toBe(versionOf(reply));
+  }
+}
+
+async function download(id: number): Promise<string> {
+  const file = join(cluster.scratch('backup'), 'backup.db');
+  const answer = await fetch(`http://${cluster.node(id).addr}/backup`);
+  writeFileSync(file, new Uint8Array(await answer.arrayBuffer()));
+  return file;
+}
+
+/** Hashes the rows of a node's state. The digests that nodes compare cover only their logs. */
+async function rowsOf(id: number): Promise<string[]> {
+  using db = new DatabaseSync(await download(id), { readOnly: true });
+  return ['data', 'mapping', 'rules', 'history', 'requests', 'state'].map(
+    (table) => `${table} ${hash('sha256', JSON.stringify(db.prepare(`SELECT * FROM ${table}`).all()))}`,
+  );
+}
+
 test.runIf(isLong)(
   'a cluster of release 0.1.0 is upgraded, and can go back until the last node',
   async () => {
@@ -49,33 +96,39 @@ test.runIf(isLong)(
       const enough = stream.acknowledged.length + 50;
       await waitUntil(() => stream.acknowledged.length >= enough, '50 more writes');
     };
+    /** Stops a node until the leader has compacted the entries that it needs. */
+    const needSnapshot = async (id: number) => {
+      await cluster.stop(id);
+      const leader = await cluster.leader();
+      const stoppedAt = (await cluster.metrics(leader)).Ok.last_log_index ?? 0;
+      const compacted = async () => (await cluster.metrics(leader)).Ok.purged?.index ?? 0;
+      await waitUntil(async () => (await compacted()) > stoppedAt, 'a compacted log');
+      await cluster.start(id);
+    };
     await served();
 
     await replace(1, METAD);
+    await needSnapshot(1);
     // Each release leads the other one.
     for (const id of [1, 2]) {
       await lead(id);
       await served();
-      for (const writer of [1, 3]) await cluster.write(writer, `led-by-${id}`, `${writer}`);
+      await writeEveryKind(`new-to-${id}`, [1, 3]);
+      await writeEveryKind(`old-to-${id}`, [3, 1]);
     }
     expect(await levels()).toEqual([1, 1, 1]);
-    const status = await metadctlOk('status', ...cluster.endpoints(1));
+    const status = await metadctlOk('status', '--wait', ...cluster.endpoints(1));
     expect(status.match(/ 0\.1\.0 /g)).toHaveLength(2);
     const early = await cluster.manage(1, 'POST', '/v1/undo', { version: 1 });
     expect([early.status, early.text]).toEqual([409, expect.stringContaining('upgrade')]);
 
     await replace(1, first);
-    await served();
+    await writeEveryKind('back', [1, 2]);
     await replace(1, METAD);
     await replace(2, METAD);
     await lead(1);
-    // The upgraded leader has compacted what node 3 needs, so it sends a snapshot.
-    const stoppedAt = (await cluster.metrics(3)).Ok.last_log_index ?? 0;
-    await cluster.stop(3);
-    for (let i = 0; i < 10; i++) await served();
-    await cluster.start(3);
-    await served();
-    expect((await cluster.metrics(3)).Ok.purged?.index).toBeGreaterThan(stoppedAt);
+    await needSnapshot(3);
+    await writeEveryKind('after-snapshot', [3, 2]);
     expect(await levels()).toEqual([1, 1, 1]);
 
     await replace(3, METAD);
@@ -84,6 +137,7 @@ test.runIf(isLong)(
     await stream.stop();
     const { content } = await agreedState(cluster);
     expect(findLoss(stream.writes, content)).toEqual([]);
+    for (const id of [2, 3]) expect(await rowsOf(id)).toEqual(await rowsOf(1));
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
 
     await cluster.stop(3);
