@@ -6,7 +6,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { send, versionOf } from '../../harness/http.ts';
-import { metadctlOk } from '../../harness/metadctl.ts';
+import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
@@ -119,6 +119,7 @@ test.runIf(isLong)(
     expect(await levels()).toEqual([1, 1, 1]);
     const status = await metadctlOk('status', '--wait', ...cluster.endpoints(1));
     expect(status.match(/ 0\.1\.0 /g)).toHaveLength(2);
+    expect(await metadctlFailure('status', ...cluster.endpoints(2))).toContain('release 0.1.0');
     const early = await cluster.manage(1, 'POST', '/v1/undo', { version: 1 });
     expect([early.status, early.text]).toEqual([409, expect.stringContaining('upgrade')]);
 
@@ -159,6 +160,14 @@ test.runIf(isLong)(
     const members = ids.map((id) => `${id}=${cluster.node(id).addr}`).join(',');
     for (const id of ids) cluster.launch(id, '--initial_cluster', members);
     for (const id of ids) await cluster.ready(id);
+    await replace(11, METAD, '--tls_cluster', 'both');
+    for (const leader of ['11', '12']) {
+      await metadctlOk('transfer-leader', leader, ...cluster.endpoints(11));
+      const health = await metadctl('check', 'health', '--output', 'value', ...cluster.endpoints(11));
+      expect(health.output).toMatch(/^releases\n/);
+      const status = await metadctlOk('status', '--wait', ...cluster.endpoints(11));
+      expect(status.match(/ 0\.1\.0 /g)).toHaveLength(2);
+    }
     for (const flags of [['--tls_cluster', 'both'], []]) {
       for (const id of ids) {
         await replace(id, METAD, ...flags);

@@ -1,5 +1,6 @@
+import { FIRST_FEATURE_LEVEL } from '@metad/kv-store';
 import { parseJsonBody } from '@metad/metad-api';
-import type { NodeId } from '@metad/raft-core';
+import { isVoter, type NodeId } from '@metad/raft-core';
 import type { Node } from '../consensus/node.ts';
 import { readStart, sendRequest } from '../http/client-request.ts';
 import type { LinkSecurity } from '../peers/handshake/cluster-credentials.ts';
@@ -28,20 +29,58 @@ const FIRST_RELEASE = {
   writable_bytes: {},
 };
 
+/** The fields of a status that are equal on all members that have caught up. */
+const SHARED = new Set([
+  'cluster',
+  'current_term',
+  'current_leader',
+  'last_log_index',
+  'membership_config',
+  'feature_level',
+  'removed',
+]);
+
 export interface MemberStatusesParts {
-  readonly node: Pick<Node, 'id' | 'status'>;
+  readonly node: Pick<Node, 'id' | 'state' | 'status'>;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly clusterToken: Pick<ClusterToken, 'value'>;
   readonly security: Pick<LinkSecurity, 'waysTo'>;
 }
 
-/** Asks each connected member for its status. Members that don't answer are missing in the result. */
-export async function readMemberStatuses(parts: MemberStatusesParts): Promise<BigJson[]> {
-  const { node, transport } = parts;
+/** Asks each connected member for its status. Members that don't answer are missing. `own` is the status of this node. */
+export async function readMemberStatuses(parts: MemberStatusesParts, own: BigJson): Promise<BigJson[]> {
+  const { node, transport, clusterToken } = parts;
   const { nodes } = node.status().membership.membership;
   const linked = [...nodes].filter(([id]) => id !== node.id && transport.linkedPeer(id) !== null);
-  const statuses = await Promise.all(linked.map(([id, { addr }]) => readStatus(id, addr, parts)));
+  const statuses = await Promise.all(
+    linked.map(async ([id, { addr }]) => {
+      const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
+      return isFirstRelease && clusterToken.value !== null
+        ? inferStatus(id, own, parts)
+        : readStatus(id, addr, parts);
+    }),
+  );
   return statuses.filter((status) => status !== null);
+}
+
+/**
+ * Release 0.1.0 has no TLS, so asking it would reveal the token. This node knows the member's role, but not its progress. The log
+ * of this node stands for that of the leader, which is true only after this node has caught up.
+ */
+function inferStatus(id: NodeId, own: BigJson, { node }: MemberStatusesParts): BigJson {
+  if (!node.state.caughtUp || !isRecord(own)) return null;
+  const { leader, membership } = node.status();
+  const role = isVoter(membership.membership, id) ? 'Follower' : 'Learner';
+  return {
+    ...Object.fromEntries(
+      Object.entries(own).map(([name, value]) => [name, SHARED.has(name) ? value : null]),
+    ),
+    ...FIRST_RELEASE,
+    id,
+    inferred: true,
+    state: leader === id ? 'Leader' : role,
+    max_feature_level: FIRST_FEATURE_LEVEL,
+  };
 }
 
 async function readStatus(

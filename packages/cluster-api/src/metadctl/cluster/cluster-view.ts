@@ -1,4 +1,9 @@
-import type { CallOptions, ClusterStatus, ManagedCluster } from '@metad/metad-api/client';
+import {
+  type CallOptions,
+  type ClusterStatus,
+  type ManagedCluster,
+  MetadError,
+} from '@metad/metad-api/client';
 import { CommandError } from '../command/command-error.ts';
 
 /** Reading the status takes a moment. An operator should not wait longer to learn that no node answers. */
@@ -35,7 +40,9 @@ export interface ClusterView {
 
 /** Asks one node for the members. Throws a CommandError when the node has no cluster yet. */
 export async function readCluster(cluster: ManagedCluster, options: CallOptions): Promise<ClusterView> {
-  const { asked, others } = await cluster.members({ timeoutMs: ANSWER_TIMEOUT_MS, ...options });
+  const { asked, others } = await cluster
+    .members({ timeoutMs: ANSWER_TIMEOUT_MS, ...options })
+    .catch(explainNotFound);
   const { configs, nodes } = asked.membership_config.membership;
   const ids = Object.keys(nodes).map(Number);
   if (ids.length === 0)
@@ -62,6 +69,13 @@ export async function readCluster(cluster: ManagedCluster, options: CallOptions)
   return { asked, leader, members, voters, isChanging: configs.length > 1, faultTolerance };
 }
 
+function explainNotFound(error: unknown): never {
+  if (!(error instanceof MetadError && error.kind === 'notFound')) throw error;
+  throw new CommandError(
+    'this is not a manage port, or the node runs release 0.1.0; name only manage ports of upgraded nodes in --endpoints',
+  );
+}
+
 /** Returns the leader with the highest term: an old leader may not know yet that there is a new one. */
 function leaderAmong(statuses: readonly ClusterStatus[]): ClusterStatus | null {
   const leaders = statuses.filter(({ state }) => state === 'Leader');
@@ -79,15 +93,20 @@ function roleOf({
 }
 
 function lagOf(status: ClusterStatus | null, leader: ClusterStatus | null): number | null {
-  if (status === null || leader === null) return null;
+  if (status === null || leader === null || isInferred(status)) return null;
   return Math.max(0, leader.last_log_index - (status.last_applied?.index ?? 0));
+}
+
+/** Whether the member is connected but can't be asked: it runs release 0.1.0 with a cluster token. Its lag stays unknown. */
+function isInferred(status: ClusterStatus | null): boolean {
+  return status !== null && 'inferred' in status;
 }
 
 /** A member with writes in progress is always some entries behind. */
 const SMALL_LAG = 100;
 
-export function hasCaughtUp({ lag }: Member): boolean {
-  return lag !== null && lag <= SMALL_LAG;
+export function hasCaughtUp({ lag, status }: Member): boolean {
+  return lag === null ? isInferred(status) : lag <= SMALL_LAG;
 }
 
 export function describeTolerance({ faultTolerance }: ClusterView): string {

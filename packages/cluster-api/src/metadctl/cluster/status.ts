@@ -133,7 +133,7 @@ function rowOf({ id, address, role, isConnected, status, lag }: Member, asked: n
   return [
     ...start,
     String(version ?? '-'),
-    String(last_applied?.index ?? 0),
+    String(last_applied?.index ?? '-'),
     String(lag ?? '-'),
     max > level ? `${level}, allows ${max}` : String(level),
     status.release,
