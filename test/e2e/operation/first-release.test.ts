@@ -177,3 +177,18 @@ test.runIf(isLong)(
     }
   },
 );
+
+test.runIf(isLong)(
+  'a backup of release 0.1.0 is verified and restored, and max_feature_level keeps the way back',
+  async () => {
+    for (const id of [21, 22]) await cluster.add(id);
+    cluster.install(21, first);
+    await cluster.start(21);
+    await cluster.write(21, 'a', '1');
+    const backup = await download(21);
+    expect(await metadctlOk('verify', backup)).toMatch(/leaves +1/);
+    await cluster.start(22, '--restore', backup, '--max_feature_level', '1');
+    await replace(22, first);
+    expect(await cluster.read(22, 'a')).toBe('1');
+  },
+);

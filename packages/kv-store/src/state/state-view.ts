@@ -37,13 +37,16 @@ export interface HistoryChange {
 
 /** The state at one version. Valid only inside `read`, or until its cursor is closed. */
 export class StateView {
+  readonly #db: Database.Database;
   readonly #statements: ReturnType<typeof prepareStatements>;
   readonly #isOpen: () => boolean;
+  #additions: ReturnType<typeof prepareAdditions> | null = null;
   /** Cached until the transaction ends. */
   #state: StateRow | null = null;
 
   /** `isOpen` tells whether the connection has an open transaction. */
   constructor(db: Database.Database, isOpen: () => boolean) {
+    this.#db = db;
     this.#statements = prepareStatements(db);
     this.#isOpen = isOpen;
   }
@@ -115,7 +118,7 @@ export class StateView {
 
   /** The first `limit` versions from `before` down (null = from the newest one). */
   history(page: { readonly before: Version | null; readonly limit: number }): HistoryEntry[] {
-    const rows = this.#open().history.all(page.before ?? Number.MAX_SAFE_INTEGER, page.limit);
+    const rows = this.#openAdditions().history.all(page.before ?? Number.MAX_SAFE_INTEGER, page.limit);
     return rows.map(([found, time, author, changes, expired]) => {
       const values = changes === null ? null : decodeValues(changes);
       return {
@@ -130,7 +133,7 @@ export class StateView {
 
   /** Versions that can still be undone, although the history does not have them any more. Paged like `history`. */
   undoableBeforeHistory(page: { readonly before: Version | null; readonly limit: number }): HistoryEntry[] {
-    return this.#open()
+    return this.#openAdditions()
       .undoable.all(page.before ?? Number.MAX_SAFE_INTEGER, page.limit)
       .map(([found, time, author]) => ({
         version: version(found),
@@ -143,7 +146,7 @@ export class StateView {
 
   /** The branches that a version changed. Empty if it can't be undone. */
   branchesOf(changedBy: Version): KeptBranch[] {
-    return this.#open().kept.find(changedBy);
+    return this.#openAdditions().kept.find(changedBy);
   }
 
   /** The number of values, including hidden ones. Reads every row. */
@@ -159,12 +162,12 @@ export class StateView {
 
   /** A setting that all nodes share; undefined if it is not set. */
   setting(name: string): string | undefined {
-    return this.#open().setting.get(name);
+    return this.#openAdditions().setting.get(name);
   }
 
   /** All settings whose names start with `prefix`, in byte order. */
   settings(prefix: string): Setting[] {
-    return this.#open().settings.all(prefix, `${prefix}\u{10ffff}`);
+    return this.#openAdditions().settings.all(prefix, `${prefix}\u{10ffff}`);
   }
 
   /** All rule sets, in byte order of the hosts. */
@@ -195,6 +198,13 @@ export class StateView {
     assert(this.#isOpen(), 'a state view must be used inside its transaction');
     return this.#statements;
   }
+
+  /** Prepared at their first use, because a backup of release 0.1.0 lacks their tables. */
+  #openAdditions(): ReturnType<typeof prepareAdditions> {
+    this.#open();
+    this.#additions ??= prepareAdditions(this.#db);
+    return this.#additions;
+  }
 }
 
 type StateRow = [...LogIdRow, version: number, digest: string, featureLevel: number, historyStart: number];
@@ -222,6 +232,21 @@ function prepareStatements(db: Database.Database) {
            history_start FROM state`,
       )
       .raw(),
+    trees: { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') },
+    rules: db.prepare<[host: string], string>('SELECT rules FROM rules WHERE host = ?').pluck(),
+    allRules: db
+      .prepare<[], [host: string, rules: string]>('SELECT host, rules FROM rules ORDER BY host')
+      .raw(),
+    rulesPage: db
+      .prepare<[after: string, limit: number], [host: string, rules: string]>(
+        'SELECT host, rules FROM rules WHERE host > ? ORDER BY host LIMIT ?',
+      )
+      .raw(),
+  };
+}
+
+function prepareAdditions(db: Database.Database) {
+  return {
     history: db
       .prepare<[before: number, limit: number], HistoryRow>(
         `SELECT version, time, author, changes, (SELECT expired FROM undo WHERE undo.version = history.version)
@@ -236,20 +261,10 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     kept: new KeptBranches(db),
-    trees: { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') },
     setting: db.prepare<[name: string], string>('SELECT value FROM settings WHERE name = ?').pluck(),
     settings: db
       .prepare<[from: string, to: string], Setting>(
         'SELECT name, value FROM settings WHERE name >= ? AND name < ? ORDER BY name',
-      )
-      .raw(),
-    rules: db.prepare<[host: string], string>('SELECT rules FROM rules WHERE host = ?').pluck(),
-    allRules: db
-      .prepare<[], [host: string, rules: string]>('SELECT host, rules FROM rules ORDER BY host')
-      .raw(),
-    rulesPage: db
-      .prepare<[after: string, limit: number], [host: string, rules: string]>(
-        'SELECT host, rules FROM rules WHERE host > ? ORDER BY host LIMIT ?',
       )
       .raw(),
   };
