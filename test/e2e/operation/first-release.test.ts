@@ -192,3 +192,12 @@ test.runIf(isLong)(
     expect(await cluster.read(22, 'a')).toBe('1');
   },
 );
+
+test.runIf(isLong)(
+  'a new cluster warns that max_feature_level cannot keep it at the first level',
+  async () => {
+    await cluster.add(31);
+    await cluster.start(31, '--max_feature_level', '1');
+    await waitUntil(() => cluster.process(31).log.includes('already at feature level 2'), 'a warning');
+  },
+);

@@ -30,14 +30,10 @@ export class FeatureLevels {
   #running = false;
 
   constructor(options: FeatureLevelsOptions) {
-    const { node, currentLevel, own, logger } = options;
+    const { node, currentLevel } = options;
     this.#options = options;
     this.#lastLevel = currentLevel();
-    if (own.allowed < Math.min(this.#lastLevel, own.known)) {
-      logger.warn(
-        `max_feature_level is ${own.allowed}, but the cluster is already at feature level ${this.#lastLevel}, and a level is never lowered`,
-      );
-    }
+    this.#warnIfAboveLimit();
     node.onApplied(() => this.#logChange());
     node.onState(() => this.#start());
     this.#start();
@@ -57,6 +53,17 @@ export class FeatureLevels {
     if (to === this.#lastLevel) return;
     this.#options.logger.info({ from: this.#lastLevel, to }, `the cluster has risen to feature level ${to}`);
     this.#lastLevel = to;
+    this.#warnIfAboveLimit();
+  }
+
+  /** The limit does not hold for the first level of a new cluster, or for a cluster that this node joins. */
+  #warnIfAboveLimit(): void {
+    const { own, logger } = this.#options;
+    if (own.allowed < Math.min(this.#lastLevel, own.known)) {
+      logger.warn(
+        `max_feature_level is ${own.allowed}, but the cluster is already at feature level ${this.#lastLevel}, and a level is never lowered`,
+      );
+    }
   }
 
   #start(): void {
