@@ -183,6 +183,17 @@ test('an undo is refused if an old mapping that was restored later could show th
   expect(apply(state, undo(3))).toMatchObject([{ obstacle: { type: 'exposes', host: '10.0.0.1' } }]);
 });
 
+test.each([
+  ['at the first feature level', null],
+  ['while the state was full', 0],
+])('an undo is refused if it could show the data to a host that lost its rules %s', (_, undoBytes) => {
+  const { state } = openWith({});
+  apply(state, writeOf([merge(['/a', 'secret']), map('/10.0.0.1/a', '/a'), allow('10.0.0.1', '/public')]));
+  apply(state, merge(['/a', 'harmless']));
+  apply(state, { ...writeOf([{ type: 'deleteRules', hosts: ['10.0.0.1'] }]), undoBytes });
+  expect(apply(state, undo(2))).toMatchObject([{ obstacle: { type: 'exposes', host: '10.0.0.1' } }]);
+});
+
 test('restored leaves count as changed for `unchangedSince`', () => {
   const { state } = openWith({ large: { rows: 1, bytes: 1e9, names: 1e9 } });
   apply(state, merge(['/a/b', '1'], ['/a/c', '1'], ['/a/d', '1']), remove('/a'), undo(2));

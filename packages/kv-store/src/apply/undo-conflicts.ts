@@ -139,7 +139,7 @@ export class UndoConflicts {
       if (decodeRules(rules).some(({ path, mode }) => mode === 1 && restores(fixedPart(path)))) return host;
     }
     // A host without rules may read the targets of its mapping.
-    const freed = new Set(freedSince.all(version));
+    const freed = new Set(freedSince.all({ version }));
     for (const [path, target, setBy] of targets.iterate()) {
       const [host = ''] = segmentsOf(path);
       const isNew = setBy > version || freed.has(host);
@@ -199,12 +199,14 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),
-    // Hosts that lost their rules later. If a version can be undone, `kept` still has all later versions that removed
-    // rules.
+    // Hosts that may have lost their rules later. Only the history has versions of which nothing is kept: those of the
+    // first feature level, and those of a full state.
     freedSince: db
-      .prepare<[version: number], string>(
+      .prepare<{ version: number }, string>(
         `SELECT name FROM undo JOIN kept ON kept.version = undo.version AND kind = 'rules' AND removed = 1
-         WHERE undo.version > ?`,
+         WHERE undo.version > :version
+         UNION SELECT value ->> 1 FROM history, json_each(changes)
+         WHERE version > :version AND instr(changes, '["rules",') AND value ->> 0 = 'rules'`,
       )
       .pluck(),
     targets: db
