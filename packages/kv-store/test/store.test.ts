@@ -207,7 +207,7 @@ test.each(['log.db', 'state.db'])('a %s of a newer release is refused and not ch
   editFile(file, 'PRAGMA user_version = 9');
   const before = readFileSync(file);
   expect(() => Store.open(directory)).toThrow(
-    failure('newerFormat', new RegExp(`${name} has format 9.*newer release`)),
+    failure('newerFormat', new RegExp(`${name} has format 9.*newer release, or the development build`)),
   );
   expect(readFileSync(file).equals(before)).toBe(true);
 });

@@ -72,6 +72,7 @@ const SETTINGS_TABLE = `
 export const STATE_FORMAT: FileFormat = {
   title: "a metad node's state",
   applicationId: 0x6d65_6473,
+  // Don't use 4 and 5: development builds wrote them.
   version: 3,
   advice: REBUILD_ADVICE,
   ddl: `

@@ -112,7 +112,7 @@ function checkFormat(db: Database.Database, file: string, format: FileFormat): v
   if (found > format.version) {
     throw new StoreError(
       'newerFormat',
-      `${file} has format ${found}, but this release reads formats up to ${format.version}: run a newer release`,
+      `${file} has format ${found}, but this release reads formats up to ${format.version}: run a newer release, or the development build that wrote it`,
     );
   }
   if (found < 1) throw new StoreError('damaged', `${file} has the invalid format ${found}; ${format.advice}`);

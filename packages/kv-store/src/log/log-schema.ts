@@ -31,6 +31,7 @@ const PEER_DISK_TABLE = `
 export const LOG_FORMAT: FileFormat = {
   title: "a metad node's log",
   applicationId: 0x6d65_646c,
+  // Don't use 3: development builds wrote it.
   version: 2,
   advice: REBUILD_ADVICE,
   ddl: `
