@@ -167,7 +167,7 @@ test.runIf(isLong)('max_feature_level on one node keeps the level of the whole c
   cluster.launch(11, '--initial_cluster', members);
   cluster.launch(12, '--initial_cluster', members, ...held);
   for (const id of pair) await cluster.ready(id);
-  const reason = new RegExp(`level stays ${before}, .*node 12 is held at ${before} by max_feature_level`);
+  const reason = new RegExp(`level stays at ${before}, .*node 12 is held at ${before} by max_feature_level`);
   await waitUntil(async () => {
     // Only a leader that could raise the level reports which node prevents it.
     if ((await cluster.leader(pair)) === 12) await cluster.post(12, '/transfer-leader', 11);
