@@ -105,7 +105,8 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
   file('meta-data', 'instance-id: i-4\n');
   file(
     'network-config',
-    'network: {version: 2, ethernets: {eth0: {dhcp4: true, addresses: ["fd00::4/64"]}}}',
+    `network: {version: 2, ethernets: {eth0: {dhcp4: true, addresses: ["fd00::4/64"],
+      routes: [{to: default, via: 10.0.0.1, metric: 50}], nameservers: {search: [shop.internal]}}}}`,
   );
   const edited = await run('host', 'edit', 'web-4', '--cloud-init', folder);
   expect(edited.output).toContain('- /nodes/web-4/cloud-init/vendor-data');
@@ -113,17 +114,29 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
   expect(JSON.parse(await read('/openstack/latest/network_data.json'))).toEqual({
     links: [{ id: 'eth0', type: 'phy', name: 'eth0' }],
     networks: [
-      { id: 'eth0-0', link: 'eth0', type: 'ipv4_dhcp' },
-      { id: 'eth0-1', link: 'eth0', type: 'ipv6', ip_address: 'fd00::4/64', routes: [] },
+      {
+        id: 'eth0-0',
+        link: 'eth0',
+        type: 'ipv6',
+        ip_address: 'fd00::4/64',
+        routes: [],
+        dns_nameservers: [],
+        dns_search: ['shop.internal'],
+      },
+      {
+        id: 'eth0-1',
+        link: 'eth0',
+        type: 'ipv4_dhcp',
+        routes: [{ network: '0.0.0.0/0', gateway: '10.0.0.1', metric: 50 }],
+      },
     ],
-    services: [],
   });
 
   file('network-config', 'version: 2\nbonds: {bond0: {interfaces: [a, b]}}\n');
   const refused = await run('host', 'edit', 'web-4', '--cloud-init', folder);
   expect(refused).toMatchObject({
     code: 1,
-    output: expect.stringContaining(`write ${folder}/network_data.json`),
+    output: expect.stringContaining(`"bonds"); write ${folder}/network_data.json`),
   });
   file('network_data.json', '');
   expect(await run('host', 'edit', 'web-4', '--cloud-init', folder)).toMatchObject({ code: 0 });

@@ -62,9 +62,9 @@ function openStackNetwork(networkConfig: string, folder: string): MetadataTree {
   if (networkConfig.trim() === '' || existsSync(join(folder, name))) return {};
   const file = join(folder, 'network-config');
   const translated = networkDataOf(parseContent(networkConfig, file));
-  if (translated !== null) return { [name]: translated };
+  if (typeof translated === 'string') return { [name]: translated };
   throw new CommandError(
-    `${file} can't be translated for OpenStack's data source; write ${join(folder, name)}, or leave it empty if no host uses that source`,
+    `${file} can't be translated for OpenStack's data source (${translated.problem}); write ${join(folder, name)}, or leave it empty if no host uses that source`,
   );
 }
 
