@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { settle, TestNode } from './test-node.ts';
 
-// The exact answers to every request of cloud-init's data sources. test/e2e/clients has the real cloud-init.
+// The exact answers to every request of cloud-init's data sources. test/system has the real cloud-init.
 
 const CLIENT = '10.1.0.1';
 const USER_DATA = '#cloud-config\nwrite_files:\n- {path: /etc/shop.env, content: "GREETING=Grüße"}\n';
@@ -55,7 +55,8 @@ test('the EC2 data source', async () => {
     '/2021-03-23/meta-data/public-keys/': '0=alice\n1=bob',
     '/2021-03-23/meta-data/public-keys/0/openssh-key': 'ssh-ed25519 AAAA alice',
     '/2021-03-23/meta-data/public-keys/1/openssh-key': 'ssh-ed25519 BBBB bob',
-    '/2021-03-23/dynamic/instance-identity': '',
+    '/2021-03-23/dynamic/instance-identity': 'document',
+    '/2021-03-23/dynamic/instance-identity/document': '{"instanceId":"i-web-3"}',
     // The OpenStack data source reads it as well.
     '/latest/meta-data/': 'instance-id\nlocal-hostname\nplacement/\npublic-keys/',
     '/latest/meta-data/none': 404,

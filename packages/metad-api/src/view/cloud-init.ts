@@ -57,9 +57,10 @@ function ec2Files(host: Files, metaData: Files): Document {
   const keys = [...keysIn(metaData)].map(
     ([name, key], i) => [`${i}=${name}`, record({ 'openssh-key': key })] as const,
   );
+  // Without this document, cloud-init asks again while its network is down, and loses 15 seconds or more.
+  const document = writeJson(record({ instanceId: textOf(metaData, 'instance-id') }), { pretty: false });
   return record({
-    // On machines that call themselves Amazon's, cloud-init asks for it.
-    dynamic: record({ 'instance-identity': record({}) }),
+    dynamic: record({ 'instance-identity': record({ document }) }),
     'meta-data': new Map([...metaData, ['public-keys', new Map(keys)]]),
     'user-data': textOf(host, 'user-data'),
   });
