@@ -57,7 +57,12 @@ export default defineConfig({
       { extends: true, test: { name: 'own process', include: OWN_PROCESS } },
       {
         extends: true,
-        test: { ...SHARED_PROCESS, name: 'processes', include: ['test/**/*.test.ts', ...SLOW] },
+        test: {
+          ...SHARED_PROCESS,
+          name: 'processes',
+          include: ['test/**/*.test.ts', ...SLOW],
+          exclude: ['test/system/**'],
+        },
       },
       {
         extends: true,

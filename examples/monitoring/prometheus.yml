@@ -1,6 +1,7 @@
-# One job for each cluster. The alerts and the dashboard find the jobs whose names begin with "metad".
+global: { scrape_interval: 15s, evaluation_interval: 15s }
 rule_files: [metad-alerts.yml]
 
+# One job for each cluster. The alerts and the dashboard find the jobs whose names begin with "metad".
 scrape_configs:
   - job_name: metad
     scheme: https

@@ -1,11 +1,20 @@
-import { execFile, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { APT_INSTALL, debianRoot, install } from './debian.ts';
+import { sh } from './shell.ts';
 
-/** What a small server has beside Debian's base system. */
-const SERVER = 'systemd-sysv,dbus,openssh-server,ca-certificates,curl,openssl';
+/** Makes a small server of a minimal Debian. */
+const SERVER = `
+  ${APT_INSTALL} systemd-sysv dbus openssh-server ca-certificates curl openssl
+  # The machines can't download packages. But apt finds these in its cache.
+  ${APT_INSTALL} --download-only adduser libatomic1 prometheus
+  mkdir -p -m 700 /root/.ssh && cd /root/.ssh
+  ssh-keygen -q -t ed25519 -N '' -f id_ed25519
+  cp id_ed25519.pub authorized_keys
+  echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > known_hosts
+`;
 
 /**
  * Debian machines on this one. Each is a container with its own root file system, its own address in a network without a
@@ -23,9 +32,10 @@ export class Machines {
     this.#debian = debian;
   }
 
-  /** All machines begin with the root file system in the folder `debian`. */
-  static async connect(debian: string): Promise<Machines> {
-    const machines = new Machines(debian);
+  /** Makes the network, without machines. */
+  static async connect(): Promise<Machines> {
+    await install('systemd-container', 'iproute2');
+    const machines = new Machines(await debianRoot('bookworm', SERVER));
     const network = machines.#name;
     machines.#group = join((await sh('findmnt -nfo TARGET -t cgroup2')).trim(), network);
     await sh(`
@@ -101,39 +111,4 @@ export class Machines {
         --machine=${network} --directory=${root} --network-namespace-path=/run/netns/${network} ${options} < /dev/null
     `;
   }
-}
-
-/** Makes the root file system of a new Debian 12 server, unless the folder exists. */
-export async function makeDebian(folder: string): Promise<void> {
-  await sh(`
-    [ $(id -u) = 0 ] || { echo 'only root can make machines: run this test as root' >&2; exit 1; }
-    command -v debootstrap systemd-nspawn ip || {
-      apt-get update
-      apt-get install -y debootstrap systemd-container iproute2
-    }
-  `);
-  if (existsSync(folder)) return;
-  const unfinished = `${folder}.new`;
-  await sh(`
-    rm -rf ${unfinished}
-    debootstrap --variant=minbase --include=${SERVER} bookworm ${unfinished}
-    chroot ${unfinished} apt-get update
-    # The machines can't download the dependencies of packages. But apt finds them in its cache.
-    chroot ${unfinished} apt-get install -y --download-only adduser libatomic1
-    cd ${unfinished}/root
-    mkdir -p -m 700 .ssh
-    ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
-    cp .ssh/id_ed25519.pub .ssh/authorized_keys
-    echo "* $(cat ../etc/ssh/ssh_host_ed25519_key.pub)" > .ssh/known_hosts
-  `);
-  renameSync(unfinished, folder);
-}
-
-async function sh(script: string, argument = ''): Promise<string> {
-  const args = ['-eo', 'pipefail', '-c', script, 'bash', argument];
-  const ended = promisify(execFile)('bash', args, { maxBuffer: 2 ** 26 });
-  const { stdout } = await ended.catch(({ code, stdout, stderr }) => {
-    throw new Error(`exit code ${code}\n${argument || script}\n${stdout}${stderr}`);
-  });
-  return stdout;
 }

@@ -1,37 +1,30 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/certificates/issue.ts';
-import type { Credentials } from '../../../packages/cluster-api/src/certificates/sign.ts';
-import { isLong } from '../../effort.ts';
-import { SmallDisk, whyNoSmallDisk } from '../../faults/causes/small-disk.ts';
-import { useCluster } from '../../harness/cluster.ts';
-import { json, send } from '../../harness/http.ts';
-import { metadctlOk } from '../../harness/metadctl.ts';
-import { ScriptProcess } from '../../harness/script-process.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
+import { issueAuthority, issueNode } from '../../packages/cluster-api/src/certificates/issue.ts';
+import type { Credentials } from '../../packages/cluster-api/src/certificates/sign.ts';
+import { SmallDisk } from '../faults/causes/small-disk.ts';
+import { useCluster } from '../harness/cluster.ts';
+import { json, send } from '../harness/http.ts';
+import { metadctlOk } from '../harness/metadctl.ts';
+import { ScriptProcess } from '../harness/script-process.ts';
+import { waitUntil } from '../harness/wait-until.ts';
+import { install } from './debian.ts';
+import { ROOT } from './shell.ts';
 
 // A real Prometheus reads three voters and a learner with the files of examples/monitoring. Only the times are shorter.
 
-const MONITORING = fileURLToPath(new URL('../../../examples/monitoring', import.meta.url));
+const MONITORING = join(ROOT, 'examples/monitoring');
 const TOKEN = '0f8fad5bd9cb469fa16570867728950e';
 const IDS = [1, 2, 3, 4];
 const LEARNER = 4;
 const VALUE = 'x'.repeat(128 * 1024);
 
-const mountPoint = mkdtempSync(join(tmpdir(), 'metad-mount-'));
-const missing = isLong ? whyNoSmallDisk(mountPoint) : 'only with TEST_LONG';
-rmdirSync(mountPoint);
-if (isLong && missing) console.warn(`skips the test of alerts: ${missing}`);
-
 const cluster = useCluster();
 let folder = '';
 let disk: SmallDisk | null = null;
-let programs = '';
 let prometheus: ScriptProcess | null = null;
 let port = 0;
 
@@ -42,23 +35,8 @@ afterAll(async () => {
   disk?.unmount();
 });
 
-/** Returns the folder of `prometheus` and `promtool`. Debian's package is unpacked, not installed. */
-function findPrometheus(): string {
-  const { status, stdout } = spawnSync('which', ['prometheus', 'promtool'], { encoding: 'utf8' });
-  if (status === 0) return join(stdout.split('\n')[0] ?? '', '..');
-  try {
-    const unpack = 'apt-get download prometheus && dpkg -x prometheus_*.deb .';
-    execFileSync('bash', ['-c', unpack], { cwd: folder, stdio: 'pipe' });
-  } catch (cause) {
-    throw new Error('this test needs prometheus and promtool: install them, or run apt-get update', {
-      cause,
-    });
-  }
-  return join(folder, 'usr/bin');
-}
-
 function promtool(...args: readonly string[]): string {
-  return execFileSync(join(programs, 'promtool'), args, { cwd: MONITORING, encoding: 'utf8' });
+  return execFileSync('promtool', args, { cwd: MONITORING, encoding: 'utf8' });
 }
 
 function write(name: string, text: string): string {
@@ -110,14 +88,14 @@ async function startPrometheus(): Promise<void> {
     [/\[5m\]/g, '[10s]'],
   ]);
   const config = adapt('prometheus.yml', [
-    [/^/, 'global: { scrape_interval: 2s, evaluation_interval: 1s }\n'],
+    [/_interval: 15s/g, '_interval: 2s'],
     [/\/etc\/prometheus\/metad-ca\.crt/, join(folder, 'ca.crt')],
     [/\/etc\/prometheus\/metad-token/, join(folder, 'metad-token')],
     [/targets: \[.*\]/, `targets: [${targets}]`],
   ]);
   [port = 0] = await cluster.ports(1);
   const address = `--web.listen-address=127.0.0.1:${port}`;
-  const script = write('prometheus.sh', `exec ${join(programs, 'prometheus')} "$@"`);
+  const script = write('prometheus.sh', 'exec prometheus "$@"');
   const flags = [`--config.file=${config}`, `--storage.tsdb.path=${join(folder, 'series')}`, address];
   prometheus = new ScriptProcess(script, flags);
 }
@@ -141,10 +119,10 @@ function raised(alert: string, id: number): Promise<unknown> {
   }, `${alert} of node ${id}`);
 }
 
-describe.skipIf(missing)('Prometheus', () => {
+describe('Prometheus', () => {
   beforeAll(async () => {
     folder = cluster.scratch('prometheus');
-    programs = findPrometheus();
+    await install('prometheus', 'curl');
     const authority = issueAuthority({ name: 'test', days: 20 });
     write('ca.crt', authority.certificate.toString());
     for (const id of IDS) await cluster.add(id, ...secured(authority, id));
@@ -159,7 +137,7 @@ describe.skipIf(missing)('Prometheus', () => {
     for (const id of IDS) {
       const { manage } = cluster.node(id).ports;
       const ask = `curl -sSf -H 'Authorization: Bearer ${TOKEN}' http://127.0.0.1:${manage}/metrics`;
-      const check = `set -o pipefail; ${ask} | ${join(programs, 'promtool')} check metrics 2>&1`;
+      const check = `set -o pipefail; ${ask} | promtool check metrics 2>&1`;
       expect(execFileSync('bash', ['-c', check], { encoding: 'utf8' })).toBe('');
     }
     expect(promtool('test', 'rules', 'metad-alerts.test.yml')).toContain('SUCCESS');

@@ -1,33 +1,23 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
-import { commandsIn } from '../../harness/document.ts';
-import { Terminals } from '../../harness/terminals.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
+import { waitUntil } from '../harness/wait-until.ts';
+import { install } from './debian.ts';
+import { commandsIn } from './document.ts';
+import { Terminals } from './terminals.ts';
 
 // Runs the examples for other programs as their READMEs say.
 
-const isPossible = isLong && process.platform === 'linux' && process.getuid?.() === 0;
-const TIMEOUT_MS = 10 * 60_000;
 const CLUSTER_IS_UP = 'Ctrl-C stops';
 /** The default timeout of nginx is 60 seconds. */
 const LONG_WAIT_S = 65;
 
-const has = (program: string): boolean => spawnSync('which', [program]).status === 0;
+const hasConfd = spawnSync('which', ['confd']).status === 0;
 
-/** Installs Debian packages that are named like their programs. */
-function install(...programs: readonly string[]): void {
-  if (programs.every(has)) return;
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  execFileSync('apt-get', ['update']);
-  execFileSync('apt-get', ['install', '-y', '--no-install-recommends', ...programs], { env });
-}
-
-describe.runIf(isPossible)('the example', { timeout: TIMEOUT_MS }, () => {
+describe('the example', () => {
   let terminals: Terminals;
 
-  beforeEach(() => {
-    terminals = new Terminals();
+  beforeEach(async () => {
+    terminals = await Terminals.open();
   });
   afterEach(() => terminals.close());
 
@@ -39,14 +29,10 @@ describe.runIf(isPossible)('the example', { timeout: TIMEOUT_MS }, () => {
     return commands.at(-1) ?? '';
   }
 
-  async function answers(...urls: readonly string[]): Promise<void> {
-    for (const url of urls) await waitUntil(() => terminals.run(`curl -s ${url}`), `an answer from ${url}`);
-  }
-
   test('proxies passes on client addresses, long waits and streams', async () => {
-    install('nginx', 'haproxy', 'curl');
+    await install('nginx', 'haproxy');
     await start('proxies', CLUSTER_IS_UP, '', '');
-    await answers('http://127.0.0.1:8090', 'http://127.0.0.1:8091');
+    await terminals.untilSuccess('curl http://127.0.0.1:8090 && curl http://127.0.0.1:8091');
     const [, read = ''] = commandsIn('examples/proxies/README.md');
     expect(await terminals.run(read)).toBe('web-2.shop.internal'.repeat(2));
 
@@ -72,30 +58,34 @@ describe.runIf(isPossible)('the example', { timeout: TIMEOUT_MS }, () => {
   });
 
   test('browser-page shows each change', async () => {
-    install('chromium', 'python3', 'curl');
+    await install('chromium', 'python3');
     const change = await start('browser-page', CLUSTER_IS_UP, '');
     const flags = '--headless --no-sandbox --disable-gpu --no-first-run --disable-background-networking';
     const browser = `chromium ${flags} --remote-debugging-port=9222 http://localhost:8000 2>&1`;
-    await answers('http://localhost:8000');
+    await terminals.untilSuccess('curl http://localhost:8000');
     await terminals.start(browser, 'DevTools listening');
-    const text = 'node test/e2e/operation/page-text.mjs';
+    const text = 'node test/system/page-text.mjs';
     await terminals.start(text, '2.4.1 connected');
     await terminals.run(change);
     await waitUntil(() => terminals.logOf(text).includes('3.0.0 connected'), 'the page to show the change');
   });
 
   // Debian has no confd, and only some versions have the backend metad.
-  test.runIf(has('confd'))(
-    'confd writes the file again after each change (needs confd with the backend metad)',
-    async () => {
-      await terminals.run('rm -f /tmp/app.conf');
-      const change = await start('confd', CLUSTER_IS_UP, 'has been updated');
-      expect(await terminals.run('cat /tmp/app.conf')).toContain('# web-1.shop.internal, release 2.4.1\n');
-      await terminals.run(change);
-      await waitUntil(
-        async () => (await terminals.run('cat /tmp/app.conf')).includes('release 3.0.0\n'),
-        'the new release in the file',
-      );
-    },
-  );
+  test.runIf(hasConfd)('confd writes each change to its file, also after its node is killed', async () => {
+    await terminals.run('rm -f /tmp/app.conf');
+    const change = await start('confd', CLUSTER_IS_UP, 'has been updated');
+    expect(await terminals.run('cat /tmp/app.conf')).toContain('# web-1.shop.internal, release 2.4.1\n');
+    await terminals.run(change);
+    await terminals.untilSuccess(`grep 'release 3.0.0' /tmp/app.conf`);
+
+    const [, node] = await waitUntil(
+      async () => /:808([012])\b/.exec(await terminals.run('ss -Htn state established')),
+      "confd's node",
+    );
+    await terminals.killListener(8080 + Number(node));
+    await terminals.run(
+      'metadctl put /clusters/shop/release 3.1.0 --endpoints 127.0.0.1:9611,127.0.0.1:9612',
+    );
+    await terminals.untilSuccess(`grep 'release 3.1.0' /tmp/app.conf`);
+  });
 });

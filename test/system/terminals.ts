@@ -1,13 +1,14 @@
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { waitUntil } from './wait-until.ts';
+import { waitUntil } from '../harness/wait-until.ts';
+import { install } from './debian.ts';
+import { ROOT, sh } from './shell.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+/** An emulated machine takes minutes to boot. */
+const START_LIMIT_MS = 10 * 60_000;
 
 /**
  * Runs commands of a document as they are, each in its own terminal. They share a network without other programs, so the ports
@@ -19,13 +20,15 @@ export class Terminals {
   readonly #open: ChildProcess[] = [];
   readonly #logs = new Map<string, string>();
 
-  constructor() {
-    execFileSync('ip', ['netns', 'add', this.#network]);
-    execFileSync('ip', ['-n', this.#network, 'link', 'set', 'lo', 'up']);
+  static async open(): Promise<Terminals> {
+    await install('iproute2', 'curl');
+    const terminals = new Terminals();
+    await sh('ip netns add $1 && ip -n $1 link set lo up', terminals.#network);
+    return terminals;
   }
 
   /** Starts a command that runs until `close`. Resolves when its output contains `sign`. */
-  async start(command: string, sign: string): Promise<void> {
+  async start(command: string, sign = ''): Promise<void> {
     const child = spawn('ip', this.#shell(command), { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#open.push(child);
     for (const stream of [child.stdout, child.stderr]) {
@@ -33,10 +36,14 @@ export class Terminals {
         this.#logs.set(command, this.logOf(command) + text);
       });
     }
-    await waitUntil(() => {
-      if (child.exitCode !== null) return true;
-      return this.logOf(command).includes(sign);
-    }, `"${sign}" in the output of ${command}`);
+    await waitUntil(
+      () => {
+        if (child.exitCode !== null || this.logOf(command).includes(sign)) return true;
+        throw new Error(this.logOf(command));
+      },
+      `"${sign}" in the output of ${command}`,
+      START_LIMIT_MS,
+    );
     if (child.exitCode !== null) throw new Error(`${command} has ended: ${this.logOf(command)}`);
   }
 
@@ -46,8 +53,18 @@ export class Terminals {
   }
 
   /** Runs a command to its end. Returns its output. */
-  async run(command: string): Promise<string> {
-    return (await promisify(execFile)('ip', this.#shell(command))).stdout;
+  run(command: string): Promise<string> {
+    return sh('exec ip "$@"', ...this.#shell(command));
+  }
+
+  /** Repeats a command until it succeeds. */
+  async untilSuccess(command: string): Promise<void> {
+    await waitUntil(() => this.run(command), command);
+  }
+
+  /** Kills the process that listens on this port. */
+  async killListener(port: number): Promise<void> {
+    await sh(`kill -9 $(ss --net ${this.#network} -Htlp sport = ${port} | grep -oP 'pid=\\K\\d+')`);
   }
 
   async close(): Promise<void> {
@@ -57,13 +74,13 @@ export class Terminals {
       child.kill('SIGKILL');
       await closed;
     }
-    execFileSync('ip', ['netns', 'delete', this.#network]);
+    await sh(`ip netns delete ${this.#network}`);
     rmSync(this.#folder, { recursive: true });
   }
 
   /** The arguments of `ip`. All processes of the shell end with it. */
   #shell(command: string): string[] {
-    // `npm start` would build the programs again, while other tests use them.
+    // `npm start` would keep its data in the checkout.
     const start = `node examples/three-nodes/start.mjs --data_dir ${this.#folder}/data`;
     const script = `
       cd ${ROOT}

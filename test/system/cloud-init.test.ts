@@ -1,0 +1,124 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { APT_INSTALL, debianRoot, install } from './debian.ts';
+import { commandsIn } from './document.ts';
+import { ROOT, sh } from './shell.ts';
+import { Terminals } from './terminals.ts';
+
+// Virtual machines with Debian's kernel and cloud-init, unmodified, boot from a new node as the page says. Their network has no
+// way out, because the OpenStack data source always asks 169.254.169.254.
+
+const PAGE = 'docs/operations/cloud-init.md';
+const MAC = '52:54:00:00:00:13';
+
+/** Like Debian's cloud images. */
+const CLOUD_IMAGE = `
+  ${APT_INSTALL} linux-image-cloud-amd64 systemd-sysv dbus udev e2fsprogs iproute2 netplan.io openssh-server sudo cloud-init
+  update-locale LANG=C.UTF-8
+  systemctl enable systemd-networkd
+  echo '/dev/vda / ext4 defaults 0 0' > /etc/fstab
+  echo '127.0.0.1 localhost' > /etc/hosts
+  : > /etc/resolv.conf
+  apt-get clean
+`;
+
+const NETWORK_CONFIG = `version: 2
+ethernets:
+  lan:
+    match: {macaddress: "${MAC}"}
+    addresses: [10.0.0.13/24, "fd00::13/64"]
+    routes: [{to: 0.0.0.0/0, via: 10.0.0.1}, {to: 10.9.0.0/16, via: 10.0.0.9, metric: 50}]
+    nameservers: {addresses: [10.0.0.1], search: [shop.internal]}
+`;
+
+/** The option of QEMU for a data source, from the table in the page. */
+function firmwareOf(source: string): string {
+  const row = new RegExp(`^\\| ${source} +\\| \`(-smbios .+?)\``, 'm');
+  const [, option] = row.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? [];
+  if (option === undefined) throw new Error(`${PAGE} has no option for ${source}`);
+  return option;
+}
+
+describe.each(['bookworm', 'trixie'])('Debian %s', (suite) => {
+  let folder: string;
+  let root: string;
+  let terminals: Terminals;
+
+  beforeAll(async () => {
+    folder = mkdtempSync('/var/tmp/metad-cloud-init-');
+    await install('qemu-system-x86', 'dnsmasq-base', 'haproxy', 'openssh-client', 'e2fsprogs');
+    root = await debianRoot(suite, CLOUD_IMAGE);
+    await sh(`cd ${folder}; mkfs.ext4 -d ${root} disk 2G; ssh-keygen -t ed25519 -N '' -f key`);
+    writeFileSync(join(folder, 'network-config'), NETWORK_CONFIG);
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  beforeEach(async () => {
+    terminals = await Terminals.open();
+    await terminals.run(
+      'ip tuntap add tap0 mode tap; ip address add 10.0.0.1/24 dev tap0; ip link set tap0 up',
+    );
+    const dhcp = `--dhcp-range=10.0.0.0,static --dhcp-host=${MAC},10.0.0.13 --leasefile-ro`;
+    await terminals.start(`dnsmasq --no-daemon --no-resolv --no-hosts ${dhcp}`, 'DHCP');
+    await terminals.start('cd; metad --id 1 --listen 10.0.0.1:80 --xff --trusted_proxies 10.0.0.1');
+    await terminals.start(commandsIn(PAGE, '## Answer at 169.254.169.254').join(''));
+    await terminals.run(`
+      cd; mkdir .ssh; cp ${folder}/key.pub .ssh/id_ed25519.pub
+      metadctl status --wait
+      ${commandsIn(PAGE, '## Give a host its files').join('')}
+      ${commandsIn(PAGE, '## See what a host gets').join('')}
+    `);
+  });
+  afterEach(() => terminals.close());
+
+  const login = (): string =>
+    `ssh -n -i ${folder}/key -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@10.0.0.13`;
+  const inMachine = (commands: string): Promise<string> => terminals.run(`${login()} '${commands}'`);
+
+  async function expectBoot(source: string): Promise<void> {
+    await terminals.start(
+      `qemu-system-x86_64 -nographic -m 1024 -snapshot -drive file=${folder}/disk,format=raw,if=virtio \
+        -kernel ${root}/vmlinuz -initrd ${root}/initrd.img -append 'root=/dev/vda rw console=ttyS0' \
+        -nic tap,ifname=tap0,script=no,model=virtio-net-pci,mac=${MAC} ${firmwareOf(source)}`,
+      ' finished at ',
+    );
+    await terminals.untilSuccess(`${login()} test -e /run/cloud-init/result.json`);
+    expect(JSON.parse(await inMachine('cat /run/cloud-init/result.json')).v1).toMatchObject({
+      datasource: expect.stringMatching(new RegExp(`^DataSource${source}`, 'i')),
+      errors: [],
+    });
+    expect(await inMachine('hostname; cat /etc/shop.env')).toBe('web-3\nWORKERS=4');
+    const log = await inMachine('sudo cat /var/log/cloud-init.log');
+    // cloud-init asks again for a missing file, for ten seconds.
+    expect(log.match(/.*wait to try again.*/g)).toBeNull();
+    console.log(await inMachine('cloud-init --version; sudo cloud-init analyze blame | grep search-'));
+  }
+
+  test('boots with NoCloud', () => expectBoot('NoCloud'));
+
+  test('boots with EC2', () => expectBoot('EC2'));
+
+  // Older versions of cloud-init don't report warnings in their status.
+  if (suite !== 'bookworm')
+    test('boots with EC2 if tokens are required, and warns of nothing', async () => {
+      await terminals.run(`
+      cd; ${commandsIn(PAGE, '## Notes on EC2').join('')}
+      curl -sSf -X PUT -d '{"default": "required"}' http://127.0.0.1:9611/v1/sessions
+    `);
+      await expectBoot('EC2');
+      expect(await inMachine('sudo cloud-init status --wait --long')).toContain('extended_status: done');
+    });
+
+  const withNetwork = suite === 'bookworm' ? ['OpenStack'] : ['OpenStack', 'NoCloud'];
+
+  test.each(withNetwork)('boots with %s, and gets its network configuration', async (source) => {
+    await terminals.run(`cd; cp ${folder}/network-config web-3; metadctl host edit web-3 --cloud-init web-3`);
+    await expectBoot(source);
+    expect(await inMachine('ip address')).toContain('fd00::13/64');
+    expect(await inMachine('ip route')).toMatch(
+      /^default via 10\.0\.0\.1 .*^10\.9\.0\.0\/16 via 10\.0\.0\.9 .* metric 50/ms,
+    );
+    expect(await inMachine('networkctl status')).toMatch(/DNS: 10\.0\.0\.1\s+Search Domains: shop\.internal/);
+  });
+});

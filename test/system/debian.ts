@@ -1,0 +1,36 @@
+import { hash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { sh } from './shell.ts';
+
+export const APT_INSTALL = 'DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends';
+
+/** Root file systems stay here for the next run. */
+const CACHE = '/var/cache/metad-tests';
+
+/** Installs Debian packages on this machine, unless it has them. */
+export async function install(...packages: readonly string[]): Promise<void> {
+  if (process.getuid?.() !== 0) throw new Error('the system tests need root: see test/README.md');
+  await sh(`dpkg --status "$@" || { apt-get update && ${APT_INSTALL} "$@"; }`, ...packages);
+}
+
+/** Returns a folder with a minimal Debian, in which the script `setup` has run. Callers must not change it. */
+export async function debianRoot(suite: string, setup = ''): Promise<string> {
+  const root = `${CACHE}/${suite}-${hash('sha256', setup).slice(0, 8)}`;
+  if (existsSync(root)) return root;
+  await install('debootstrap');
+  const unfinished = `${root}.new`;
+  const script =
+    setup === ''
+      ? `debootstrap --variant=minbase ${suite} ${unfinished}`
+      : `cp -a ${await debianRoot(suite)} ${unfinished}
+         mount -t proc proc ${unfinished}/proc
+         chroot ${unfinished} bash -ec "apt-get update; $0"`;
+  await sh(`rm -rf ${unfinished} && mkdir -p ${CACHE}`);
+  // In these namespaces, no mount and no process outlives the script.
+  await sh(
+    `unshare --mount --pid --fork --mount-proc bash -ec "$@" && mv ${unfinished} ${root}`,
+    script,
+    setup,
+  );
+  return root;
+}

@@ -1,0 +1,136 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { debianRoot, install } from './debian.ts';
+import { commandsIn } from './document.ts';
+import { RELEASE, ROOT, sh } from './shell.ts';
+import { Terminals } from './terminals.ts';
+
+// The packages of a release work outside of a checkout. runbooks.test.ts has the Debian package.
+
+const INSTALL = 'docs/operations/install.md';
+
+let folder: string;
+let terminals: Terminals;
+
+beforeEach(async () => {
+  // Not in /tmp, which often allows no device files.
+  folder = mkdtempSync('/var/tmp/metad-packages-');
+  terminals = await Terminals.open();
+});
+
+afterEach(async () => {
+  await terminals.close();
+  rmSync(folder, { recursive: true });
+});
+
+/** Writes and reads through a new node. The snapshot starts another thread, which has its own file in the package. */
+async function expectService(metadctl: string): Promise<void> {
+  const output = await terminals.run(`
+    ${metadctl} status --wait
+    ${metadctl} put /nodes/web-1/role web
+    ${metadctl} host add web-1 127.0.0.1
+    ${metadctl} member snapshot
+    curl -sS http://127.0.0.1:8080/self
+  `);
+  expect(output).toMatch(/\/node\/role\tweb\n$/);
+}
+
+test('each package has a checksum', async () => {
+  const [check] = commandsIn(INSTALL);
+  expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(6);
+});
+
+test('the archive serves on a minimal Debian', async () => {
+  const [unpack = ''] = commandsIn(INSTALL, '## Other Linux systems');
+  await sh(
+    `cp -a ${await debianRoot('bookworm')}/. ${RELEASE}/*-x64.tar.xz ${folder}; cd ${folder}; ${unpack}`,
+  );
+  await sh(`cd ${folder}; mv metad-*-x64 opt/metad`);
+  const programs = `unshare --mount-proc --root ${folder} /opt/metad/bin`;
+  await terminals.start(`${programs}/metad --id 1 --listen :8080`);
+  await expectService(`${programs}/metadctl`);
+
+  const read = (name: string): string => readFileSync(join(folder, 'opt/metad', name), 'utf8');
+  const { components } = JSON.parse(read('sbom.cdx.json')) as { components: { name: string }[] };
+  expect(components.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['hono', 'sqlite', 'node', 'libatomic']),
+  );
+  expect(read('THIRD-PARTY-NOTICES.txt')).toContain('Copyright Node.js contributors');
+});
+
+test('the archive for arm64 serves in an emulator', async () => {
+  await install('qemu-user-static', 'libstdc++6-arm64-cross');
+  await sh(`tar -C ${folder} --strip-components=1 -xf ${RELEASE}/*-arm64.tar.xz`);
+  const emulator = `qemu-aarch64-static -cpu cortex-a72 -L /usr/aarch64-linux-gnu -E LD_LIBRARY_PATH=${folder}/lib`;
+  await terminals.start(`cd ${folder}; ${emulator} lib/node lib/metad/bin/metad.js --id 1 --listen :8080`);
+  await terminals.untilSuccess('curl http://127.0.0.1:8080');
+  await expectService('metadctl');
+});
+
+test("the npm packages serve the README's example, which has types", async () => {
+  const commands = commandsIn(INSTALL, '## With npm').join('');
+  await sh(
+    `
+    cd ${folder}; cp ${RELEASE}/*.tgz .; echo '{"type":"module"}' > package.json
+    env -u npm_config_local_prefix npm_config_prefix=${folder} bash -ec "$1"`,
+    commands,
+  );
+  await terminals.start(`cd ${folder}; bin/metad --id 1 --listen :8080`);
+  await expectService(`${folder}/bin/metadctl`);
+
+  const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8')) ?? [];
+  writeFileSync(join(folder, 'example.ts'), example.replace('@metad/metad-api/client', 'metad-client'));
+  await terminals.run(`
+    metadctl put /shop/release 2.4.1
+    metadctl host edit web-1 --path cluster=/shop
+    cd ${folder}
+    tsc --module nodenext --strict --noEmit --typeRoots ${ROOT}/node_modules/@types --types node example.ts
+  `);
+  await terminals.start(`node ${folder}/example.ts`, ' 2.4.1');
+});
+
+test('the container image runs as documented', async () => {
+  await install('podman', 'buildah', 'runc');
+  const podman = configurePodman();
+  const [build = '', use = ''] = commandsIn(INSTALL, '## In a container');
+  // Registries can't be reached from everywhere. The base image gets the same files from Debian's packages.
+  const base = `tar -C ${await debianRoot('bookworm')} -c . | podman import - docker.io/library/debian:12-slim`;
+  await sh(`${podman} unshare --mount bash -ec "$1"`, `${base}; cd ${ROOT}; ${build}`);
+  const [start = '', status = '', stop = ''] = use.trim().split('\n');
+  const output = await sh(
+    `${podman} unshare --mount --net bash -ec "$1"`,
+    `ip link set lo up
+    trap 'podman rm --force --volumes metad' EXIT
+    ${start}
+    ${status}
+    curl --silent --show-error --write-out '%{http_code}\n' http://127.0.0.1:8080/
+    stat --format 'user %u' /proc/$(podman inspect --format '{{.State.Pid}}' metad)
+    ${stop}
+    podman inspect --format 'exit {{.State.ExitCode}}' metad
+    podman images --format 'size {{.Size}}' metad`,
+  );
+  expect(output).toMatch(/^1 +127\.0\.0\.1:21001 +leader .*Not found\n404\nuser 65532\n.*exit 0\n/ms);
+  console.log(/^size .*/m.exec(output)?.[0]);
+});
+
+/** Returns the variables with which Podman needs no systemd, and leaves the images of this machine alone. */
+function configurePodman(): string {
+  writeFileSync(
+    join(folder, 'containers.conf'),
+    `[containers]
+    default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
+    [engine]
+    runtime = "runc"
+    cgroup_manager = "cgroupfs"
+    events_logger = "file"`,
+  );
+  writeFileSync(
+    join(folder, 'storage.conf'),
+    `[storage]
+    driver = "overlay"
+    graphroot = "${folder}/images"
+    runroot = "${folder}/running"`,
+  );
+  return `CONTAINERS_CONF=${folder}/containers.conf CONTAINERS_STORAGE_CONF=${folder}/storage.conf BUILDAH_ISOLATION=chroot`;
+}

@@ -1,0 +1,121 @@
+import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { waitUntil } from '../harness/wait-until.ts';
+import { commandsIn } from './document.ts';
+import { Machines } from './machines.ts';
+import { RELEASE, sh } from './shell.ts';
+
+/** The addresses in the documents. */
+const SERVERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5'];
+const OPERATOR = '10.0.0.9';
+const WEB_1 = '10.0.0.11';
+
+// Each command of these pages runs as it is written, on the machine of an operator who begins with bare Debian servers.
+describe('the runbooks', () => {
+  let machines: Machines;
+  const operate = (commands: string): Promise<string> => machines.run(OPERATOR, commands);
+  const onNode = (commands: string): Promise<string> => operate(`ssh root@10.0.0.1 '${commands}'`);
+  const pidOfNode = async (): Promise<number> => Number(await onNode('systemctl show -P MainPID metad'));
+  const follow = async (page: string, heading?: string): Promise<void> => {
+    for (const commands of commandsIn(`docs/operations/${page}`, heading)) await operate(commands);
+  };
+
+  beforeAll(async () => {
+    machines = await Machines.connect();
+    return () => machines.stop();
+  });
+
+  beforeAll(async () => {
+    for (const address of [...SERVERS, OPERATOR, WEB_1]) await machines.add(address);
+    for (const address of SERVERS) machines.start(address);
+    await sh(`cp ${RELEASE}/*_amd64.deb ${machines.rootOf(OPERATOR)}/root`);
+    for (const address of SERVERS)
+      await operate(`until ssh -o ConnectTimeout=1 root@${address} true; do sleep 0.2; done`);
+  });
+
+  afterEach(async () => {
+    await operate('metadctl status --wait && metadctl check health');
+    expect(await machines.run(WEB_1, 'curl --silent http://10.0.0.1/self')).toBe('/node/role\tweb\n');
+  });
+
+  test('Start a cluster', () => follow('start-a-cluster.md'));
+
+  test('the service has no privilege but port 80, survives a reload, and starts again after a crash', async () => {
+    const pid = await pidOfNode();
+    expect(await onNode(`stat -c %U /proc/${pid}; grep CapEff /proc/${pid}/status`)).toMatch(
+      /^metad\nCapEff:\t0+400\n$/,
+    );
+    await onNode('systemctl reload metad');
+    await waitUntil(() => onNode('journalctl --unit metad | grep reloaded'), 'the reload');
+    expect(await pidOfNode()).toBe(pid);
+    await onNode(`kill -9 ${pid}`);
+    await waitUntil(async () => ![0, pid].includes(await pidOfNode()), 'a new process');
+  });
+
+  test('a leader that systemd stops hands over the lead', async () => {
+    await operate('metadctl transfer-leader 1');
+    const pid = await pidOfNode();
+    expect(await onNode(`systemctl restart metad; journalctl -o cat _PID=${pid}`)).toMatch(
+      /"stopping".*"node [23] leads".*"stopped"/s,
+    );
+  });
+
+  test('Monitoring', async () => {
+    await follow('monitoring.md');
+    const ask = (path: string): Promise<string> => operate(`curl -sS 'http://10.0.0.5:9090/api/v1/${path}'`);
+    await waitUntil(
+      async () => (await ask('targets')).match(/"health":"up"/g)?.length === 3,
+      'three nodes',
+      5 * 60_000,
+    );
+    expect(await ask('rules')).toContain('MetadNodeDown');
+  });
+
+  test('Certificates', () => follow('certificates.md'));
+
+  test('Hosts, credentials and a full disk', async () => {
+    for (const page of ['hosts.md', 'credentials.md', 'full-disk.md']) await follow(page);
+  });
+
+  test('Back up and restore', () => follow('backup-and-restore.md'));
+
+  test('Upgrade', async () => {
+    await operate(`
+      dpkg-deb --raw-extract metad_*.deb new
+      sed -i 's/^Version: .*/Version: 99.0.0/' new/DEBIAN/control
+      sed -i 's/PACKAGE_VERSION = .*/PACKAGE_VERSION = "99.0.0";/' new/usr/lib/metad/lib/metad/dist/program.js
+      echo '# a new comment' >> new/usr/share/metad/metad.yaml
+      rm metad_*.deb
+      dpkg-deb -Znone --build new metad_99.0.0_amd64.deb
+      rm -r new
+    `);
+    await follow('upgrade.md');
+    expect((await operate('metadctl status')).match(/ 99\.0\.0 /g)).toHaveLength(3);
+  });
+
+  test('an upgrade leaves a node running if the new release would refuse its settings', async () => {
+    const pid = await pidOfNode();
+    await onNode('echo election_timeout: 5ms >> /etc/metad/metad.yaml');
+    expect(await onNode('dpkg --install /tmp/metad.deb 2>&1')).toMatch(
+      /expected a time .*still runs the old one/s,
+    );
+    expect(await pidOfNode()).toBe(pid);
+    await onNode('sed -i /election_timeout/d /etc/metad/metad.yaml');
+  });
+
+  test('A lost disk', () => follow('lost-disk.md'));
+
+  test('A lost majority', async () => {
+    for (const address of ['10.0.0.2', '10.0.0.3'])
+      await operate(`ssh root@${address} 'systemctl stop metad && rm -r /var/lib/metad/*'`);
+    await follow('lost-majority.md');
+    await follow('backup-and-restore.md', '## Restore');
+  });
+
+  test('Add or replace a node', () => follow('add-a-node.md'));
+
+  test('Incidents', () => follow('incidents.md'));
+
+  test('the data outlives the package', async () => {
+    expect(await operate(`ssh root@10.0.0.3 'apt purge -y metad && ls /var/lib/metad'`)).toContain('log.db');
+  });
+});
