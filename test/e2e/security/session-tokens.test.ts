@@ -26,7 +26,8 @@ test('every node accepts the tokens of every other one, also without a majority'
   await cluster.form(3);
   await cluster.manage(1, 'PUT', '/v1/data', { secret: 'x' });
   await cluster.manage(1, 'PUT', '/v1/rule', { [CLIENT]: [{ path: '/', mode: 1 }] });
-  expect((await askToken(1)).status).toBe(405);
+  const early = await askToken(1);
+  expect(early.status).toBe(200);
   const switched = await cluster.manage(2, 'PUT', '/v1/sessions', { default: 'required' });
   expect(switched.status, switched.text).toBe(200);
   await cluster.converged();
@@ -34,13 +35,14 @@ test('every node accepts the tokens of every other one, also without a majority'
   const tokens = await Promise.all(cluster.ids.map(async (id) => (await askToken(id)).text));
   for (const id of cluster.ids) {
     expect(await statusOf(id)).toBe(401);
+    expect(await statusOf(id, early.text)).toBe(401);
     for (const token of tokens) {
       expect(await statusOf(id, token)).toBe(200);
       expect(await statusOf(id, token, '192.0.2.8')).toBe(401);
     }
   }
   const { text } = await cluster.manage(1, 'GET', '/metrics');
-  expect(text).toMatch(/^metad_reads_without_token_total\{mode="required"\} 4$/m);
+  expect(text).toMatch(/^metad_reads_without_token_total\{mode="required"\} 5$/m);
 
   const alone = await cluster.leader();
   await cluster.kill9(...cluster.ids.filter((id) => id !== alone));
