@@ -80,7 +80,7 @@ describe('each alert', () => {
   });
 });
 
-test('a wait is no slow read, whichever port it uses', async () => {
+test('a wait is not a slow read, whichever port it uses', async () => {
   const { etag = '' } = (await cluster.manage(1, 'GET', '/v1/data')).headers;
   const { metadata, manage } = cluster.node(1).ports;
   const leaving = new AbortController();

@@ -17,7 +17,7 @@ function isRecord(value: BigJson): value is { readonly [name: string]: BigJson }
   return value !== null && typeof value === 'object' && !Array.isArray(value);
 }
 
-/** What members of release 0.1.0 don't report. */
+/** The fields that members of release 0.1.0 don't report. */
 const FIRST_RELEASE = {
   version: null,
   release: '0.1.0',

@@ -84,7 +84,7 @@ const lastResults = new WeakMap<ClientProfile, { readonly path: string; readonly
 
 function findSharedPath(profile: ClientProfile, path: string): string | null {
   const { access, mapping } = profile;
-  // The root also shows `/self`, which is different for each client. Files for cloud-init are no data.
+  // The root also shows `/self`, which is different for each client. Files for cloud-init are not in the data tree.
   if (access === null || path === ROOT || seedPath(profile, path) !== path) return null;
   const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
   if (mapped !== null && mapped.type !== 'key') return null;
