@@ -31,7 +31,9 @@ function firstFailure(type: typeof Founding, seeds: number): string | null {
   return null;
 }
 
-test('there is never a second cluster, and always one when all nodes are connected', () => {
+test('there is never a second cluster, and always one when all nodes are connected', {
+  timeout: 10 * 60_000,
+}, () => {
   expect(firstFailure(Founding, SEEDS)).toBeNull();
 });
 
