@@ -209,6 +209,12 @@ describe('the sources', () => {
     );
   });
 
+  test('exit only through exitNow, because process.exit can hang', () => {
+    expect(hits(all, /\bprocess\.exit\b/g)).toEqual([
+      'packages/cluster-api/src/process/exit.ts: process.exit',
+    ]);
+  });
+
   test('contain no tests', () => {
     expect(all.filter(({ path }) => /\.(test|spec)\./.test(path)).map(({ path }) => path)).toEqual([]);
   });

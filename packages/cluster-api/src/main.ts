@@ -11,6 +11,7 @@ import { ListenError } from './http/server-port.ts';
 import { QuarantineError } from './identity/data-directory.ts';
 import { describeNode } from './identity/describe-node.ts';
 import { IdentityError } from './identity/identity.ts';
+import { exitNow } from './process/exit.ts';
 import { watchFiles } from './process/file-watch.ts';
 import { createLogger } from './process/logger.ts';
 import { PACKAGE_VERSION, saveCompiledCodeSoon } from './process/program.ts';
@@ -148,7 +149,7 @@ function onFirstSignal(stop: (signal: NodeJS.Signals) => Promise<void>): void {
 function endProcess(logger: Logger, error: unknown): never {
   if (EXPECTED_ERRORS.some((kind) => error instanceof kind)) logger.fatal(reasonOf(error));
   else logger.fatal({ err: error }, reasonOf(error));
-  process.exit(FAILED_EXIT_CODE);
+  exitNow(FAILED_EXIT_CODE);
 }
 
 await main(process.argv.slice(2));

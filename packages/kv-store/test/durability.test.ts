@@ -9,6 +9,9 @@ import { Store } from '../src/store.ts';
 import { childScript, compactingScript, movingScript } from './child.ts';
 import { temporaryDirectory } from './fixtures.ts';
 
+/** With V8's threads, `process.exit` can hang: https://github.com/nodejs/node/issues/54918. */
+const RUN_SCRIPT = [process.execPath, '--single-threaded', '--input-type=module', '-e'];
+
 test.each([
   ['log.db', LOG_FORMAT, LOG_CONNECTION, 'UPDATE hard_state SET term = 1'],
   ['state.db', STATE_FORMAT, STATE_CONNECTION, 'UPDATE state SET version = 1'],
@@ -28,7 +31,7 @@ const canTrace = spawnSync('strace', ['-o', '/dev/null', 'true']).status === 0;
 function countSyncs(batches: number, size: number, mode = 'synced'): number {
   const directory = temporaryDirectory();
   const trace = join(directory, 'trace');
-  const node = [process.execPath, '--input-type=module', '-e', childScript];
+  const node = [...RUN_SCRIPT, childScript];
   const traced = ['-f', '-qq', '-e', 'trace=fsync,fdatasync', '-o', trace, ...node];
   const child = spawnSync('strace', [...traced, join(directory, 'data'), `${batches}`, `${size}`, mode]);
   expect(child.stderr.toString()).toBe('');
@@ -55,9 +58,7 @@ test.skipIf(!canTrace)(
     const data = join(directory, 'data');
     const trace = join(directory, 'trace');
     const script = (lines: string) => [
-      process.execPath,
-      '--input-type=module',
-      '-e',
+      ...RUN_SCRIPT,
       `import { Store } from '${new URL('../src/index.ts', import.meta.url).href}';
      const store = Store.open('${data}'); ${lines}; process.kill(process.pid, 'SIGKILL');`,
     ];
@@ -77,14 +78,7 @@ test.skipIf(!canTrace)(
 function tracedSyncs(mode: 'compacting' | 'plain'): string[] {
   const directory = temporaryDirectory();
   const trace = join(directory, 'trace');
-  const node = [
-    process.execPath,
-    '--input-type=module',
-    '-e',
-    compactingScript,
-    join(directory, 'data'),
-    mode,
-  ];
+  const node = [...RUN_SCRIPT, compactingScript, join(directory, 'data'), mode];
   const traced = ['-f', '-qq', '-y', '-e', 'trace=fsync,fdatasync', '-o', trace];
   const child = spawnSync('strace', [...traced, ...node]);
   expect(child.stderr.toString()).toBe('');
@@ -108,7 +102,7 @@ test.skipIf(!canTrace)(
 
 test.each(['log', 'state'])('an error in a checkpoint of the %s is thrown, and is final', (moved) => {
   const limited = `trap '' XFSZ; ulimit -f 1000; exec "$@"`;
-  const node = [process.execPath, '--input-type=module', '-e', movingScript, temporaryDirectory(), moved];
+  const node = [...RUN_SCRIPT, movingScript, temporaryDirectory(), moved];
   const child = spawnSync('sh', ['-c', limited, 'sh', ...node]);
   expect(child.status).toBe(3);
   expect(child.stdout.toString().trim().split('\n')).toEqual([
@@ -120,7 +114,7 @@ test.each(['log', 'state'])('an error in a checkpoint of the %s is thrown, and i
 test('a write beyond the maximum file size is a final error, and loses no acknowledged entry', () => {
   const directory = temporaryDirectory();
   const limited = `trap '' XFSZ; ulimit -f 500; exec "$@"`;
-  const node = [process.execPath, '--input-type=module', '-e', childScript, directory, '100000', '5'];
+  const node = [...RUN_SCRIPT, childScript, directory, '100000', '5'];
   const child = spawnSync('sh', ['-c', limited, 'sh', ...node]);
   const lines = child.stdout.toString().trim().split('\n');
   expect(child.status).toBe(3);

@@ -4,6 +4,7 @@
 // Its argument is a job as JSON (see `Job` in ../cells.mjs). Prints its result as JSON.
 
 import net from 'node:net';
+import { exitNow } from '../../../packages/cluster-api/src/process/exit.ts';
 import { compileTemplate, responseLength } from './http-messages.mjs';
 
 const job = JSON.parse(process.argv[2]);
@@ -81,7 +82,7 @@ function report(startedAt) {
   const at = (share) => sorted[Math.min(sampled - 1, Math.floor(sampled * share))] ?? null;
   const latency = { p50Ms: at(0.5), p99Ms: at(0.99) };
   const result = { seconds, perSecond: done / seconds, ...latency, total, failed, firstFailure };
-  process.stdout.write(`${JSON.stringify(result)}\n`, () => process.exit(0));
+  process.stdout.write(`${JSON.stringify(result)}\n`, () => exitNow(0));
 }
 
 for (let number = 0; number < job.connections; number += 1) connect(number);

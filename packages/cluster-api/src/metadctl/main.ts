@@ -1,5 +1,6 @@
 import { StoreError } from '@metad/kv-store';
 import { CommanderError } from 'commander';
+import { exitNow } from '../process/exit.ts';
 import { reasonOf } from '../process/reason.ts';
 import { CommandError, EXIT } from './command/command-error.ts';
 import { buildProgram } from './program.ts';
@@ -27,7 +28,7 @@ async function main(args: readonly string[]): Promise<void> {
 function onOutputError(error: NodeJS.ErrnoException): void {
   if (error.code === 'EPIPE') return;
   process.stderr.write(`metadctl: cannot write the output: ${reasonOf(error)}\n`);
-  process.exit(EXIT.failed);
+  exitNow(EXIT.failed);
 }
 
 /** From now on, a signal no longer ends the process: it aborts the command, which can clean up. */
