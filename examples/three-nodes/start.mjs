@@ -11,7 +11,6 @@ import { once } from 'node:events';
 import { relative } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { exitNow } from '../../packages/cluster-api/src/process/exit.ts';
 import { prepareDataDir } from './data-dir.mjs';
 import { currentLeader, followLeader } from './leader.mjs';
 import { ClusterError, HOST, NodeProcess, planNodes } from './node-process.mjs';
@@ -176,9 +175,9 @@ function shown(path) {
 
 ignoreClosedOutput();
 try {
-  exitNow(await main());
+  process.exit(await main());
 } catch (error) {
   if (error instanceof UsageError) complain(`${error.message}\n\n${USAGE}`);
   else complain(error instanceof ClusterError || error instanceof SampleError ? error.message : error.stack);
-  exitNow(error instanceof UsageError ? 2 : 1);
+  process.exit(error instanceof UsageError ? 2 : 1);
 }

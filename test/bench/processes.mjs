@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { exitNow } from '../../packages/cluster-api/src/process/exit.ts';
 
 // In the checkout, because /tmp is often in memory.
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/', import.meta.url));
@@ -18,7 +17,7 @@ process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 // By default, this signal would skip the listener above.
-process.once('SIGTERM', () => exitNow(1));
+process.once('SIGTERM', () => process.exit(1));
 
 /** Kills all remaining processes, so that they stop writing files. */
 export async function killAll() {

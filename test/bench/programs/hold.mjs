@@ -2,7 +2,6 @@
 // messages, one at a time, and gets one answer to each. See `Holder` in ../holder.mjs.
 
 import net from 'node:net';
-import { exitNow } from '../../../packages/cluster-api/src/process/exit.ts';
 import { clientAddress, responseLength } from './http-messages.mjs';
 
 const NOTHING = Buffer.alloc(0);
@@ -140,4 +139,4 @@ const ACTIONS = { hold, releaseAll, releaseOne, close };
 process.on('message', async ({ type, ...options }) => {
   process.send(await ACTIONS[type](options));
 });
-process.on('disconnect', () => exitNow(0));
+process.on('disconnect', () => process.exit(0));

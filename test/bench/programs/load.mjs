@@ -4,7 +4,6 @@
 // Its argument is a job as JSON (see `Job` in ../cells.mjs). Prints its result as JSON.
 
 import net from 'node:net';
-import { exitNow } from '../../../packages/cluster-api/src/process/exit.ts';
 import { compileTemplate, responseLength } from './http-messages.mjs';
 
 const job = JSON.parse(process.argv[2]);
@@ -27,6 +26,8 @@ const nextRequest = compileTemplate(job.request, job.keys ?? 1);
 function connect(number) {
   const { port } = job.ports[number % job.ports.length];
   const socket = net.connect({ host: '127.0.0.1', port, noDelay: true });
+  // So the process ends by itself after the report. `process.exit` can hang while V8 compiles.
+  socket.unref();
   let sent = 0;
   let sentAt = 0;
   let dueAt = performance.now() + Math.random() * spacingMs;
@@ -82,7 +83,7 @@ function report(startedAt) {
   const at = (share) => sorted[Math.min(sampled - 1, Math.floor(sampled * share))] ?? null;
   const latency = { p50Ms: at(0.5), p99Ms: at(0.99) };
   const result = { seconds, perSecond: done / seconds, ...latency, total, failed, firstFailure };
-  process.stdout.write(`${JSON.stringify(result)}\n`, () => exitNow(0));
+  process.stdout.write(`${JSON.stringify(result)}\n`);
 }
 
 for (let number = 0; number < job.connections; number += 1) connect(number);

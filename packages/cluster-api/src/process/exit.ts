@@ -1,16 +1,24 @@
+import { spawn } from 'node:child_process';
+
+const EXIT_TIMEOUT_MS = 5_000;
+
+/** A program that kills this process, unless its input ends first. That happens when this process is gone. */
+const WATCHDOG = `
+  process.stdin.resume();
+  setTimeout(() => process.kill(${process.pid}, 'SIGKILL'), ${EXIT_TIMEOUT_MS}).unref();
+`;
+
 /**
- * Ends the process with `code`, after the listeners of `exit` have run.
+ * Ends the process with `code`, or by SIGKILL if that takes more than five seconds.
  *
- * `process.exit` alone can hang forever, with all ports open: it waits for the threads of V8, while one of them waits
- * for a garbage collection by the main thread (https://github.com/nodejs/node/issues/54918). So this replaces the
- * process with one that only exits, which makes the kernel end all threads. SIGKILL would lose the code, and the first
- * process of a container can't send it to itself.
+ * `process.exit` waits for other threads, which lets the last lines reach the log. But it can wait forever, with all
+ * ports open: a thread of V8 may itself wait for the main thread (https://github.com/nodejs/node/issues/54918).
  */
 export function exitNow(code: number): never {
-  const { execPath } = process;
-  const env = { ...process.env, NODE_OPTIONS: '' };
-  process.once('exit', () =>
-    process.execve?.(execPath, [execPath, '--eval', `process.exitCode = ${code}`], env),
-  );
-  process.exit(code);
+  try {
+    const env = { ...process.env, NODE_OPTIONS: '' };
+    spawn(process.execPath, ['--eval', WATCHDOG], { env, stdio: ['pipe', 'ignore', 'ignore'] });
+  } finally {
+    process.exit(code);
+  }
 }
