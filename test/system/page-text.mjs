@@ -1,11 +1,17 @@
 // Prints the text of the page in the Chromium that can be debugged on port 9222, each time it changes.
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const [page] = await (await fetch('http://127.0.0.1:9222/json')).json();
+let page;
+while (page === undefined) {
+  await sleep(50);
+  const targets = await (await fetch('http://127.0.0.1:9222/json')).json();
+  page = targets.find(({ type }) => type === 'page');
+}
 const socket = new WebSocket(page.webSocketDebuggerUrl);
 let last = '';
 socket.addEventListener('message', ({ data }) => {
-  const text = JSON.parse(data).result.result.value.replaceAll(/\s+/g, ' ');
+  // A page that is still loading has no text.
+  const text = JSON.parse(data).result?.result.value?.replaceAll(/\s+/g, ' ') ?? '';
   if (text !== last) process.stdout.write(`${text}\n`);
   last = text;
 });
