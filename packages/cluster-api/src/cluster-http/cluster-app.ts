@@ -20,7 +20,7 @@ import type { Snapshots } from '../snapshots/snapshots.ts';
 import { clientNameOf } from '../tls/server.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
-import { type MemberStatusesParts, okOf, readMemberStatuses } from './member-statuses.ts';
+import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
 import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
 import { type BigJson, clusterProblems, metricsAnswer } from './openraft-json.ts';
 import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
@@ -115,7 +115,7 @@ export function nodeTaskDepsOf(parts: TaskParts): NodeTaskDeps {
   return {
     ...parts,
     metrics: () => metricsOf(parts),
-    memberStatuses: () => readMemberStatuses(parts, okOf(metricsOf(parts))),
+    memberStatuses: (own) => readMemberStatuses(parts, own),
     takeSnapshot: () => parts.snapshots.take(),
   };
 }

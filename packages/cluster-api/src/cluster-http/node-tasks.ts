@@ -17,8 +17,8 @@ export type CallExecutor = Pick<CallRouter, 'execute'>;
 export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly router: CallExecutor;
   readonly metrics: () => BigJson;
-  /** Returns the status of each other member that answers. */
-  readonly memberStatuses: () => Promise<readonly BigJson[]>;
+  /** Returns the status of each other member that answers. `own` is the status of this node. */
+  readonly memberStatuses: (own: BigJson) => Promise<readonly BigJson[]>;
   readonly backups: Pick<Backups, 'open'>;
   /** Rejects with a StoreError when none can be taken. */
   readonly takeSnapshot: () => Promise<SnapshotManifest>;
@@ -36,8 +36,10 @@ export async function runNodeTask(
   switch (task.type) {
     case 'status':
       return jsonAnswer(deps.metrics());
-    case 'members':
-      return jsonAnswer({ Ok: [okOf(deps.metrics()), ...(await deps.memberStatuses())] });
+    case 'members': {
+      const own = okOf(deps.metrics());
+      return jsonAnswer({ Ok: [own, ...(await deps.memberStatuses(own))] });
+    }
     case 'call':
       return execute(deps.router, task.call);
     case 'moved': {
