@@ -1,12 +1,11 @@
 // Prints the text of the page in the Chromium that can be debugged on port 9222, each time it changes.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { waitUntil } from '../harness/wait-until.ts';
 
-let page;
-while (page === undefined) {
-  await sleep(50);
+const page = await waitUntil(async () => {
   const targets = await (await fetch('http://127.0.0.1:9222/json')).json();
-  page = targets.find(({ type }) => type === 'page');
-}
+  return targets.find(({ type }) => type === 'page');
+}, 'a page');
 const socket = new WebSocket(page.webSocketDebuggerUrl);
 let last = '';
 socket.addEventListener('message', ({ data }) => {

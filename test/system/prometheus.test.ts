@@ -12,7 +12,7 @@ import { metadctlOk } from '../harness/metadctl.ts';
 import { ScriptProcess } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { install } from './debian.ts';
-import { ROOT } from './shell.ts';
+import { ROOT, sh } from './shell.ts';
 
 // A real Prometheus reads three voters and a learner with the files of examples/monitoring. Only the times are shorter.
 
@@ -133,12 +133,11 @@ describe('Prometheus', () => {
     await startPrometheus();
   });
 
-  test('finds no fault in the metrics, the rules and their tests', () => {
+  test('finds no fault in the metrics, the rules and their tests', async () => {
     for (const id of IDS) {
       const { manage } = cluster.node(id).ports;
       const ask = `curl -sSf -H 'Authorization: Bearer ${TOKEN}' http://127.0.0.1:${manage}/metrics`;
-      const check = `set -o pipefail; ${ask} | promtool check metrics 2>&1`;
-      expect(execFileSync('bash', ['-c', check], { encoding: 'utf8' })).toBe('');
+      expect(await sh(`${ask} | promtool check metrics 2>&1`)).toBe('');
     }
     expect(promtool('test', 'rules', 'metad-alerts.test.yml')).toContain('SUCCESS');
   });
