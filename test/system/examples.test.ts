@@ -76,7 +76,7 @@ describe('the example', () => {
     const change = await start('confd', CLUSTER_IS_UP, 'has been updated');
     expect(await terminals.run('cat /tmp/app.conf')).toContain('# web-1.shop.internal, release 2.4.1\n');
     await terminals.run(change);
-    await terminals.untilSuccess(`grep 'release 3.0.0' /tmp/app.conf`);
+    await terminals.untilSuccess(`grep 'release 3[.]0[.]0$' /tmp/app.conf`);
 
     const [, node] = await waitUntil(
       async () => /:808([012])\b/.exec(await terminals.run('ss -Htn state established')),
@@ -86,6 +86,6 @@ describe('the example', () => {
     await terminals.run(
       'metadctl put /clusters/shop/release 3.1.0 --endpoints 127.0.0.1:9611,127.0.0.1:9612',
     );
-    await terminals.untilSuccess(`grep 'release 3.1.0' /tmp/app.conf`);
+    await terminals.untilSuccess(`grep 'release 3[.]1[.]0$' /tmp/app.conf`);
   });
 });
