@@ -5,6 +5,7 @@ import { debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
 import { Terminals } from './terminals.ts';
+import { printTimeToServe, UNTIL_READY } from './time-to-serve.ts';
 
 // The packages of a release work outside of a checkout. runbooks.test.ts has the Debian package.
 
@@ -43,12 +44,14 @@ test('each package has a checksum', async () => {
 
 test('the archive serves on a minimal Debian', async () => {
   const [unpack = ''] = commandsIn(INSTALL, '## Other Linux systems');
-  await sh(
-    `cp -a ${await debianRoot('bookworm')}/. ${RELEASE}/*-x64.tar.xz ${folder}; cd ${folder}; ${unpack}`,
-  );
-  await sh(`cd ${folder}; mv metad-*-x64 opt/metad`);
+  await sh(`cp -a ${await debianRoot('bookworm')}/. ${RELEASE}/*-x64.tar.xz ${folder}`);
   const programs = `unshare --mount-proc --root ${folder} /opt/metad/bin`;
-  await terminals.start(`${programs}/metad --id 1 --listen :8080`);
+  await printTimeToServe('the archive', async () => {
+    await sh(`cd ${folder}; ${unpack}`);
+    await sh(`cd ${folder}; mv metad-*-x64 opt/metad`);
+    await terminals.start(`${programs}/metad --id 1 --listen :8080`);
+    await terminals.run(UNTIL_READY);
+  });
   await expectService(`${programs}/metadctl`);
 
   const read = (name: string): string => readFileSync(join(folder, 'opt/metad', name), 'utf8');
@@ -70,13 +73,16 @@ test('the archive for arm64 serves in an emulator', async () => {
 
 test("the npm packages serve the README's example, which has types", async () => {
   const commands = commandsIn(INSTALL, '## With npm').join('');
-  await sh(
-    `
+  await printTimeToServe('the npm package', async () => {
+    await sh(
+      `
     cd ${folder}; cp ${RELEASE}/*.tgz .; echo '{"type":"module"}' > package.json
     env -u npm_config_local_prefix npm_config_prefix=${folder} bash -ec "$1"`,
-    commands,
-  );
-  await terminals.start(`cd ${folder}; bin/metad --id 1 --listen :8080`);
+      commands,
+    );
+    await terminals.start(`cd ${folder}; bin/metad --id 1 --listen :8080`);
+    await terminals.run(UNTIL_READY);
+  });
   await expectService(`${folder}/bin/metadctl`);
 
   const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8')) ?? [];
@@ -98,11 +104,21 @@ test('the container image runs as documented', async () => {
   const base = `tar -C ${await debianRoot('bookworm')} -c . | podman import - docker.io/library/debian:12-slim`;
   await sh(`${podman} unshare --mount bash -ec "$1"`, `${base}; cd ${ROOT}; ${build}`);
   const [start = '', status = '', stop = ''] = use.trim().split('\n');
-  const output = await sh(
-    `${podman} unshare --mount --net bash -ec "$1"`,
-    `ip link set lo up
-    trap 'podman rm --force --volumes metad' EXIT
-    ${start}
+  const withContainer = (script: string): Promise<string> =>
+    sh(
+      `${podman} unshare --mount --net bash -ec "$1"`,
+      `ip link set lo up; trap 'podman rm --force --time 0 --volumes metad' EXIT; ${script}`,
+    );
+  await sh(
+    `${podman} unshare --mount bash -ec "$1"`,
+    `podman save -o ${folder}/image.tar metad; podman rmi --all --force`,
+  );
+  await printTimeToServe('the image', () =>
+    withContainer(`podman load -i ${folder}/image.tar; ${start}; ${UNTIL_READY}`),
+  );
+
+  const output = await withContainer(
+    `${start}
     ${status}
     curl --silent --show-error --write-out '%{http_code}\n' http://127.0.0.1:8080/
     stat --format 'user %u' /proc/$(podman inspect --format '{{.State.Pid}}' metad)
@@ -112,6 +128,15 @@ test('the container image runs as documented', async () => {
   );
   expect(output).toMatch(/^1 +127\.0\.0\.1:21001 +leader .*Not found\n404\nuser 65532\n.*exit 0\n/ms);
   console.log(/^size .*/m.exec(output)?.[0]);
+
+  const hanging = `--volume ${ROOT}/test/system:/test:ro --env NODE_OPTIONS=--require=/test/hanging-exit.cjs`;
+  const exitCode = await withContainer(`
+    ${start.replace('--detach', `--detach ${hanging}`)}
+    ${UNTIL_READY}
+    podman kill --signal USR2 metad
+    podman wait metad
+  `);
+  expect(exitCode, 'a node whose exit hangs is killed').toMatch(/^137$/m);
 });
 
 /** Returns the variables with which Podman needs no systemd, and leaves the images of this machine alone. */

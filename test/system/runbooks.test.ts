@@ -2,7 +2,8 @@ import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
 import { commandsIn } from './document.ts';
 import { Machines } from './machines.ts';
-import { RELEASE, sh } from './shell.ts';
+import { RELEASE, ROOT, sh } from './shell.ts';
+import { printTimeToServe, UNTIL_READY } from './time-to-serve.ts';
 
 /** The addresses in the documents. */
 const SERVERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5'];
@@ -57,6 +58,31 @@ describe('the runbooks', () => {
     expect(await onNode(`systemctl restart metad; journalctl -o cat _PID=${pid}`)).toMatch(
       /"stopping".*"node [23] leads".*"stopped"/s,
     );
+  });
+
+  test('a single node serves from the package, and starts again if its exit hangs', async () => {
+    const address = '10.0.0.5';
+    const onServer = (commands: string): Promise<string> =>
+      operate(`ssh root@${address} 'set -e; ${commands}'`);
+    await sh(
+      `install -m 644 ${RELEASE}/*_amd64.deb ${ROOT}/test/system/hanging-exit.cjs ${machines.rootOf(address)}/opt`,
+    );
+    await onServer('systemctl set-environment NODE_OPTIONS=--require=/opt/hanging-exit.cjs');
+    await printTimeToServe('the Debian package', () =>
+      onServer(`
+        apt install -y /opt/metad_*.deb
+        echo id: 1 >> /etc/metad/metad.yaml
+        systemctl enable --now metad
+        ${UNTIL_READY}
+      `),
+    );
+    await onServer('systemctl kill --kill-whom main --signal USR2 metad');
+    await waitUntil(
+      async () =>
+        /a fault for the test.*status=9\/KILL.*metad is up/s.test(await onServer('journalctl --unit metad')),
+      'the reason, the kill and a new start in the log',
+    );
+    await onServer('apt purge -y metad');
   });
 
   test('Monitoring', async () => {
