@@ -1,0 +1,8 @@
+/**
+ * Shared with the other packages of this repository only. Any release may change or remove these exports.
+ *
+ * @internal
+ * @module
+ */
+
+export {};
