@@ -12,6 +12,7 @@ import {
 } from '@metad/kv-store';
 import type { BarrierOutcome, ProposeOutcome, Replica, ReplicaStatus, Result } from '@metad/metad-api';
 import type { NodeTask } from '../cluster-http/operator-routes.ts';
+import { ThreadWatch } from '../process/vitals.ts';
 import type { AppliedVersion } from './applied-version.ts';
 import type { PackedOutcomes, Reloaded, ToConsensus, ToHttp } from './messages.ts';
 import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
@@ -33,6 +34,7 @@ export class ChannelReplica implements Replica {
   readonly #barriers = new Map<number, (outcome: BarrierOutcome) => void>();
   readonly #metrics = new Map<number, (text: string) => void>();
   readonly #tasks = new Map<number, (result: Result | Error) => void>();
+  readonly #watch = new ThreadWatch('consensus', () => this.#post({ type: 'ping' }));
   #openBarrier: Promise<BarrierOutcome> | null = null;
   /** The commands of this turn of the event loop. `#lastProposal` is the id of the last one. */
   #commands: Uint8Array[] = [];
@@ -65,7 +67,14 @@ export class ChannelReplica implements Replica {
   /** Handles a message of the consensus thread. */
   receive(message: ToHttp): void {
     switch (message.type) {
+      case 'ping':
+        this.#post({ type: 'pong' });
+        return;
+      case 'pong':
+        this.#watch.noteAnswer();
+        return;
       case 'stop':
+        this.#watch.stop();
         this.#onStop();
         return;
       case 'applied':

@@ -12,6 +12,7 @@ import { removalMessage } from '../consensus/node-state.ts';
 import { ListenError } from '../http/server-port.ts';
 import type { WriteTrace } from '../metrics/write-trace.ts';
 import type { CallOutcome } from '../peers/wire/call.ts';
+import { ThreadWatch } from '../process/vitals.ts';
 import { AppliedVersion } from './applied-version.ts';
 import type { HttpPorts, HttpThreadData, Reloaded, Serve, ToConsensus } from './messages.ts';
 import { Outbox } from './outbox.ts';
@@ -49,6 +50,7 @@ export class HttpThread {
   readonly #outbox: Outbox;
   readonly #tasks = new Map<number, AbortController>();
   #served: ServedNode | null = null;
+  #watch: ThreadWatch | null = null;
   #opened: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
   #onServing = (): void => undefined;
   #stopping = false;
@@ -69,6 +71,7 @@ export class HttpThread {
     this.#worker.on('error', (error) => this.#fail(error));
     this.#exited = new Promise((resolve) => {
       this.#worker.on('exit', (code) => {
+        this.#watch?.stop();
         if (!this.#stopping) this.#fail(new Error(`the HTTP thread ended with code ${code}`));
         resolve();
       });
@@ -89,6 +92,7 @@ export class HttpThread {
     this.#appliedVersion.set(node.version);
     const serve: Serve = { type: 'serve', stateFile, status: replicaStatus(node) };
     this.#channel.postMessage(serve);
+    this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));
     node.onApplied((batch) => this.#postBatch(batch));
     const postStatus = () => this.#outbox.post({ type: 'status', status: replicaStatus(node) });
     node.onMembership(postStatus);
@@ -141,6 +145,12 @@ export class HttpThread {
     switch (message.type) {
       case 'propose':
         unpackProposals(message.proposals, (id, command) => this.#propose(id, command, message.postedAt));
+        return;
+      case 'ping':
+        this.#channel.postMessage({ type: 'pong' });
+        return;
+      case 'pong':
+        this.#watch?.noteAnswer();
         return;
       case 'watching':
         this.#outbox.flush();

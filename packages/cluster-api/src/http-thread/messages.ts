@@ -18,8 +18,12 @@ export interface Serve {
   readonly status: ReplicaStatus;
 }
 
+/** Each thread answers a `ping` of the other with a `pong`. See ThreadWatch. */
+type Liveness = { readonly type: 'ping' } | { readonly type: 'pong' };
+
 /** HTTP thread → consensus thread. The answer to a request has the same `id`. */
 export type ToConsensus =
+  | Liveness
   | {
       readonly type: 'propose';
       readonly proposals: PackedProposals;
@@ -55,6 +59,7 @@ export interface HttpPorts {
  * it.
  */
 export type ToHttp =
+  | Liveness
   | { readonly type: 'applied'; readonly batch: PackedBatch }
   | { readonly type: 'status'; readonly status: ReplicaStatus }
   /** Outcomes of proposals. `batch` has the changes that were applied before. */

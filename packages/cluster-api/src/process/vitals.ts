@@ -1,0 +1,60 @@
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+
+const PING_INTERVAL_MS = 1_000;
+/** A thread is stuck when a ping is unanswered for this many intervals. */
+const STUCK_INTERVALS = 5;
+
+const watches = new Set<ThreadWatch>();
+const dropped = new BigInt64Array(processMemory('metad.dropped', BigInt64Array.BYTES_PER_ELEMENT));
+
+/** Returns the names of the threads that don't answer this one. In the main thread, that can be `http`. */
+export function stuckThreads(): string[] {
+  return [...watches].filter((watch) => watch.isStuck).map((watch) => watch.name);
+}
+
+/** Returns how many log lines all threads have dropped since the process started. */
+export function droppedLogLines(): number {
+  return Number(Atomics.load(dropped, 0));
+}
+
+export function countDroppedLogLines(lines: number): void {
+  Atomics.add(dropped, 0, BigInt(lines));
+}
+
+/** Returns memory that this thread shares with all threads that it starts later. */
+export function processMemory(name: string, bytes: number): SharedArrayBuffer {
+  const inherited = getEnvironmentData(name);
+  if (inherited instanceof SharedArrayBuffer) return inherited;
+  const memory = new SharedArrayBuffer(bytes);
+  setEnvironmentData(name, memory);
+  return memory;
+}
+
+/** Pings another thread. It counts intervals instead of reading a clock, so a pause of the whole process raises no alarm. */
+export class ThreadWatch {
+  readonly name: string;
+  readonly #timer: NodeJS.Timeout;
+  #silentIntervals = 0;
+
+  constructor(name: string, ping: () => void) {
+    this.name = name;
+    this.#timer = setInterval(() => {
+      this.#silentIntervals += 1;
+      if (this.#silentIntervals === 1) ping();
+    }, PING_INTERVAL_MS).unref();
+    watches.add(this);
+  }
+
+  get isStuck(): boolean {
+    return this.#silentIntervals > STUCK_INTERVALS;
+  }
+
+  noteAnswer(): void {
+    this.#silentIntervals = 0;
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    watches.delete(this);
+  }
+}
