@@ -13,6 +13,7 @@ import {
   readOpenFilesLimit,
   waitersWithin,
 } from './connection-limits.ts';
+import { findExposures, GUARDED_PORTS, type GuardedPort } from './exposures.ts';
 import type { NodeConfig, Start } from './node-config.ts';
 import { describeOpenDirectory, isStrongToken, readTokens, TOKEN_FILES } from './secrets.ts';
 import type { Settings } from './settings.ts';
@@ -58,24 +59,13 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   const clusterTokens = readTokens(check, 'cluster_token');
   const manageTokens = readTokens(check, 'manage_token');
   const tls = readTls(check, clusterTokens.length > 0);
-  checkExposure(check, 'cluster', clusterNeeds(check, clusterTokens, tls));
-  checkExposure(check, 'manage', manageNeeds(check, manageTokens, tls));
   const start = chooseStart(check);
   const advertiseCluster = chooseAdvertised(check, start);
   const restore = chooseRestore(check, advertiseCluster);
-  return {
-    errors,
-    warnings,
-    config: nodeConfig(settings, {
-      connections,
-      start,
-      restore,
-      advertiseCluster,
-      clusterTokens,
-      manageTokens,
-      tls,
-    }),
-  };
+  const derived = { connections, start, restore, advertiseCluster, clusterTokens, manageTokens, tls };
+  const config = nodeConfig(settings, derived);
+  for (const port of GUARDED_PORTS) checkExposure(check, port, config);
+  return { errors, warnings, config };
 }
 
 const MIN_HEARTBEATS_PER_ELECTION = 5;
@@ -173,13 +163,16 @@ function checkOpenFiles({ settings, named, warn }: Check): ConnectionLimits {
 }
 
 /** A port that other machines can reach needs a token and TLS. With `insecure` this is only a warning. */
-function checkExposure(
-  { settings, named, fail, warn }: Check,
-  port: 'cluster' | 'manage',
-  needs: string[],
-): void {
+function checkExposure(check: Check, port: GuardedPort, config: NodeConfig): void {
+  const { settings, named, fail, warn } = check;
   const name = `listen_${port}` as const;
-  if (isLoopback(settings[name]) || needs.length === 0) return;
+  const needs = (port === 'cluster' ? clusterNeeds : manageNeeds)(check, config[`${port}Tokens`], config.tls);
+  if (isLoopback(settings[name]) || needs.length === 0) {
+    // A token file that can't be used is already reported as an error.
+    if (settings[`${port}_token_file`] !== null && config[`${port}Tokens`].length === 0) return;
+    for (const { fault, remedy } of findExposures(config, { ports: [port] })) warn(`${fault}; ${remedy}`);
+    return;
+  }
   const reached = `${named(name)}: other machines can reach ${formatAddress(settings[name])}`;
   if (settings.insecure) warn(`${reached} without ${needs.join(' and ')}`);
   else fail(`${reached}; set ${needs.join(' and ')}, listen on 127.0.0.1, or allow this with insecure`);
