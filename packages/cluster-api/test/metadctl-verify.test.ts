@@ -45,27 +45,30 @@ function backup(name: string, writes: number, sql = ''): string {
   return file;
 }
 
-function lines(...files: readonly string[]): string {
+async function lines(...files: readonly string[]): Promise<string> {
   const printed: string[] = [];
-  verify(files, (text) => printed.push(text));
+  await verify(files, {
+    print: (text) => printed.push(text),
+    interruption: () => new AbortController().signal,
+  });
   return printed.join('\n');
 }
 
-test('backups of equal nodes are equal', () => {
-  const output = lines(backup('one', 3), backup('two', 3), backup('three', 3));
+test('backups of equal nodes are equal', async () => {
+  const output = await lines(backup('one', 3), backup('two', 3), backup('three', 3));
   expect(output).toContain('all 3 backups have the same data');
   expect(new Set(output.match(/content +\w{64}/g)).size).toBe(1);
 });
 
-test('a value that was edited in one database is found', () => {
+test('a value that was edited in one database is found', async () => {
   const edit = "UPDATE data SET value = 'edited' WHERE path = '/a/2'";
-  expect(() => lines(backup('one', 3), backup('two', 3, edit))).toThrow(
+  await expect(lines(backup('one', 3), backup('two', 3, edit))).rejects.toThrow(
     /one and \S+two differ in their content, although both are at index 3 of term 1/,
   );
 });
 
-test('backups at different log indexes cannot be compared', () => {
-  expect(() => lines(backup('one', 3), backup('two', 4))).toThrow(
+test('backups at different log indexes cannot be compared', async () => {
+  await expect(lines(backup('one', 3), backup('two', 4))).rejects.toThrow(
     /index 3 .*index 4 .*while no client writes/,
   );
 });

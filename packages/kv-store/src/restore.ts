@@ -15,7 +15,13 @@ import { DROP_MANIFEST, STATE_FORMAT } from './apply/state-schema.ts';
 import { type Version, version } from './commands/version.ts';
 import { stateFileName } from './data-directory.ts';
 import { openForWriting } from './files/database.ts';
-import { copyPrivately, createDirectory, syncDirectory, syncFile } from './files/durable-file.ts';
+import {
+  copyPrivately,
+  createDirectory,
+  removeDatabase,
+  syncDirectory,
+  syncFile,
+} from './files/durable-file.ts';
 import { decoding, namingFile, StoreError } from './files/store-error.ts';
 import { LogStore } from './log/log-store.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
@@ -63,18 +69,31 @@ export function restoreBackup(plan: RestorePlan): {
     const advice = 'a restore does not replace data; choose another directory, or remove it';
     throw new StoreError('io', `${dataDir} holds ${found} of a node: ${advice}`);
   }
-  const stateGeneration = 2;
-  const position = writeState(join(dataDir, stateFileName(stateGeneration)), plan);
+  try {
+    return { backup, version: writeFiles(dataDir, plan) };
+  } catch (error) {
+    // Unfinished files would make the next attempt fail too. Locked ones belong to a node that has started meanwhile.
+    const isLocked = error instanceof StoreError && error.code === 'locked';
+    const state = stateFileName(STATE_GENERATION);
+    if (!isLocked) for (const name of ['log.db', state, `${state}.part`]) removeDatabase(join(dataDir, name));
+    throw error;
+  }
+}
+
+const STATE_GENERATION = 2;
+
+function writeFiles(dataDir: string, plan: RestorePlan): Version {
+  const position = writeState(join(dataDir, stateFileName(STATE_GENERATION)), plan);
   const log = LogStore.open(join(dataDir, 'log.db'));
   try {
     const { applied } = position;
     const hardState = { term: applied.term, votedFor: applied.leader, committed: applied.index };
     const batch = { entries: [], hardState, sync: true };
-    log.restore(batch, { last: applied, stateGeneration }, plan.identity);
+    log.restore(batch, { last: applied, stateGeneration: STATE_GENERATION }, plan.identity);
   } finally {
     log.close();
   }
-  return { backup, version: position.version };
+  return position.version;
 }
 
 /** Copies the rows, with the position of a new cluster's first entry. The file gets its name once it is synced. */

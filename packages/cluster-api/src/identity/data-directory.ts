@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
+import { type BackupInput, withBackupFile } from '../backup-streams/backup-input.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { replaceAdvice } from '../peers/handshake/repair-advice.ts';
 import { writeDurably } from '../process/text-file.ts';
@@ -61,19 +62,35 @@ export interface Restored {
   readonly cluster: string;
 }
 
-/**
- * Creates the data directory of a new cluster with one node from a backup. The cluster and the node get new ids, so the
- * nodes of the old cluster refuse this node. Blocks the thread. Throws a StoreError.
- */
-export function restoreCluster(options: {
-  readonly backup: string;
+export const ONE_RESTORE_ADVICE = [
+  'Restore on this node only: each restore makes a separate cluster.',
+  'Start the other nodes with empty data directories and --standby, then run metadctl member add for each.',
+];
+
+interface RestoredNode {
   readonly dataDir: string;
   readonly node: NodeId;
   /** `HOST:PORT` at which other nodes will reach this node. */
   readonly addr: string;
-}): Restored {
-  const { backup, dataDir, node, addr } = options;
-  refuseExistingData(dataDir);
+}
+
+/** Restores a backup from a file or a pipe. A refused backup leaves nothing behind. Rejects with a StoreError. */
+export async function restoreFrom(
+  input: Omit<BackupInput, 'parent'>,
+  target: RestoredNode,
+): Promise<Restored> {
+  refuseExistingData(target.dataDir);
+  // A temporary copy goes to the disk of the data: TMPDIR may be small or read-only.
+  let parent = resolve(target.dataDir);
+  while (!existsSync(parent)) parent = dirname(parent);
+  return await withBackupFile({ ...input, parent }, (backup) => restoreCluster(backup, target));
+}
+
+/**
+ * Creates the data directory of a new cluster with one node from a backup. The cluster and the node get new ids, so the
+ * nodes of the old cluster refuse this node. Blocks the thread. Throws a StoreError.
+ */
+function restoreCluster(backup: string, { dataDir, node, addr }: RestoredNode): Restored {
   const identity = { node, instance: randomUUID(), cluster: randomUUID() };
   const nodes = new Map([[node, { addr, instance: identity.instance }]]);
   const restored = restoreBackup({ backup, dataDir, identity, membership: { configs: [[node]], nodes } });
@@ -91,6 +108,8 @@ export function refuseExistingData(dataDir: string): void {
 export function restoreIfAsked({ restore, dataDir, id }: NodeConfig, logger: Logger): void {
   if (restore === null) return;
   const { file, addr } = restore;
-  const { version, cluster, backup } = restoreCluster({ backup: file, dataDir, node: id, addr });
+  refuseExistingData(dataDir);
+  const { version, cluster, backup } = restoreCluster(file, { dataDir, node: id, addr });
   logger.info({ cluster, version, backup: backup.version }, `restored ${file} to a new cluster`);
+  logger.info(ONE_RESTORE_ADVICE.join(' '));
 }

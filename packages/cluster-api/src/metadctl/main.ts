@@ -8,10 +8,14 @@ import { buildProgram } from './program.ts';
 /** The `metadctl` command. See {@link EXIT} for its exit codes. */
 async function main(args: readonly string[]): Promise<void> {
   const interrupt = new AbortController();
+  let signal: AbortSignal | undefined;
   process.stdout.on('error', onOutputError);
   const program = buildProgram({
     print: (text) => process.stdout.write(`${text}\n`),
-    interruption: () => onSignal(interrupt),
+    interruption: () => {
+      signal ??= onSignal(interrupt);
+      return signal;
+    },
   });
   try {
     const end = args.indexOf('--');
@@ -33,7 +37,7 @@ function onOutputError(error: NodeJS.ErrnoException): void {
 
 /** From now on, a signal no longer ends the process: it aborts the command, which can clean up. */
 function onSignal(interrupt: AbortController): AbortSignal {
-  for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => interrupt.abort());
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => interrupt.abort());
   return interrupt.signal;
 }
 

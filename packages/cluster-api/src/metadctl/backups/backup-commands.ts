@@ -2,7 +2,8 @@ import { Command, Option } from 'commander';
 import { SETTINGS } from '../../config/settings.ts';
 import { flagOf } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { backUp, restore } from './backup.ts';
+import { backUp } from './backup.ts';
+import { type RestoreFlags, restore } from './restore.ts';
 import { verify } from './verify.ts';
 
 /** The commands that take, check and restore backups. */
@@ -11,8 +12,8 @@ export function backupCommands(options: ProgramOptions): Command[] {
 }
 
 function backupCommand(options: ProgramOptions): Command {
-  return manageCommand('backup', 'Back up a running cluster to a file.')
-    .argument('<file>', 'File to write the backup to')
+  return manageCommand('backup', 'Back up a running cluster to a file or a pipe.')
+    .argument('<file>', 'File to write the backup to, or - for standard output')
     .option('--force', 'Replace the file if it exists')
     .option('--local', 'Save the state of this node as it is. This works without a majority')
     .action((file: string, { force = false, local = false }: BackupFlags, command: Command) =>
@@ -27,10 +28,10 @@ interface BackupFlags {
   readonly local?: boolean;
 }
 
-function restoreCommand({ print }: ProgramOptions): Command {
+function restoreCommand(options: ProgramOptions): Command {
   return new Command('restore')
     .description('Create the data directory of a new cluster from a backup.')
-    .argument('<file>', 'The backup to restore')
+    .argument('<file>', 'The backup, plain or gzipped, or - for standard input')
     .requiredOption('--data_dir <path>', 'Data directory to create', flagOf(SETTINGS.shape.data_dir))
     .addOption(
       new Option('--id <id>', 'Number of the new node').argParser(flagOf(SETTINGS.shape.id)).default(1),
@@ -40,18 +41,18 @@ function restoreCommand({ print }: ProgramOptions): Command {
         .argParser(flagOf(SETTINGS.shape.advertise_cluster))
         .default(DEFAULT_ADDRESS, DEFAULT_ADDRESS),
     )
-    .action((file: string, flags) => restore({ backup: file, ...flags, print }))
+    .action((file: string, flags: RestoreFlags) => restore(file, flags, options))
     .addHelpText('after', `${RESTORE_NOTES}\n${EXIT_CODES}`);
 }
 
-function verifyCommand({ print }: ProgramOptions): Command {
+function verifyCommand(options: ProgramOptions): Command {
   return new Command('verify')
     .description('Check a backup, or the data directory of a stopped node.')
     .argument(
       '<file|dir...>',
       'One or several backups, or one data directory. Several backups are also compared',
     )
-    .action((paths: readonly string[]) => verify(paths, print))
+    .action((paths: readonly string[]) => verify(paths, options))
     .addHelpText('after', `${VERIFY_NOTES}\n${EXIT_CODES}`);
 }
 
@@ -60,13 +61,17 @@ const DEFAULT_ADDRESS = '127.0.0.1:21001';
 const EXIT_CODES = 'Exit code: 0 on success, 1 on failure, 2 for invalid arguments.';
 
 const VERIFY_NOTES = `
-The command fails when data is damaged, or when backups differ.
+The command fails when data is damaged, or when backups differ. A backup may be
+gzipped. Pass - to read one from standard input.
 
 To check that all nodes have the same data, back up each node with --local while
 no client writes. Then verify these backups together.
 `;
 
 const RESTORE_NOTES = `
+Restore on one node only: each restore makes a separate cluster. Start the other
+nodes with empty data directories and --standby, then run metadctl member add.
+
 The new cluster has one node. Nodes of the old cluster can't join it by mistake.
 Its versions are higher than before, so clients can continue to wait for
 changes. Existing data is never replaced.

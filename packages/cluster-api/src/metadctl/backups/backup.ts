@@ -1,16 +1,19 @@
-import { existsSync, renameSync } from 'node:fs';
+import { createReadStream, renameSync, statSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { isatty } from 'node:tty';
 import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
 import type { ManagedCluster } from '@metad/metad-api/client';
-import type { NodeId } from '@metad/raft-core';
-import { restoreCluster } from '../../identity/data-directory.ts';
+import { isStream, openOutput, writerOf } from '../../backup-streams/descriptors.ts';
+import { withTemporaryCopy } from '../../backup-streams/temporary-copy.ts';
 import { reasonOf } from '../../process/reason.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
 import { backupLines, formatBytes } from '../command/describe.ts';
 
 export interface BackUpOptions {
+  /** A file or a pipe. `-` is standard output. */
   readonly file: string;
   /** Whether to replace an existing file. */
   readonly replaces: boolean;
@@ -20,19 +23,58 @@ export interface BackUpOptions {
   readonly print: (text: string) => void;
 }
 
-/** Downloads a backup and verifies it. On failure, `file` is unchanged. */
-export async function backUp(
-  cluster: ManagedCluster,
+type BackupSource = Pick<ManagedCluster, 'backup'>;
+
+/** Downloads a backup and verifies it. If that fails, a file is unchanged and a pipe gets no data. */
+export async function backUp(cluster: BackupSource, options: BackUpOptions): Promise<void> {
+  const isPiped = await inFile(options.file, () => isStream(options.file));
+  await (isPiped ? backUpToStream : backUpToFile)(cluster, options);
+}
+
+async function backUpToFile(
+  cluster: BackupSource,
   { file, replaces, local, signal, print }: BackUpOptions,
 ): Promise<void> {
-  if (!replaces && existsSync(file)) {
+  const found = statSync(file, { throwIfNoEntry: false });
+  if (found && !found.isFile())
+    throw new CommandError(`${file} is neither a file nor a pipe; choose another name`);
+  if (found && !replaces) {
     throw new CommandError(`${file} exists; choose another name, or use --force to replace it`);
   }
   const started = performance.now();
   const manifest = await store(await cluster.backup({ local, signal }), file);
-  const seconds = ((performance.now() - started) / 1000).toFixed(1);
-  print(`wrote ${file}: ${formatBytes(manifest.bytes)} in ${seconds} s, verified`);
+  print(summary(file, manifest, started));
   print(backupLines(file, manifest));
+}
+
+/** The temporary copy can be verified, and a slow reader does not hold up the node. */
+async function backUpToStream(cluster: BackupSource, { file, local, signal }: BackUpOptions): Promise<void> {
+  const name = file === '-' ? 'standard output' : file;
+  // Opened first, so that the reader of a FIFO sees its end if the download fails.
+  const fd = await inFile(name, () => openOutput(file, signal));
+  if (isatty(fd)) {
+    const advice = 'redirect it, as in metadctl backup - | gzip > metad.backup.gz';
+    throw new CommandError(`${name} is a terminal, and a backup is binary; ${advice}`, EXIT.usage);
+  }
+  const output = await inFile(name, () => writerOf(fd));
+  const started = performance.now();
+  try {
+    await withTemporaryCopy({ name: 'the downloaded backup' }, async (part) => {
+      const body = await cluster.backup({ local, signal });
+      await download(body, { part, handle: await inFile(part, () => create(part)) });
+      const manifest = verifyBackup(part);
+      await inFile(name, () => pipeline(createReadStream(part), output, { signal }));
+      // Standard output may carry the backup, also through a process substitution.
+      process.stderr.write(`${summary(name, manifest, started)}\n${backupLines(part, manifest)}\n`);
+    });
+  } finally {
+    output.destroy();
+  }
+}
+
+function summary(name: string, { bytes }: SnapshotManifest, startedMs: number): string {
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+  return `wrote ${name}: ${formatBytes(bytes)} in ${seconds} s, verified`;
 }
 
 async function store(body: Readable, file: string): Promise<SnapshotManifest> {
@@ -91,26 +133,10 @@ async function sync(directory: string): Promise<void> {
 }
 
 /** Turns an error of the file system into a CommandError. */
-async function inFile<T>(file: string, action: () => Promise<T>): Promise<T> {
+async function inFile<T>(file: string, action: () => T | Promise<T>): Promise<T> {
   try {
     return await action();
   } catch (error) {
     throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
   }
-}
-
-export interface RestoreOptions {
-  readonly backup: string;
-  readonly data_dir: string;
-  readonly id: NodeId;
-  readonly advertise_cluster: string;
-  readonly print: (text: string) => void;
-}
-
-/** Creates a data directory from a backup and prints the next step. Throws a StoreError. */
-export function restore({ backup, data_dir, id, advertise_cluster, print }: RestoreOptions): void {
-  const restored = restoreCluster({ backup, dataDir: data_dir, node: id, addr: advertise_cluster });
-  print(`restored ${backup} (version ${restored.backup.version}) to ${data_dir}`);
-  print(`  new cluster ${restored.cluster} with node ${id}, at version ${restored.version}`);
-  print(`  to start it: metad --id ${id} --data_dir ${data_dir} --listen_cluster ${advertise_cluster}`);
 }

@@ -1,8 +1,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { type SnapshotManifest, StoreError, verifyBackup, verifyDataDirectory } from '@metad/kv-store';
 import type { InitialState } from '@metad/raft-core';
+import { inputName, withBackupFile } from '../../backup-streams/backup-input.ts';
 import { QuarantineError, refuseQuarantined } from '../../identity/data-directory.ts';
-import { CommandError } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
 import {
   backupLines,
   contentDigest,
@@ -12,15 +13,23 @@ import {
   formatMembers,
   table,
 } from '../command/describe.ts';
+import type { ProgramOptions } from '../command/manage-command.ts';
 
 /**
  * Reads backups or one data directory completely, and prints what they contain. Several backups must be of the same cluster
  * at the same log index: then all nodes must have the same data. Throws an error for damaged or different data.
  */
-export function verify(paths: readonly string[], print: (text: string) => void): void {
+export async function verify(
+  paths: readonly string[],
+  { print, interruption }: ProgramOptions,
+): Promise<void> {
+  if (paths.indexOf('-') !== paths.lastIndexOf('-'))
+    throw new CommandError('standard input holds one backup; pass - only once', EXIT.usage);
   const backups: VerifiedBackup[] = [];
   for (const path of paths) {
-    if (!isDirectory(path)) backups.push(verifyFile(path, print));
+    const check = (file: string) =>
+      verifyFile(file, { name: inputName(path), isCompared: paths.length > 1, print });
+    if (!isDirectory(path)) backups.push(await withBackupFile({ path, interruption }, check));
     else if (paths.length === 1) verifyDirectory(path, print);
     else
       throw new CommandError(`${path} is a directory; verify it alone, because only backups can be compared`);
@@ -32,15 +41,22 @@ export function verify(paths: readonly string[], print: (text: string) => void):
 }
 
 interface VerifiedBackup {
-  readonly path: string;
+  readonly name: string;
   readonly manifest: SnapshotManifest;
+  /** See `contentDigest`. Null: there is no other backup to compare with. */
+  readonly content: string | null;
 }
 
-function verifyFile(path: string, print: (text: string) => void): VerifiedBackup {
-  const manifest = verifyBackup(path);
-  print(`${path} is intact: a backup of ${formatBytes(manifest.bytes)}`);
-  print(backupLines(path, manifest));
-  return { path, manifest };
+interface FileReport extends Pick<ProgramOptions, 'print'> {
+  readonly name: string;
+  readonly isCompared: boolean;
+}
+
+function verifyFile(file: string, { name, isCompared, print }: FileReport): VerifiedBackup {
+  const manifest = verifyBackup(file);
+  print(`${name} is intact: a backup of ${formatBytes(manifest.bytes)}`);
+  print(backupLines(file, manifest));
+  return { name, manifest, content: isCompared ? contentDigest(file) : null };
 }
 
 function expectEqual(one: VerifiedBackup, other: VerifiedBackup): void {
@@ -48,17 +64,17 @@ function expectEqual(one: VerifiedBackup, other: VerifiedBackup): void {
     `${formatLogId(manifest.meta.last)} of cluster ${manifest.cluster ?? 'unknown'}`;
   if (position(one) !== position(other)) {
     throw new CommandError(
-      `cannot compare ${one.path} at ${position(one)} with ${other.path} at ${position(other)}; ` +
+      `cannot compare ${one.name} at ${position(one)} with ${other.name} at ${position(other)}; ` +
         'take both backups again while no client writes',
     );
   }
   if (one.manifest.digest !== other.manifest.digest) throw difference(one, other, 'their digests');
-  if (contentDigest(one.path) !== contentDigest(other.path)) throw difference(one, other, 'their content');
+  if (one.content !== other.content) throw difference(one, other, 'their content');
 }
 
 function difference(one: VerifiedBackup, other: VerifiedBackup, where: string): CommandError {
   return new CommandError(
-    `${one.path} and ${other.path} differ in ${where}, although both are at ${formatLogId(one.manifest.meta.last)}; ` +
+    `${one.name} and ${other.name} differ in ${where}, although both are at ${formatLogId(one.manifest.meta.last)}; ` +
       'compare them with the backup of a third node, and rebuild the node that is wrong',
   );
 }
@@ -103,5 +119,5 @@ function readDirectory(path: string): ReturnType<typeof verifyDataDirectory> {
 
 /** Returns false for a missing path. The attempt to read it as a backup reports the error. */
 function isDirectory(path: string): boolean {
-  return existsSync(path) && statSync(path).isDirectory();
+  return path !== '-' && existsSync(path) && statSync(path).isDirectory();
 }

@@ -13,8 +13,8 @@ export interface ProgramOptions {
   /** Writes one or several lines to standard output. */
   readonly print: (text: string) => void;
   /**
-   * Returns a signal that is aborted when the user interrupts the command. Only commands that send requests need it, to
-   * clean up. An interrupt simply ends the others.
+   * Returns a signal that is aborted when the user interrupts the command. Only commands that send requests or make
+   * temporary files need it, to clean up. An interrupt simply ends the others.
    */
   readonly interruption: () => AbortSignal;
 }

@@ -1,0 +1,90 @@
+import { pipeline, Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { StoreError } from '@metad/kv-store';
+
+type Chunks = AsyncIterable<Buffer>;
+
+/** Enough to recognize each format. */
+export const HEAD_BYTES = 512;
+
+const SQLITE_MAGIC = 'SQLite format 3\0';
+const SQLITE_HEADER = { bytes: 100, pageSizeAt: 16, pageCountAt: 28 };
+
+/** Compressions and archives, their magic numbers in hex, and the commands that unpack them to standard output. */
+const PACKINGS = [
+  { format: 'gzip', at: 0, magic: '1f8b', command: 'gzip -dc' },
+  { format: 'zstd', at: 0, magic: '28b52ffd', command: 'zstd -dc' },
+  { format: 'xz', at: 0, magic: 'fd377a585a00', command: 'xz -dc' },
+  { format: 'bzip2', at: 0, magic: '425a68', command: 'bzip2 -dc' },
+  { format: 'lz4', at: 0, magic: '04224d18', command: 'lz4 -dc' },
+  { format: 'zip', at: 0, magic: '504b0304', command: 'unzip -p' },
+  { format: 'tar', at: 257, magic: '7573746172', command: 'tar -xOf' },
+] as const;
+
+export function findPacking(head: Buffer): (typeof PACKINGS)[number] | undefined {
+  return PACKINGS.find(({ at, magic }) => head.toString('hex', at).startsWith(magic));
+}
+
+/**
+ * Yields the bytes of a plain or gzipped backup. The size in its header is the limit, so other input can't fill the disk.
+ * Throws a StoreError about `name`, or the error of the input.
+ */
+export async function* unpack(input: Chunks, name: string): Chunks {
+  const outer = await peek(input);
+  const isGzip = findPacking(outer.head)?.format === 'gzip';
+  const { head, all } = isGzip ? await peek(gunzip(outer.all, name)) : outer;
+  const expected = declaredBytes(head, name);
+  let bytes = 0;
+  for await (const chunk of all) {
+    bytes += chunk.length;
+    if (bytes > expected)
+      throw refusal(`${name} is damaged: more data follows the backup of ${expected} bytes`);
+    yield chunk;
+  }
+  if (bytes < expected) throw refusal(`${name} is truncated: it has ${bytes} of ${expected} bytes`);
+}
+
+async function* gunzip(input: Chunks, name: string): Chunks {
+  try {
+    // Each error also destroys the last stream, so the iteration throws it.
+    yield* pipeline(Readable.from(input), createGunzip(), () => undefined);
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && String(error.code).startsWith('Z_'))) throw error;
+    throw refusal(
+      `${name} is ${error.code === 'Z_BUF_ERROR' ? 'truncated' : 'damaged'}: gzip: ${error.message}`,
+    );
+  }
+}
+
+function declaredBytes(head: Buffer, name: string): number {
+  if (head.length === 0) throw refusal(`${name} is empty`);
+  const packing = findPacking(head);
+  if (packing !== undefined) {
+    const advice = `unpack it with "${packing.command}", and pass the result as a file or through a pipe`;
+    throw new StoreError('damaged', `${name} is packed with ${packing.format}; ${advice}`);
+  }
+  if (!SQLITE_MAGIC.startsWith(head.toString('latin1', 0, SQLITE_MAGIC.length)))
+    throw refusal(`${name} is not a backup of metad`);
+  if (head.length < SQLITE_HEADER.bytes) throw refusal(`${name} is truncated: it ends within its header`);
+  return head.readUInt16BE(SQLITE_HEADER.pageSizeAt) * head.readUInt32BE(SQLITE_HEADER.pageCountAt);
+}
+
+/** Reads the first bytes. `all` still includes them. */
+async function peek(input: Chunks): Promise<{ readonly head: Buffer; readonly all: Chunks }> {
+  const rest = input[Symbol.asyncIterator]();
+  let start = Buffer.alloc(0);
+  while (start.length < HEAD_BYTES) {
+    const next = await rest.next();
+    if (next.done) break;
+    start = Buffer.concat([start, next.value]);
+  }
+  async function* all(): Chunks {
+    yield start;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  }
+  return { head: start.subarray(0, HEAD_BYTES), all: all() };
+}
+
+function refusal(fault: string): StoreError {
+  return new StoreError('damaged', `${fault}; check the command that wrote it, or use another backup`);
+}

@@ -1,0 +1,113 @@
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import { METADCTL, metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { ScriptProcess } from '../../harness/script-process.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+
+const VALUE = 'x'.repeat(60_000);
+const cluster = useCluster();
+let whole: Buffer;
+let folder: string;
+let temporary: string;
+
+beforeAll(async () => {
+  await cluster.form(1);
+  // More than a pipe holds.
+  for (let key = 0; key < 20; key += 1) await cluster.write(1, `k${key}`, VALUE);
+  const file = join(cluster.scratch('whole'), 'backup');
+  await metadctlOk('backup', file, ...cluster.endpoints(1));
+  whole = readFileSync(file);
+});
+
+beforeEach(() => {
+  folder = cluster.scratch('work');
+  temporary = cluster.scratch('tmp');
+});
+
+afterEach(() => expect(readdirSync(temporary)).toEqual([]));
+
+function startShell(commands: string): ScriptProcess {
+  const bin = cluster.scratch('bin');
+  writeFileSync(join(bin, 'metadctl'), `#!/bin/sh\nexec "${process.execPath}" "${METADCTL}" "$@"`, {
+    mode: 0o700,
+  });
+  writeFileSync(join(bin, 'run.sh'), `set -eo pipefail; cd "${folder}"; ${commands}`);
+  return new ScriptProcess(join(bin, 'run.sh'), [], {
+    PATH: `${bin}:${process.env.PATH}`,
+    TMPDIR: temporary,
+    METADCTL_ENDPOINTS: cluster.endpoints(1)[1],
+  });
+}
+
+async function shell(commands: string): Promise<Ran> {
+  const running = startShell(commands);
+  return { code: (await running.exited).code, output: running.log };
+}
+
+test.each([
+  'metadctl backup - | gzip > b.gz; metadctl verify b.gz <(gzip -dc b.gz)',
+  'metadctl backup /dev/stdout > b; metadctl verify /dev/stdin < b',
+  'metadctl backup >(gzip) | metadctl verify -',
+  'mkfifo f; metadctl verify f & metadctl backup f --force; wait $!; test -p f',
+])('%s', async (commands) => {
+  expect(await shell(commands)).toEqual({ code: 0, output: expect.stringContaining('is intact') });
+});
+
+test('a node serves a backup that was restored from a pipe', async () => {
+  const { dataDir, addr } = await cluster.add(2);
+  const restore = `metadctl restore - --data_dir "${dataDir}" --id 2 --advertise_cluster ${addr}`;
+  expect(await shell(`metadctl backup - | gzip | ${restore}`)).toEqual({
+    code: 0,
+    output: expect.stringContaining('Restore on this node only'),
+  });
+  await cluster.start(2);
+  expect(await cluster.read(2, 'k19')).toBe(VALUE);
+});
+
+test.each<[string, () => Buffer]>([
+  ['is empty', () => gzipSync('')],
+  ['is truncated: it has', () => whole.subarray(0, -4096)],
+  ['is truncated: gzip', () => gzipSync(whole).subarray(0, -1)],
+  ['is damaged: more data', () => gzipSync(Buffer.concat([whole, whole]))],
+  ['is damaged: its bytes', () => Buffer.from(whole.toString('latin1').replace('xxxx', 'xyxx'), 'latin1')],
+  ['is not a backup', () => gzipSync(Buffer.alloc(1_000_000))],
+  ['is packed with zstd', () => zstdCompressSync(whole)],
+])('a restore leaves nothing behind if its input %s', async (reason, make) => {
+  writeFileSync(join(folder, 'input'), make());
+  expect(await shell('cat input | metadctl restore - --data_dir new/data')).toEqual({
+    code: 1,
+    output: expect.stringContaining(`metadctl: standard input ${reason}`),
+  });
+  expect(readdirSync(folder)).toEqual(['input']);
+});
+
+test('a backup fails if its reader leaves early', async () => {
+  expect(await shell('metadctl backup - | head -c 10 > start')).toEqual({
+    code: 1,
+    output: expect.stringMatching(/^metadctl: cannot write standard output: .*EPIPE/),
+  });
+});
+
+test.runIf(process.platform === 'linux' && existsSync('/usr/bin/script')).each(['backup', 'verify'])(
+  '%s refuses a terminal',
+  async (command) => {
+    const { code, output } = await shell(`script -qec 'metadctl ${command} -' /dev/null`);
+    expect(output).toContain('is a terminal');
+    expect(code).not.toBe(0);
+  },
+);
+
+test.each(['verify f', 'backup - 1<>f'])(
+  '%s has a private copy, and stops while the pipe stalls',
+  async (command) => {
+    const running = startShell(`mkfifo f; exec metadctl ${command}`);
+    const entries = () => readdirSync(temporary, { recursive: true, encoding: 'utf8' });
+    await waitUntil(() => entries().length === 2, 'a temporary copy');
+    expect(entries().map((name) => statSync(join(temporary, name)).mode & 0o777)).toEqual([0o700, 0o600]);
+    expect(await running.end('SIGTERM')).toMatchObject({ code: 1 });
+    expect(running.log).toBe('metadctl: interrupted\n');
+  },
+);
