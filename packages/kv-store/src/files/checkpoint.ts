@@ -17,6 +17,8 @@ export class Checkpoints {
   #attemptedPages = 0;
 
   constructor(db: Database.Database) {
+    // On macOS, fsync leaves data in the drive's cache, and the log is overwritten after a checkpoint. Other systems ignore this.
+    db.pragma('checkpoint_fullfsync = ON');
     this.#look = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw();
     // PASSIVE does not wait: pages that readers still need stay in the log.
     this.#move = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(PASSIVE)').raw();
