@@ -128,6 +128,9 @@ describe('metrics', () => {
         disk: { freeBytes: 5000, isShort: true },
         writableBytes: new Map([[nodeId(1), 4000]]),
         version: 7,
+        stuckThreads: [],
+        droppedLogLines: 0,
+        exposures: [],
       }),
     );
 

@@ -3,21 +3,23 @@ import {
   type AuditEntry,
   createGuard,
   createRouteApp,
-  healthRoute,
   Observer,
   type RequestReport,
   type RouteApp,
   storedCredentials,
   type Transfers,
 } from '@metad/metad-api';
+import { findExposures } from '../config/exposures.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { faultTolerance, linksOf } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { DiskReports } from '../disk/disk-watch.ts';
 import type { PeerTransport } from '../peers/transport.ts';
+import { droppedLogLines, stuckThreads } from '../process/vitals.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { clientNameOf } from '../tls/server.ts';
+import { clusterHealthRoute } from './health-route.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
 import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
@@ -58,7 +60,7 @@ export function createClusterApp(deps: ClusterAppDeps): RouteApp {
       isOwnName: deps.isOwnName,
     }),
     routes: [
-      healthRoute(),
+      clusterHealthRoute(),
       ...kvRoutes(deps),
       joinRoute({ ...deps, hasCredentials }),
       statusRoute('/metrics', run),
@@ -90,7 +92,7 @@ export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'sec
   readonly identity: () => NodeIdentity;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'take'>;
-  readonly config: Pick<NodeConfig, 'limits'>;
+  readonly config: NodeConfig;
   /** The highest feature level that this node allows. */
   readonly maxFeatureLevel: number;
   readonly disk: Pick<DiskReserve, 'room'>;
@@ -127,7 +129,15 @@ function addressOf(node: Node, id: number): string | null {
 
 type StatusParts = Pick<
   ClusterParts,
-  'node' | 'store' | 'identity' | 'transport' | 'maxFeatureLevel' | 'disk' | 'diskReports'
+  | 'node'
+  | 'store'
+  | 'identity'
+  | 'transport'
+  | 'maxFeatureLevel'
+  | 'disk'
+  | 'diskReports'
+  | 'config'
+  | 'state'
 >;
 
 /** The answer to `GET /metrics`. */
@@ -139,6 +149,8 @@ export function metricsOf({
   maxFeatureLevel,
   disk,
   diskReports,
+  config,
+  state: reader,
 }: StatusParts): BigJson {
   const { log, state, snapshots } = store;
   const status = node.status();
@@ -159,5 +171,10 @@ export function metricsOf({
     disk: disk.room,
     writableBytes: diskReports.writableBytes,
     version: node.version,
+    stuckThreads: stuckThreads(),
+    droppedLogLines: droppedLogLines(),
+    exposures: findExposures(config, {
+      hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
+    }),
   });
 }

@@ -16,6 +16,7 @@ import {
   unreachable,
 } from '@metad/raft-core';
 import { z } from 'zod';
+import type { Exposure } from '../config/exposures.ts';
 import { type QuorumContact, wallClockNanos } from '../consensus/members.ts';
 import type { DiskRoom } from '../disk/disk-reserve.ts';
 import type { CallOutcome } from '../peers/wire/call.ts';
@@ -180,6 +181,9 @@ export function metricsAnswer(options: {
   readonly writableBytes: ReadonlyMap<NodeId, number>;
   /** The version of the state. */
   readonly version: number;
+  readonly stuckThreads: readonly string[];
+  readonly droppedLogLines: number;
+  readonly exposures: readonly Exposure[];
 }): BigJson {
   const { status, applied, contact, isQuarantined } = options;
   const { membership } = status.membership;
@@ -221,6 +225,9 @@ export function metricsAnswer(options: {
     writable_bytes: nodesJson(options.writableBytes, (bytes) => bytes),
     version: options.version,
     release: PACKAGE_VERSION,
+    stuck_threads: options.stuckThreads,
+    dropped_log_lines: options.droppedLogLines,
+    exposures: options.exposures.map(({ fault, remedy }) => ({ fault, remedy })),
   };
   return { Ok: { ...metrics, heartbeat, replication }, heartbeat, replication };
 }
