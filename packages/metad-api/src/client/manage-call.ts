@@ -30,6 +30,8 @@ export interface ManageConnectionOptions extends ConnectionOptions {
   readonly token?: string | undefined;
   /** Name of the author, for the history: at most 128 printable ASCII characters. */
   readonly author?: string | undefined;
+  /** @internal For metadctl: runs before each call that changes something. If it rejects, the call is not sent. */
+  readonly beforeWrite?: (() => Promise<void>) | undefined;
 }
 
 export interface ManageReadOptions extends CallOptions {
@@ -101,13 +103,15 @@ export class ManageCalls {
   readonly #timeoutMs: number;
   readonly #attemptTimeoutMs: number;
   readonly #author: string | undefined;
+  readonly #beforeWrite: (() => Promise<void>) | undefined;
 
-  constructor({ token, author, headers, ...options }: ManageConnectionOptions) {
+  constructor({ token, author, beforeWrite, headers, ...options }: ManageConnectionOptions) {
     const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#connection = new Connection({ ...options, headers: { ...headers, ...authorization } });
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.#attemptTimeoutMs = options.attemptTimeoutMs ?? DEFAULT_ATTEMPT_TIMEOUT_MS;
     this.#author = author;
+    this.#beforeWrite = beforeWrite;
   }
 
   get version(): number {
@@ -206,12 +210,13 @@ export class ManageCalls {
     this.#connection.close();
   }
 
-  #call<T>({
+  async #call<T>({
     outgoing,
     options,
     attemptTimeoutMs = this.#attemptTimeoutMs,
     ...plan
   }: CallParts<T>): Promise<T> {
+    if (plan.isWrite && this.#beforeWrite) await this.#beforeWrite();
     return call(this.#connection, {
       ...plan,
       outgoing: { ...outgoing, timeLimitMs: attemptTimeoutMs },

@@ -45,6 +45,12 @@ export interface ClusterStatus {
   readonly cluster: string | null;
   /** Why the node has no cluster yet. */
   readonly waits_for: string | null;
+  /** Threads of the node that don't respond, such as `http`. Since release 0.3.0. */
+  readonly stuck_threads?: readonly string[] | null;
+  /** Log lines that the node has dropped since its start. Since release 0.3.0. */
+  readonly dropped_log_lines?: number | null;
+  /** Ports of the node that can be used without a token or without TLS. Since release 0.3.0. */
+  readonly exposures?: readonly { readonly fault: string; readonly remedy: string }[] | null;
 }
 
 type ById<T> = Readonly<Record<string, T>>;
@@ -76,7 +82,7 @@ export class ManagedCluster {
 
   /** Reads the status of one node, and of all members that answer it. */
   async members(
-    options: CallOptions = {},
+    options: CallOptions & { readonly attemptTimeoutMs?: number } = {},
   ): Promise<{ readonly asked: ClusterStatus; readonly others: readonly ClusterStatus[] }> {
     const document = await this.#calls.ask({ method: 'GET', target: '/v1/cluster/members' }, options);
     const [asked, ...others] = expectDocument(document, isList, 'a list of members').Ok;

@@ -5,9 +5,13 @@ import {
   MetadError,
 } from '@metad/metad-api/client';
 import { CommandError } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import type { Split } from '../command/one-cluster.ts';
 
 /** Reading the status takes a moment. An operator should not wait longer to learn that no node answers. */
 const ANSWER_TIMEOUT_MS = 10_000;
+/** Longer than a node waits for the other members. It leaves time for the next endpoint if a node hangs. */
+const ATTEMPT_TIMEOUT_MS = 4_000;
 
 export interface Member {
   readonly id: number;
@@ -41,7 +45,7 @@ export interface ClusterView {
 /** Asks one node for the members. Throws a CommandError when the node has no cluster yet. */
 export async function readCluster(cluster: ManagedCluster, options: CallOptions): Promise<ClusterView> {
   const { asked, others } = await cluster
-    .members({ timeoutMs: ANSWER_TIMEOUT_MS, ...options })
+    .members({ timeoutMs: ANSWER_TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS, ...options })
     .catch(explainNotFound);
   const { configs, nodes } = asked.membership_config.membership;
   const ids = Object.keys(nodes).map(Number);
@@ -67,6 +71,21 @@ export async function readCluster(cluster: ManagedCluster, options: CallOptions)
   });
   const faultTolerance = leader?.fault_tolerance ?? asked.fault_tolerance ?? 0;
   return { asked, leader, members, voters, isChanging: configs.length > 1, faultTolerance };
+}
+
+export interface EndpointsView extends ClusterView {
+  /** Set if other endpoints belong to other clusters. */
+  readonly split: Split | null;
+}
+
+/** Like `readCluster`, and also compares the endpoints. That comes last, because the first step may wait for nodes to start. */
+export async function readEndpoints({ client, signal, findSplit }: ManageSession): Promise<EndpointsView> {
+  const view = await readCluster(client.cluster, { signal });
+  return { ...view, split: await findSplit() };
+}
+
+export function isStuck({ status }: Pick<Member, 'status'>): boolean {
+  return (status?.stuck_threads?.length ?? 0) > 0;
 }
 
 function explainNotFound(error: unknown): never {

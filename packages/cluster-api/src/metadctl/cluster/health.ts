@@ -3,7 +3,14 @@ import { CommandError } from '../command/command-error.ts';
 import { formatBytes } from '../command/describe.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { type ClusterView, describeTolerance, listNodes, type Member, readCluster } from './cluster-view.ts';
+import {
+  describeTolerance,
+  type EndpointsView,
+  isStuck,
+  listNodes,
+  type Member,
+  readEndpoints,
+} from './cluster-view.ts';
 
 /** A member this far behind the leader has a problem, whatever the clients write just now. */
 const LARGE_LAG = 10_000;
@@ -11,7 +18,7 @@ const LARGE_LAG = 10_000;
 interface Test {
   readonly name: string;
   /** Returns what is wrong and what to do, or null. */
-  readonly findFault: (view: ClusterView) => Fault | null;
+  readonly findFault: (view: EndpointsView) => Fault | null;
 }
 
 interface Fault {
@@ -19,19 +26,27 @@ interface Fault {
   readonly remedy: string;
 }
 
+interface Finding extends Partial<Fault> {
+  readonly test: string;
+  readonly passed: boolean;
+  /** A warning counts as passed, so it does not change the exit code. */
+  readonly warning?: true;
+}
+
 /** `check health`: tests the cluster, and names a remedy for each failed test. */
 export function checkCommand(options: ProgramOptions): Command {
   const health = manageCommand('health', 'Test the cluster, and say what to do about each problem.').action(
     (_: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
-        const view = await readCluster(client.cluster, { signal });
+      withClient(command, options, async (session) => {
+        const view = await readEndpoints(session);
         const results = TESTS.map(({ name, findFault }) => {
           const found = findFault(view);
           return { test: name, passed: found === null, ...found };
         });
         const failed = results.filter(({ passed }) => !passed);
-        show(results, {
-          table: () => formatTable(results.flatMap(rowsOf)),
+        const report = [...results, ...view.members.flatMap(warningsOf)];
+        session.show(report, {
+          table: () => formatTable(report.flatMap(rowsOf)),
           value: () => failed.map(({ test }) => test).join('\n'),
         });
         if (failed.length > 0) throw new CommandError(`${failed.length} of ${results.length} tests failed`);
@@ -40,15 +55,27 @@ export function checkCommand(options: ProgramOptions): Command {
   return new Command('check').description('Look for problems.').addCommand(health);
 }
 
-function rowsOf({
-  test,
-  passed,
-  fault,
-  remedy,
-}: { readonly test: string; readonly passed: boolean } & Partial<Fault>) {
-  if (passed) return [['ok', test]];
+function warningsOf({ id, status }: Member): Finding[] {
+  const warn = (test: string, { fault, remedy }: Fault): Finding => ({
+    test,
+    passed: true,
+    warning: true,
+    fault: `node ${id}: ${fault}`,
+    remedy,
+  });
+  const exposures = (status?.exposures ?? []).map((exposure) => warn('security', exposure));
+  if (!status?.dropped_log_lines) return exposures;
+  const fault = `${status.dropped_log_lines} lines were dropped since the start`;
   return [
-    ['FAILED', `${test}: ${fault}`],
+    ...exposures,
+    warn('log', { fault, remedy: 'check the program that reads its log, such as journald' }),
+  ];
+}
+
+function rowsOf({ test, passed, warning, fault, remedy }: Finding): string[][] {
+  if (passed && !warning) return [['ok', test]];
+  return [
+    [warning ? 'WARNING' : 'FAILED', `${test}: ${fault}`],
     ['', `To repair it, ${remedy}.`],
   ];
 }
@@ -136,6 +163,15 @@ const TESTS: readonly Test[] = [
           };
     },
   },
+  {
+    name: 'threads',
+    findFault: ({ members }) =>
+      faultOf(members.filter(isStuck), (nodes) => ({
+        fault: `a thread of ${nodes} is stuck, so its clients get no response`,
+        remedy: 'restart each of these nodes',
+      })),
+  },
+  { name: 'endpoints', findFault: ({ split }) => split },
 ];
 
 function faultOf(

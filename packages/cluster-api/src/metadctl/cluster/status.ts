@@ -8,15 +8,17 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
+import { describeSplit } from '../command/one-cluster.ts';
 import { formatDocument, formatTable } from '../command/output.ts';
 import { waitUntil } from '../command/progress.ts';
 import {
-  type ClusterView,
   describeTolerance,
+  type EndpointsView,
   hasCaughtUp,
+  isStuck,
   listNodes,
   type Member,
-  readCluster,
+  readEndpoints,
 } from './cluster-view.ts';
 
 const WATCH_MS = 2_000;
@@ -29,11 +31,10 @@ export function statusCommand(options: ProgramOptions): Command {
     .option('--watch', 'Show the status again whenever it changes, until you press Ctrl+C')
     .action((flags: { wait?: true; watch?: true }, command: Command) =>
       withClient(command, options, async (session) => {
-        const { client, signal } = session;
-        if (flags.wait)
-          await waitUntil(() => readCluster(client.cluster, { signal }), findMissing, { signal });
+        const read = () => readEndpoints(session);
+        const awaited = flags.wait ? await waitUntil(read, findMissing, session) : null;
         if (flags.watch) return watchStatus(session);
-        const view = await readCluster(client.cluster, { signal });
+        const view = awaited ?? (await read());
         session.print(formatStatus(view, session));
         const problem = findProblem(view);
         if (problem !== null) throw new CommandError(problem);
@@ -42,19 +43,21 @@ export function statusCommand(options: ProgramOptions): Command {
 }
 
 /** Returns what `--wait` waits for, or null. */
-function findMissing({ leader, isChanging, members }: ClusterView): string | null {
+function findMissing({ leader, isChanging, members, split }: EndpointsView): string | null {
+  // Separate clusters never merge, so the command fails at once.
+  if (split !== null) return null;
   if (leader === null) return 'waiting for a leader';
   if (isChanging) return 'waiting for the end of a change of the voters';
-  const late = members.filter((member) => !hasCaughtUp(member));
+  const late = members.filter((member) => !hasCaughtUp(member) || isStuck(member));
   return late.length === 0 ? null : `waiting for ${listNodes(late)}`;
 }
 
 async function watchStatus(session: ManageSession): Promise<void> {
-  const { client, signal, output, print } = session;
+  const { signal, output, print } = session;
   const clear = process.stdout.isTTY && output === 'table' ? CLEAR_SCREEN : '';
   for (let last = ''; ; ) {
     try {
-      const view = await readCluster(client.cluster, { signal });
+      const view = await readEndpoints(session);
       const text = [formatStatus(view, session), findProblem(view) ?? []].flat().join('\n');
       if (text !== last) print(`${clear}${text}`);
       last = text;
@@ -67,7 +70,8 @@ async function watchStatus(session: ManageSession): Promise<void> {
 }
 
 /** Returns why the node that answered can't speak for a working cluster, or null. */
-function findProblem({ asked, leader }: ClusterView): string | null {
+function findProblem({ asked, leader, split }: EndpointsView): string | null {
+  if (split !== null) return describeSplit(split);
   if (asked.removed)
     return (
       `node ${asked.id} was removed from the cluster; for the current status, ask one of the members above ` +
@@ -82,7 +86,7 @@ function findProblem({ asked, leader }: ClusterView): string | null {
 
 const HEADINGS = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL', 'RELEASE', 'FREE', ''];
 
-function formatStatus(view: ClusterView, { output }: Pick<ManageSession, 'output'>): string {
+function formatStatus(view: EndpointsView, { output }: Pick<ManageSession, 'output'>): string {
   const { asked, leader, members, voters, isChanging, faultTolerance } = view;
   const document = {
     cluster: asked.cluster,
@@ -118,6 +122,8 @@ function documentOf({ id, address, role, isVoter, isConnected, status, lag }: Me
     release: status?.release ?? null,
     disk_free_bytes: status?.disk_free_bytes ?? null,
     disk_short: status?.disk_short ?? null,
+    stuck_threads: status?.stuck_threads ?? null,
+    dropped_log_lines: status?.dropped_log_lines ?? null,
   };
 }
 
@@ -138,6 +144,10 @@ function rowOf({ id, address, role, isConnected, status, lag }: Member, asked: n
     max > level ? `${level}, allows ${max}` : String(level),
     status.release,
     status.disk_free_bytes === null ? '-' : formatBytes(status.disk_free_bytes),
-    status.disk_short ? 'disk nearly full' : '',
+    [
+      ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
+      ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
+      ...(status.disk_short ? ['disk nearly full'] : []),
+    ].join(', '),
   ];
 }

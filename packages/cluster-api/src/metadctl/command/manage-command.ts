@@ -1,12 +1,19 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { MetadError, MetadManageClient } from '@metad/metad-api/client';
+import type { ManageConnectionOptions, MetadError, MetadManageClient } from '@metad/metad-api/client';
 import { Command, Option } from 'commander';
 import { isLoopback, parseAddress } from '../../config/address.ts';
 import { readTokenFile } from '../../config/secrets.ts';
 import { reasonOf } from '../../process/reason.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
+import {
+  type EndpointClient,
+  expectOneCluster,
+  findSplit,
+  type Split,
+  STATUS_PROBE_MS,
+} from './one-cluster.ts';
 import { formatDocument, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 
 export interface ProgramOptions {
@@ -23,7 +30,9 @@ export interface ProgramOptions {
 export interface ManageSession {
   readonly client: MetadManageClient;
   /** Returns a client for each endpoint alone, for a request that every node must get. */
-  readonly eachNode: () => { readonly endpoint: string; readonly client: MetadManageClient }[];
+  readonly eachNode: () => EndpointClient[];
+  /** Asks whether the endpoints belong to several clusters. The clients do that by themselves before the first write. */
+  readonly findSplit: () => Promise<Split | null>;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
   readonly output: OutputForm;
@@ -50,6 +59,8 @@ interface ManageFlags extends ConnectionFlags {
 
 /** Long enough for an election. People would not wait as long as programs for nodes that don't answer. */
 const PATIENCE_MS = 20_000;
+/** A call gives up at once when the pause before its next attempt would outlast its time limit. */
+const ONE_ATTEMPT = { firstBackoffMs: 2 * PATIENCE_MS, maxBackoffMs: 2 * PATIENCE_MS };
 const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
 
 /** Makes a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
@@ -95,12 +106,20 @@ export async function withClient<T>(
   // Loading it takes 30 ms, which only the commands that need it should pay for.
   const { MetadManageClient: Client, MetadError: ClientError } = await import('@metad/metad-api/client');
   const clients: MetadManageClient[] = [];
-  const open = (endpoints: readonly string[]): MetadManageClient => {
-    const client = new Client({ ...options, endpoints });
+  const open = (more: Partial<ManageConnectionOptions>): MetadManageClient => {
+    const client = new Client({ ...options, ...more });
     clients.push(client);
     return client;
   };
-  const eachNode = () => options.endpoints.map((endpoint) => ({ endpoint, client: open([endpoint]) }));
+  const openEach = (more: Partial<ManageConnectionOptions>): EndpointClient[] =>
+    options.endpoints.map((endpoint) => ({ endpoint, client: open({ ...more, endpoints: [endpoint] }) }));
+  const signal = interruption();
+  const probes = openEach(ONE_ATTEMPT);
+  let check: Promise<void> | undefined;
+  const beforeWrite = (): Promise<void> => {
+    check ??= expectOneCluster(probes, signal);
+    return check;
+  };
   try {
     const { output } = flags;
     const show = (document: unknown, text: TextForms): void => {
@@ -109,9 +128,10 @@ export async function withClient<T>(
       if (formatted !== '') print(formatted);
     };
     return await act({
-      client: open(options.endpoints),
-      eachNode,
-      signal: interruption(),
+      client: open({ beforeWrite }),
+      eachNode: () => openEach({ beforeWrite }),
+      findSplit: () => findSplit(probes, { signal, timeoutMs: STATUS_PROBE_MS }),
+      signal,
       output,
       print,
       show,

@@ -1,0 +1,54 @@
+import type { MetadManageClient } from '@metad/metad-api/client';
+import { CommandError } from './command-error.ts';
+
+/** A silent endpoint delays a write by this time. A refused connection does not delay it. */
+const WRITE_PROBE_MS = 500;
+/** `status` and `check health` look for problems, so they wait longer. */
+export const STATUS_PROBE_MS = 1_500;
+
+export interface EndpointClient {
+  readonly endpoint: string;
+  readonly client: MetadManageClient;
+}
+
+/** The endpoints belong to several clusters. */
+export interface Split {
+  readonly fault: string;
+  readonly remedy: string;
+}
+
+const REMEDY =
+  'name the nodes of one cluster in --endpoints. If a backup was restored on several nodes, keep one of them: stop the ' +
+  'others, move their data directories aside, start them with --standby, and run metadctl member add for each';
+
+/** Compares the cluster ids of all endpoints. An endpoint without an answer or without a cluster does not count. */
+export async function findSplit(
+  nodes: readonly EndpointClient[],
+  options: { readonly signal: AbortSignal; readonly timeoutMs: number },
+): Promise<Split | null> {
+  if (nodes.length < 2) return null;
+  const answers = await Promise.allSettled(
+    nodes.map(async ({ endpoint, client }) => ({
+      host: new URL(endpoint).host,
+      cluster: (await client.cluster.status(options)).cluster,
+    })),
+  );
+  options.signal.throwIfAborted();
+  const known = answers.flatMap((answer) =>
+    answer.status === 'fulfilled' && answer.value.cluster ? [answer.value] : [],
+  );
+  const { size } = new Set(known.map(({ cluster }) => cluster));
+  if (size < 2) return null;
+  const list = known.map(({ host, cluster }) => `${host} is in ${cluster}`).join(', ');
+  return { fault: `the endpoints belong to ${size} different clusters (${list})`, remedy: REMEDY };
+}
+
+export function describeSplit({ fault, remedy }: Split): string {
+  return `${fault}; ${remedy}`;
+}
+
+/** Throws a CommandError if a write would reach only one of several clusters. */
+export async function expectOneCluster(nodes: readonly EndpointClient[], signal: AbortSignal): Promise<void> {
+  const split = await findSplit(nodes, { signal, timeoutMs: WRITE_PROBE_MS });
+  if (split !== null) throw new CommandError(`nothing was changed: ${describeSplit(split)}`);
+}

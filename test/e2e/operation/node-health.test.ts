@@ -1,0 +1,46 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import { send } from '../../harness/http.ts';
+import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+
+const cluster = useCluster();
+
+/** Blocks the HTTP thread while the file `BLOCK_FILE` exists. */
+const BLOCKER = `
+  setInterval(() => {
+    while (/http-worker/.test(process.argv[1]) && require('node:fs').existsSync(process.env.BLOCK_FILE))
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+  }, 50).unref();
+`;
+
+test('a stuck HTTP thread fails /health of the cluster port, and check health', async () => {
+  const folder = cluster.scratch('blocker');
+  const [script, block] = [join(folder, 'blocker.cjs'), join(folder, 'block')];
+  writeFileSync(script, BLOCKER);
+  cluster.setEnvironment(1, { NODE_OPTIONS: `--require ${script}`, BLOCK_FILE: block });
+  await cluster.form(2);
+  const health = async () => (await send({ port: cluster.node(1).ports.cluster, path: '/health' })).status;
+  writeFileSync(block, '');
+  await waitUntil(async () => (await health()) === 503, 'a failing /health');
+  const stuckFirst = [1, 2].map((id) => cluster.endpoints(id)[1]).join(',');
+  const { output } = await metadctl('check', 'health', '--endpoints', stuckFirst);
+  expect(output).toMatch(/^FAILED +threads: a thread of node 1 is stuck/m);
+  expect(await metadctlOk('status', ...cluster.endpoints(2))).toMatch(/^1 .* http thread stuck$/m);
+  rmSync(block);
+  await waitUntil(async () => (await health()) === 200, 'a recovery');
+});
+
+test('check health warns of a port without a token until a credential closes it', async () => {
+  const tokenFile = join(cluster.scratch('token'), 'token');
+  writeFileSync(tokenFile, 'a-long-enough-manage-token', { mode: 0o600 });
+  await cluster.add(3, '--manage_token_file', tokenFile);
+  await cluster.start(3);
+  const flags = ['--token_file', tokenFile, ...cluster.endpoints(3)];
+  const check = () => metadctlOk('check', 'health', ...flags);
+  expect(await check()).toMatch(/^WARNING +security: node 3: the cluster port .* has no token/m);
+  await metadctlOk('token', 'create', 'reader', '--scope', 'read', ...flags);
+  expect(await check()).not.toContain('WARNING');
+});

@@ -1,0 +1,51 @@
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+
+const cluster = useCluster();
+let endpoints: readonly string[];
+
+beforeAll(async () => {
+  await cluster.form(1);
+  await cluster.write(1, 'kept', 'yes');
+  const backup = join(cluster.scratch('backup'), 'backup');
+  await metadctlOk('backup', backup, ...cluster.endpoints(1));
+  await cluster.add(2);
+  await cluster.start(2, '--restore', backup);
+  // Node 3 never runs.
+  await cluster.add(3);
+  endpoints = ['--endpoints', [1, 2, 3].map((id) => cluster.endpoints(id)[1]).join(',')];
+});
+
+// On a busy machine a node may answer too late to be compared.
+test.each(['status', 'status --wait', 'check health', 'put /new VERSION', 'member snapshot'])(
+  '%s fails for endpoints of different clusters',
+  { retry: 2 },
+  async (command) => {
+    const version = await cluster.version(1);
+    expect(await metadctl(...command.replace('VERSION', String(version)).split(' '), ...endpoints)).toEqual({
+      code: 1,
+      output: expect.stringMatching(/2 different clusters.*--standby.*member add/s),
+    });
+    expect(await cluster.version(1)).toBe(version);
+  },
+);
+
+test('reads still work, and a silent endpoint does not prevent a write', async () => {
+  expect(await metadctlOk('get', '/kept', ...endpoints)).toBe('yes\n');
+  cluster.pause(2);
+  await metadctlOk('put', '/later', 'written', ...endpoints);
+});
+
+test('the remedy makes one cluster', async () => {
+  const { dataDir, addr } = cluster.node(2);
+  await cluster.kill9(2);
+  renameSync(dataDir, `${dataDir}.old`);
+  cluster.launch(2, '--standby');
+  await cluster.listening(2);
+  await metadctlOk('member', 'add', '2', addr, ...endpoints);
+  await metadctlOk('status', '--wait', ...endpoints);
+  expect(await cluster.read(2, 'later')).toBe('written');
+});
