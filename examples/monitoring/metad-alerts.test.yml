@@ -243,3 +243,14 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="MetadWritesSlow"}', value: 1 }
+
+  - name: a stalled log
+    interval: 1m
+    input_series:
+      - { series: 'metad_log_lines_dropped_total{job="metad", instance="a"}', values: "0+5x20" }
+      - { series: 'metad_log_lines_dropped_total{job="metad", instance="b"}', values: "7x20" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadLogLinesDropped"}', value: 1 }

@@ -145,3 +145,11 @@ groups:
           summary: "Every hundredth write to {{ $labels.job }} takes longer than {{ $value | humanizeDuration }}"
           action: Look for a slow disk or a slow network. The dashboard shows the time of each node's disk.
           page: docs/operations/limits.md#slow-and-failing-disks
+
+      - alert: MetadLogLinesDropped
+        expr: increase(metad_log_lines_dropped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} drops log lines, audit lines included"
+          action: Check the reader of its standard output, such as journald, and the disk of the log.
+          page: docs/operations/monitoring.md#the-log

@@ -1,4 +1,6 @@
 #!/usr/bin/env node
-import { run } from './run.js';
+// SIGHUP asks for a reload, and must not end a node that still loads its code. That node reads its settings afterwards anyway.
+process.on('SIGHUP', () => undefined);
 
+const { run } = await import('./run.js');
 await run('metad');

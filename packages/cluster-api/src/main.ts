@@ -13,12 +13,16 @@ import { describeNode } from './identity/describe-node.ts';
 import { IdentityError } from './identity/identity.ts';
 import { exitNow } from './process/exit.ts';
 import { watchFiles } from './process/file-watch.ts';
+import { logStandardError, reportDroppedLines } from './process/log-output.ts';
 import { createLogger } from './process/logger.ts';
 import { PACKAGE_VERSION, saveCompiledCodeSoon } from './process/program.ts';
 import { reasonOf } from './process/reason.ts';
 import { PidFileError, writePidFile } from './process/text-file.ts';
+import { Reloader } from './reload/reloader.ts';
 
 const FAILED_EXIT_CODE = 1;
+/** How long a stopped node waits for calls that can't be cancelled, such as a DNS lookup or a `stat` on a hung mount. */
+const LINGER_MS = 5_000;
 
 /** Errors that the operator can correct. They are logged without a stack. */
 const EXPECTED_ERRORS = [StoreError, IdentityError, ListenError, PidFileError, QuarantineError];
@@ -37,6 +41,8 @@ async function main(args: readonly string[]): Promise<void> {
     return;
   }
   const logger = createLogger(config);
+  logStandardError(logger);
+  reportDroppedLines(logger);
   logger.info({ id: config.id, data: config.dataDir }, `starting metad ${PACKAGE_VERSION}`);
   for (const warning of warnings) logger.warn(warning);
   await run({ args, config, logger });
@@ -62,7 +68,8 @@ interface Run {
 async function run({ args, config, logger }: Run): Promise<void> {
   let removePidFile = (): void => undefined;
   const die = (error: unknown): never => {
-    removePidFile();
+    // As part of the exit, whose time is limited: the file may be on a hung mount.
+    process.once('exit', removePidFile);
     return endProcess(logger, error);
   };
   // An exception in the code of a request fails only this request. Any other exception ends the process.
@@ -87,16 +94,14 @@ async function run({ args, config, logger }: Run): Promise<void> {
       await started.then((daemon) => daemon.stop()).catch(dieUnlessAborted);
       removePidFile();
       logger.info('stopped');
+      setTimeout(() => exitNow(0), LINGER_MS).unref();
     });
-    let current = config;
-    const takeOver = () =>
-      void started.then((daemon) => {
-        current = reload(daemon, { args, logger }) ?? current;
-      });
-    process.on('SIGHUP', takeOver);
-    watchFiles(() => current.secretFiles, takeOver);
+    const reloader = new Reloader({ args, config, logger, signal: stopping.signal });
+    const reload = () => void started.then((daemon) => reloader.reload(daemon)).catch(dieUnlessAborted);
+    process.on('SIGHUP', reload);
+    void watchFiles(() => reloader.config.secretFiles, reload, stopping.signal);
     warnOfExpiryDaily(
-      () => current.tls,
+      () => reloader.config.tls,
       (warning) => logger.warn(warning),
     );
     announce(config, (await started).ports, logger);
@@ -113,24 +118,6 @@ function announce(config: NodeConfig, bound: BoundPorts, logger: Logger): void {
     cluster: formatAddress({ ...config.listenCluster, port: bound.cluster }),
   };
   logger.info(addresses, 'metad is up');
-}
-
-/**
- * Reads the settings again and applies the log level, the tokens and the certificates. Invalid settings are logged and change
- * nothing; then this returns null.
- */
-function reload(daemon: Daemon, { args, logger }: Omit<Run, 'config'>): NodeConfig | null {
-  const outcome = loadConfig(args, process.env);
-  if (outcome.type === 'exit') {
-    logger.error(`cannot reload the settings: ${outcome.output.trim()}`);
-    return null;
-  }
-  for (const warning of outcome.warnings) logger.warn(warning);
-  const { logLevel, manageTokens, clusterTokens, tls } = outcome.config;
-  logger.level = logLevel;
-  daemon.reload({ logLevel, manageTokens, clusterTokens, tls });
-  logger.info({ logLevel }, 'reloaded the tokens, the certificates and the log level');
-  return outcome.config;
 }
 
 /** Calls `stop` for the first SIGTERM or SIGINT, and ignores later ones. */

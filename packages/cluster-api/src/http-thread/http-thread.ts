@@ -12,7 +12,8 @@ import { removalMessage } from '../consensus/node-state.ts';
 import { ListenError } from '../http/server-port.ts';
 import type { WriteTrace } from '../metrics/write-trace.ts';
 import type { CallOutcome } from '../peers/wire/call.ts';
-import { ThreadWatch } from '../process/vitals.ts';
+import { startLogThread } from '../process/log-output.ts';
+import { droppedLogLines, ThreadWatch } from '../process/vitals.ts';
 import { AppliedVersion } from './applied-version.ts';
 import type { HttpPorts, HttpThreadData, Reloaded, Serve, ToConsensus } from './messages.ts';
 import { Outbox } from './outbox.ts';
@@ -64,6 +65,8 @@ export class HttpThread {
     this.#outbox = new Outbox(port1, this.#appliedVersion);
     this.#channel.on('message', (message: ToConsensus) => this.#receive(message));
     const data: HttpThreadData = { config: options.config, appliedVersion: this.#appliedVersion.buffer };
+    // Otherwise the HTTP thread might start the log thread, which must outlive it.
+    startLogThread();
     this.#worker = startWorker(import.meta.url, 'http-worker', {
       workerData: { ...data, channel: port2 },
       transferList: [port2],
@@ -162,7 +165,7 @@ export class HttpThread {
         return;
       case 'metrics':
         this.#service.metrics().then(
-          (text) => this.#outbox.post({ type: 'metrics', id: message.id, text }),
+          (text) => this.#outbox.post({ type: 'metrics', id: message.id, text: text + droppedLinesText() }),
           (error: unknown) => this.#fail(error),
         );
         return;
@@ -227,6 +230,12 @@ export class HttpThread {
     this.#stopping = true;
     this.#options.onFault(error);
   }
+}
+
+function droppedLinesText(): string {
+  const name = 'metad_log_lines_dropped_total';
+  const help = 'Log lines that were dropped because standard output did not accept them.';
+  return `# HELP ${name} ${help}\n# TYPE ${name} counter\n${name} ${droppedLogLines()}\n`;
 }
 
 function replicaStatus(node: Node): ReplicaStatus {

@@ -11,14 +11,19 @@ const WATCHDOG = `
 /**
  * Ends the process with `code`, or by SIGKILL if that takes more than five seconds.
  *
- * `process.exit` waits for other threads, which lets the last lines reach the log. But it can wait forever, with all
+ * `process.exit` waits for other threads. It can wait forever, with all
  * ports open: a thread of V8 may itself wait for the main thread (https://github.com/nodejs/node/issues/54918).
  */
 export function exitNow(code: number): never {
   try {
-    const env = { ...process.env, NODE_OPTIONS: '' };
-    spawn(process.execPath, ['--eval', WATCHDOG], { env, stdio: ['pipe', 'ignore', 'ignore'] });
+    limitExitTime();
   } finally {
     process.exit(code);
   }
+}
+
+/** Has this process killed if it still exists in five seconds. */
+export function limitExitTime(): void {
+  const env = { ...process.env, NODE_OPTIONS: '' };
+  spawn(process.execPath, ['--eval', WATCHDOG], { env, stdio: ['pipe', 'ignore', 'ignore'] });
 }

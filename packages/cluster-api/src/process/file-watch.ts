@@ -1,34 +1,42 @@
-import { statSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 const INTERVAL_MS = 2_000;
 
 /**
  * Calls `onChange` when files have changed and then stayed the same for two seconds: a certificate and its key are replaced
- * one after the other. Polls the files, because file events miss replaced links, which Kubernetes uses. Returns a function
- * that stops this.
+ * one after the other. Polls the files until `signal` is aborted, because file events miss replaced links, which Kubernetes
+ * uses.
  */
-export function watchFiles(files: () => readonly string[], onChange: () => void): () => void {
-  let reported = describe(files());
-  let last = reported;
-  const timer = setInterval(() => {
-    const now = describe(files());
-    const isSettled = now === last;
+export async function watchFiles(
+  files: () => readonly string[],
+  onChange: () => void,
+  signal: AbortSignal,
+): Promise<void> {
+  let reported: string | undefined;
+  let last: string | undefined;
+  while (!signal.aborted) {
+    const now = await describe(files());
+    reported ??= now;
+    if (now === last && now !== reported) {
+      reported = now;
+      onChange();
+    }
     last = now;
-    if (!isSettled || now === reported) return;
-    reported = now;
-    onChange();
-  }, INTERVAL_MS);
-  timer.unref();
-  return () => clearInterval(timer);
+    await sleep(INTERVAL_MS, undefined, { ref: false });
+  }
 }
 
-function describe(files: readonly string[]): string {
-  return files.map(describeFile).join('\n');
+/** One file at a time: a hung mount then holds only one thread of the pool, which fsync needs too. */
+async function describe(files: readonly string[]): Promise<string> {
+  const lines: string[] = [];
+  for (const file of files) lines.push(await describeFile(file));
+  return lines.join('\n');
 }
 
-function describeFile(file: string): string {
+async function describeFile(file: string): Promise<string> {
   try {
-    const { dev, ino, size, mtimeMs } = statSync(file);
+    const { dev, ino, size, mtimeMs } = await stat(file);
     return `${dev} ${ino} ${size} ${mtimeMs}`;
   } catch (error) {
     return String(error);

@@ -37,10 +37,11 @@ export class PidFileError extends Error {
 /** Writes the process id to `file`, unless it is null. Returns a function that removes the file. */
 export function writePidFile(file: string | null): () => void {
   if (file === null) return () => undefined;
-  const { O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW } = constants;
+  const { O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW, O_NONBLOCK } = constants;
   try {
     // Do not follow a link: in a directory like /tmp, another user could make root overwrite any file.
-    const handle = openSync(file, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0o644);
+    // Do not wait for the reader of a FIFO.
+    const handle = openSync(file, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_NONBLOCK, 0o644);
     writeFileSync(handle, `${process.pid}\n`);
     closeSync(handle);
   } catch (error) {
