@@ -58,10 +58,12 @@ catalogs:
       specifier: 4.6.7
       version: 4.6.7
 
+packageExtensionsChecksum: sha256-iwJAFuCe8B+YoAp1fjCX/XGDgWLIFIY8tgV1zi4hfpE=
+
 importers:
 
   .:
-    devDependencies:
+    dependencies:
       '@biomejs/biome':
         specifier: 2.6.11
         version: 2.6.11

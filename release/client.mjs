@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
 import { buildNpmPackage } from './program.mjs';
@@ -17,6 +17,8 @@ export async function buildClient(dir, out) {
   run(join(ROOT, 'node_modules/.bin/tsc'), ['-b', 'packages/metad-api']);
   for (const name of readdirSync(TYPES))
     if (name.endsWith('.d.ts')) cpSync(join(TYPES, name), join(dir, name));
+  const types = readFileSync(join(TYPES, 'index.d.ts'), 'utf8');
+  writeFileSync(join(dir, 'index.d.ts'), `/// <reference types="node" />\n${types}`);
   cpSync(join(ROOT, 'LICENSE'), join(dir, 'LICENSE'));
   const manifest = {
     name: 'metad-client',
@@ -25,7 +27,8 @@ export async function buildClient(dir, out) {
     license: 'Apache-2.0',
     type: 'module',
     exports: { '.': { types: './index.d.ts', default: './index.js' } },
-    engines: { node: '>=20' },
+    engines: { node: '^20.19 || >=22.12' },
+    dependencies: { '@types/node': '*' },
   };
   writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   buildNpmPackage(dir, out);

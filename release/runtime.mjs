@@ -1,14 +1,16 @@
 import { mkdtempSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
+import { parse } from 'yaml';
 import { npmComponent } from './licences.mjs';
-import { ARCHITECTURES, ROOT, readManifest, run } from './workspace.mjs';
+import { ARCHITECTURES, ROOT, run } from './workspace.mjs';
 
 // Downloads the files that run the programs. Each function returns the file, and the component that describes it.
 
 /** Downloads the same Node.js that the tests use. */
 export function downloadNode(arch, work) {
   const name = `node-linux-${arch}`;
-  const version = readManifest('package.json').optionalDependencies[name];
+  const { packageExtensions } = parse(readFileSync(join(ROOT, 'pnpm-workspace.yaml'), 'utf8'));
+  const version = packageExtensions.metad.optionalDependencies[name];
   const cwd = mkdtempSync(join(work, 'node-'));
   const [{ filename, integrity }] = JSON.parse(run('npm', ['pack', '--json', `${name}@${version}`], { cwd }));
   if (!readFileSync(join(ROOT, 'pnpm-lock.yaml'), 'utf8').includes(integrity))

@@ -91,9 +91,21 @@ test("the npm packages serve the README's example, which has types", async () =>
     metadctl put /shop/release 2.4.1
     metadctl host edit web-1 --path cluster=/shop
     cd ${folder}
-    tsc --module nodenext --strict --noEmit --typeRoots ${ROOT}/node_modules/@types --types node example.ts
+    tsc --module nodenext --strict --noEmit example.ts
   `);
   await terminals.start(`node ${folder}/example.ts`, ' 2.4.1');
+});
+
+test.each([
+  ['globally', '--global --prefix .', 'bin'],
+  ['in a project', '', 'node_modules/.bin'],
+])('npm installs from a Git URL %s', async (_, flags, bin) => {
+  await sh(
+    `cd ${folder}; echo {} > package.json; env -u npm_config_local_prefix npm install ${flags} git+file://${ROOT}`,
+  );
+  await terminals.start(`cd ${folder}; ${bin}/metad --id 1 --listen :8080`);
+  await terminals.run(UNTIL_READY);
+  await expectService(`${folder}/${bin}/metadctl`);
 });
 
 test('the container image runs as documented', async () => {
