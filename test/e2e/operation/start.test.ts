@@ -135,7 +135,11 @@ test.for(['127.0.0.1', '0.0.0.0'])(
       for (const name of ['metadata', 'manage', 'cluster']) {
         const address = loggedAddress(process.log, name);
         expect(address).toEqual({ host, port: expect.any(Number) });
-        expect((await send({ port: address.port, path: '/health' })).status, name).toBeLessThan(500);
+        const reply = await waitUntil(
+          () => send({ port: address.port, path: '/health' }),
+          `the ${name} port`,
+        );
+        expect(reply.status, name).toBeLessThan(500);
       }
       const { port } = loggedAddress(process.log, 'cluster');
       const { Ok } = json(await send({ port, path: '/metrics' })) as ClusterMetrics;
