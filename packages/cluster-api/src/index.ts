@@ -1,5 +1,11 @@
 export { configurationPage } from './config/configuration-page.ts';
-export { type ConfigOutcome, loadConfig } from './config/load-config.ts';
-export type { LogLevel, NodeConfig, NodeLimits, Start } from './config/node-config.ts';
-export { Daemon, type DaemonOptions } from './daemon/daemon.ts';
-export { createLogger } from './process/logger.ts';
+export type { LogLevel, NodeLimits, Start } from './config/node-config.ts';
+export {
+  type ConfigOutcome,
+  createLogger,
+  Daemon,
+  type DaemonOptions,
+  loadConfig,
+  type NodeConfig,
+  settingsMarkdown,
+} from './deprecated.ts';

@@ -9,6 +9,25 @@ export {
 } from './credentials/credential.ts';
 export { findLack } from './credentials/permission.ts';
 export { storedCredentials } from './credentials/stored-credentials.ts';
+export {
+  type BodySource,
+  BodyText,
+  createMetadApps,
+  createPortGuard,
+  createTokenCheck,
+  DEFAULT_METAD_SETTINGS,
+  endWith,
+  inviteBody,
+  inviteOnRead,
+  type MetadApps,
+  type MetadDependencies,
+  type MetadSettings,
+  nodeBody,
+  parseJsonBody,
+  type RefusalReason,
+  readBody,
+  webBody,
+} from './deprecated.ts';
 export { type Answer, answerOf } from './http/answer.ts';
 export type { ApiRequest } from './http/api-request.ts';
 export { Budget, type BudgetUse, type Claimant, claimantAt, type Share } from './http/budget.ts';
@@ -31,12 +50,11 @@ export {
 export { describePathExcess, findPathExcess, type PathLimits } from './http/target.ts';
 export { Transfers, type TransfersInUse } from './http/transfers.ts';
 export { healthRoute, type MetricsPage } from './manage/node-routes.ts';
-export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';
+export type { BudgetsInUse } from './metad-apps.ts';
 export type { Claimants } from './metadata/claimants.ts';
 export { findServingProblem } from './read/freshness.ts';
 export type { BarrierOutcome, ProposeOutcome, Replica, ReplicaStatus } from './replica.ts';
 export { createGuard, type GuardOptions } from './routes/guard.ts';
-export { parseJsonBody } from './routes/json-body.ts';
 export { CONSISTENCY } from './routes/parameters.ts';
 export {
   type Content,
@@ -48,5 +66,4 @@ export {
 } from './routes/route.ts';
 export { createRouteApp, type ProblemForm, type RouteApp } from './routes/route-app.ts';
 export type { ReadsWithoutToken } from './sessions/sessions.ts';
-export { DEFAULT_METAD_SETTINGS, type MetadSettings } from './settings.ts';
 export type { Clock } from './wait/deadlines.ts';

@@ -31,7 +31,7 @@ export class MemoryStore implements SimulatedStore {
   #copy: { readonly disk: MemoryDisk; readonly state: State } | null = null;
 
   /** `decode`: for tests whose commands were not made by `encode`. */
-  constructor(formed: ReturnType<typeof bootstrapLog> | null, decode = decodeWrite) {
+  constructor(formed: Omit<ReturnType<typeof bootstrapLog>, 'entry'> | null, decode = decodeWrite) {
     this.#disk =
       formed === null
         ? new MemoryDisk()

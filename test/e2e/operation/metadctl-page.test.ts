@@ -142,7 +142,7 @@ function referenceOf(group: string): string {
 function optionsOf(command: Command, areShared = false): string[] {
   const help = command.createHelp();
   return command.options
-    .filter(({ envVar }) => (envVar !== undefined) === areShared)
+    .filter(({ envVar, hidden }) => !hidden && (envVar !== undefined) === areShared)
     .map((option) => `  - \`${option.flags}\`: ${help.optionDescription(option)}`);
 }
 

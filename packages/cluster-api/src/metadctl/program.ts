@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { addDeprecatedCommands } from '../deprecated.ts';
 import { PACKAGE_VERSION } from '../process/program.ts';
 import { backupCommands } from './backups/backup-commands.ts';
 import { foundCommand } from './cluster/found.ts';
@@ -46,6 +47,7 @@ export function buildProgram(options: ProgramOptions): Command {
   for (const [heading, commands] of Object.entries(groups))
     for (const command of commands) program.addCommand(command.helpGroup(heading));
   program.addCommand(complete, { hidden: true });
+  addDeprecatedCommands(program, options);
   inheritSettings(program);
   return program;
 }

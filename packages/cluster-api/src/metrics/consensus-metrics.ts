@@ -96,9 +96,6 @@ export class ConsensusMetrics {
       registers,
     }).set({ version: release }, 1);
     collectDefaultMetrics({ register: this.registry });
-    // These gauges have names of counters. `nodejs_active_resources` and the like show the same numbers by type.
-    for (const what of ['resources', 'handles', 'requests'])
-      this.registry.removeSingleMetric(`nodejs_active_${what}_total`);
     this.leaderChanges = new Counter({
       name: 'metad_raft_leader_changes_total',
       help: 'How often this node has followed a new leader.',
