@@ -5,8 +5,11 @@ import { documentOf, type Found, MISSING } from '../render/read-result.ts';
 import type { ClientProfile } from './client-profiles.ts';
 import { belowSelf, findMapped, SELF } from './mapping.ts';
 
-/** A client with this key in its mapping gets the documents of cloud-init. The others read ordinary data at these paths. */
+/** A client with a seed at this path gets the documents of cloud-init. The others read ordinary data at source paths. */
 const SEED = `${SELF}/cloud-init`;
+
+/** A branch without this path is no seed: cloud-init would take every host for the same one. */
+export const INSTANCE_ID = `${SEED}/meta-data/instance-id`;
 
 const SOURCES = /^\/(?:latest|\d{4}-\d\d-\d\d|openstack|nocloud)(?:\/|$)/;
 
@@ -15,7 +18,7 @@ export function isSourcePath(path: string): boolean {
   return SOURCES.test(path);
 }
 
-/** The path whose data the client sees at `path`: another one if its answer is made for cloud-init. */
+/** Returns the path of the seed if the answer at `path` may be made from one. Otherwise returns `path`. */
 export function seedPath({ mapping }: ClientProfile, path: string): string {
   return isSourcePath(path) && findMapped(mapping, belowSelf(SEED)).type !== 'unmapped' ? SEED : path;
 }
@@ -26,8 +29,6 @@ type Files = ReadonlyMap<string, Document>;
 export function findSourceFile(seed: Found, path: string): Found {
   if (seed.type !== 'tree') return MISSING;
   const host = branchOf(documentOf(seed));
-  // All sources need it: cloud-init would take every host for the same one.
-  if (!branchOf(host.get('meta-data')).has('instance-id')) return MISSING;
   const [source = '', ...names] = segmentsOf(path);
   let found: Document | undefined = filesOf(source, host);
   for (const name of names) found = childOf(branchOf(found), name);

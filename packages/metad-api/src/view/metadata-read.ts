@@ -4,7 +4,7 @@ import { compareUtf8 } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
 import type { ClientProfile } from './client-profiles.ts';
-import { findSourceFile, seedPath } from './cloud-init.ts';
+import { findSourceFile, INSTANCE_ID, seedPath } from './cloud-init.ts';
 import type { LeafReader } from './leaf-reader.ts';
 import { belowSelf, findMapped, type MappedKey, SELF } from './mapping.ts';
 
@@ -22,6 +22,9 @@ function* readSourceFile(
   profile: ClientProfile,
   { seed, path }: { readonly seed: string; readonly path: string },
 ): Steps<Found> {
+  // Read by itself, because a branch that is no seed may be too large to read.
+  const id = yield* readSelf(reader, profile, { below: belowSelf(INSTANCE_ID), as: '' });
+  if (id.type === 'missing') return yield* readData(reader, profile.access, { path, as: '' });
   return findSourceFile(yield* readSelf(reader, profile, { below: belowSelf(seed), as: '' }), path);
 }
 

@@ -7,7 +7,7 @@ import { belowSelf, findMapped, SELF } from './mapping.ts';
 export interface QueryScope {
   /** Only changes at or below these paths matter. */
   readonly interests: readonly string[];
-  /** Whether the answer shows the leaf at `path`, if it exists. */
+  /** Whether the answer can show the leaf at `path`, if it exists. */
   shows(path: string): boolean;
 }
 
@@ -40,8 +40,10 @@ export function scopeKey(profile: ClientProfile, path: string): object | string 
 }
 
 /** The paths of the data tree from which the answer is made. */
-function dataPathsOf(profile: ClientProfile, requested: string): readonly string[] {
-  const path = seedPath(profile, requested);
+function dataPathsOf(profile: ClientProfile, path: string): readonly string[] {
+  const seed = seedPath(profile, path);
+  // Only the data tell whether there is a seed, and any write can change that.
+  if (seed !== path) return [path, ...dataPathsOf(profile, seed)];
   if (!isAtOrBelow(path, SELF)) return [path];
   const mapped = findMapped(profile.mapping, belowSelf(path));
   switch (mapped.type) {
