@@ -10,6 +10,7 @@ import type { MetricsPage } from './manage/node-routes.ts';
 import { type Claimants, createClaimants } from './metadata/claimants.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
+import { PermittedAnswers } from './metadata/permitted-answers.ts';
 import { StreamOpener } from './metadata/stream-opener.ts';
 import { Answers } from './read/answers.ts';
 import { Freshness } from './read/freshness.ts';
@@ -17,6 +18,7 @@ import { TreeAnswers } from './read/tree-answers.ts';
 import type { Replica } from './replica.ts';
 import type { GuardOptions } from './routes/guard.ts';
 import type { Route } from './routes/route.ts';
+import { OpenPasses } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
 import type { MetadSettings } from './settings.ts';
 import { ClientProfiles } from './view/client-profiles.ts';
@@ -82,14 +84,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const { replica, settings, clock = SYSTEM_CLOCK, random = Math.random } = dependencies;
   const observer = new Observer(dependencies);
   const feed = new ChangeFeed(replica, settings);
-  const profiles = new ClientProfiles(settings);
-  // This must be the first listener. The later ones read profiles, which must not be older than the changes.
-  feed.listen((changes) => {
-    for (const change of changes) {
-      if (change.type === 'reset') profiles.clear();
-      else if (change.type !== 'data') for (const host of change.hosts) profiles.forget(host, change.version);
-    }
-  });
+  const profiles = followProfiles(feed, settings);
   const { catchUpTimeoutMs } = settings;
   const clientIp = createClientIp(settings);
   const claimants = createClaimants({ feed, profiles, clientIp, settings });
@@ -114,7 +109,19 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const answers = new Answers({ feed, profiles, trees, settings });
   const transfers = new Transfers({ maxReceivedBytes: settings.maxBodiesBytes });
   const sessions = new Sessions({ feed, clientIp, settings });
-  const parts = { feed, answers, freshness, catchUp, waits, transfers, sessions, settings };
+  const passes = new OpenPasses({ sessions, feed, clock });
+  const permitted = new PermittedAnswers({ answers, feed, profiles });
+  const parts = {
+    feed,
+    answers: permitted,
+    passes,
+    freshness,
+    catchUp,
+    waits,
+    transfers,
+    sessions,
+    settings,
+  };
   const opener = new StreamOpener({ ...parts, streams });
   const metadata = new MetadataApi({ ...parts, deliveries, waiters, streams: opener, clientIp, observer });
   const manage = createManageApp({
@@ -139,12 +146,25 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     waiters: held,
     stop() {
       feed.stop();
+      passes.stop();
       waiters.stop();
       streams.stop();
       catchUp.stop();
       deliveries.stop();
     },
   };
+}
+
+/** Must be the first listener of the feed. The later ones read profiles, which must not be older than the changes. */
+function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfiles {
+  const profiles = new ClientProfiles(settings);
+  feed.listen((changes) => {
+    for (const change of changes) {
+      if (change.type === 'reset') profiles.clear();
+      else if (change.type !== 'data') for (const host of change.hosts) profiles.forget(host, change.version);
+    }
+  });
+  return profiles;
 }
 
 function waitBudget({ maxWaiters, maxWaitersPerAddress }: MetadSettings): Budget {

@@ -199,7 +199,6 @@ test('a stream ends when its client needs a token and has no valid one', async (
   expect(await without.data()).toEqual(['x', null]);
   expect(await within.data()).toEqual(['x', 'y']);
   await node.write('PUT', '/v1/sessions', { newKey: true });
-  node.clock.advance(15_000);
   await settle();
   expect(within.isEnded).toBe(true);
 });

@@ -31,17 +31,19 @@ import {
 } from '../http/query-options.ts';
 import { parseTarget, type Target } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
-import type { Answers, Question } from '../read/answers.ts';
+import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
 import type { Freshness } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
-import { type Sessions, TOKEN_PATH } from '../sessions/sessions.ts';
+import type { OpenPasses } from '../sessions/open-passes.ts';
+import { type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitEnd, WaitListener, WaitOptions } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
+import type { PermittedAnswers } from './permitted-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
 
@@ -53,7 +55,7 @@ const PRESENT_STATE_WAIT_MS = 1000;
 
 interface MetadataParts {
   readonly feed: ChangeFeed;
-  readonly answers: Answers;
+  readonly answers: PermittedAnswers;
   readonly freshness: Freshness;
   readonly catchUp: CatchUp;
   /** Waits until all changes up to a version are delivered. */
@@ -64,6 +66,7 @@ interface MetadataParts {
   readonly streams: StreamOpener;
   readonly clientIp: ClientIp;
   readonly sessions: Sessions;
+  readonly passes: OpenPasses;
   readonly transfers: Transfers;
   readonly observer: Observer;
   readonly settings: MetadSettings;
@@ -90,7 +93,7 @@ interface HeldRead extends Read {
 export class MetadataApi implements WaitListener<HeldRead> {
   readonly #parts: MetadataParts;
   readonly #freshness: Freshness;
-  readonly #answers: Answers;
+  readonly #answers: PermittedAnswers;
   readonly #crossOrigin: CrossOrigin;
   readonly #replyContext: ReplyContext;
 
@@ -101,6 +104,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     this.#crossOrigin = createCrossOrigin(parts.settings.allowedOrigins);
     this.#replyContext = {
       transfers: parts.transfers,
+      feed: parts.feed,
+      sessions: parts.sessions,
+      passes: parts.passes,
       fieldsFor: (request) => this.#fieldsFor(request),
     };
   }
@@ -126,8 +132,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
     const host = this.#parts.clientIp(request.peerAddress, request.header('x-forwarded-for'));
-    const refusal = this.#parts.sessions.admit(request, host);
-    if (refusal !== null) return this.#problem(this.#freshness.findProblem() ?? refusal, form);
+    reply.pass = this.#parts.sessions.admit(request, host);
+    if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     const question = { host, path, form };
     if (prefersEvents(accept)) return this.#openStream(question, query, reply);
     if (query !== null || hasConditions(request)) {
@@ -194,6 +200,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const problem = await this.#catchUp(since, request, timeoutMs.value);
       if (problem !== null) return this.#problem(problem, form);
     }
+    if (reply.hasBegun) return null;
     // The client has seen a version that this node can't reach: it gets what this node has.
     if (since !== null && since > feed.version) return this.#answerIfNew(read);
     const share = waits.take(request.claimant);
@@ -209,7 +216,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const { waiters, waits } = this.#parts;
     try {
       const waiter = waiters.hold(read, options, this);
-      if (waiter !== null) read.leave = read.reply.request.onGone(() => waiters.end(waiter, 'gone'));
+      if (waiter === null) return;
+      const drop = (): void => waiters.end(waiter, 'gone');
+      read.reply.onWithdrawn = drop;
+      read.leave = read.reply.request.onGone(drop);
     } catch (error) {
       waits.giveBack(read.share);
       throw error;

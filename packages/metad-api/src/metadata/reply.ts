@@ -3,15 +3,21 @@ import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import { ERROR_HEADER } from '../http/headers.ts';
 import { type Exchange, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
-import { INTERNAL_ERROR, type Problem } from '../http/problem.ts';
+import { INTERNAL_ERROR, type Problem, STATUS_OF } from '../http/problem.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { problemAnswer } from '../render/render.ts';
+import type { OpenPasses } from '../sessions/open-passes.ts';
+import { PASS_ENDED, type Pass, type Sessions } from '../sessions/sessions.ts';
 import { SELF } from '../view/mapping.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { EventStream } from './event-stream.ts';
 
 /** Shared by all replies of a node. */
 export interface ReplyContext {
   readonly transfers: Transfers;
+  readonly feed: ChangeFeed;
+  readonly sessions: Sessions;
+  readonly passes: OpenPasses;
   /** Header fields for any answer to this request: alternating names and values. */
   fieldsFor(request: ApiRequest): readonly string[];
 }
@@ -19,6 +25,12 @@ export interface ReplyContext {
 /** The way back to the client of one request. It sends one answer or one stream, and reports how the request ended. */
 export class Reply {
   readonly request: ApiRequest;
+  /** Set when a read is admitted. No data are sent after it has ended. */
+  pass: Pass | null = null;
+  /** Ends the wait or the stream of this request, when its pass ends. */
+  onWithdrawn: (() => void) | null = null;
+  #hasBegun = false;
+  #isWatched = false;
   readonly #writer: ResponseWriter;
   readonly #exchange: Exchange;
   readonly #route: string;
@@ -36,13 +48,30 @@ export class Reply {
     this.#context = context;
   }
 
+  /** Whether the response has begun. A withdrawn request is answered before its work ends. */
+  get hasBegun(): boolean {
+    return this.#hasBegun;
+  }
+
+  /** Whether the client may still get data. */
+  get isAllowed(): boolean {
+    return this.pass === null || this.#context.sessions.honors(this.pass);
+  }
+
+  /** Refuses the request now, whatever it waits for. */
+  withdraw(): void {
+    this.send(() => this.#refusal());
+    this.onWithdrawn?.();
+  }
+
   /** Sends the answer that `make` returns. Null means that the reply comes later, from a wait or a stream. Never throws. */
   send(make: () => Answer | Promise<Answer | null>): void {
     try {
       const made = make();
-      if (made instanceof Promise)
+      if (made instanceof Promise) {
+        this.#watchPass();
         made.then((answer) => this.#send(answer)).catch((error) => this.#fail(error));
-      else this.#send(made);
+      } else this.#send(made);
     } catch (error) {
       this.#fail(error);
     }
@@ -52,23 +81,46 @@ export class Reply {
   stream(stream: EventStream): void {
     const fields = [...stream.fields, ...this.#context.fieldsFor(this.request)];
     const sink = this.#writer.open(fields, this.#exchange.requestId);
-    stream.run(sink).then(
-      () => this.#exchange.end(STREAM_ROUTE, 200),
-      (error: unknown) => {
-        this.#exchange.fail(error);
-        this.#exchange.end(STREAM_ROUTE, 500);
-        sink.destroy();
-      },
-    );
+    this.#hasBegun = true;
+    this.onWithdrawn = () => stream.withdraw();
+    stream
+      .run(sink)
+      .finally(() => this.#releasePass())
+      .then(
+        () => this.#exchange.end(STREAM_ROUTE, 200),
+        (error: unknown) => {
+          this.#exchange.fail(error);
+          this.#exchange.end(STREAM_ROUTE, 500);
+          sink.destroy();
+        },
+      );
   }
 
-  #send(made: Answer | null): void {
-    if (made === null) return;
+  #watchPass(): void {
+    if (this.pass === null || this.#hasBegun) return;
+    this.#isWatched = true;
+    this.#context.passes.add(this.pass, this);
+  }
+
+  #releasePass(): void {
+    if (this.#isWatched && this.pass !== null) this.#context.passes.delete(this.pass);
+  }
+
+  #refusal(): Answer {
+    return errorAnswer(PASS_ENDED, this.#context.feed.version);
+  }
+
+  #send(ready: Answer | null): void {
+    if (ready === null || this.#hasBegun) return;
+    this.#releasePass();
+    // A failure shows no data, and the state that has the policy may be unreadable.
+    const made = ready.status >= STATUS_OF.clientGone || this.isAllowed ? ready : this.#refusal();
     const { transfers, fieldsFor } = this.#context;
     const problem = transfers.admit(made, this.request);
     const answer = problem === null ? made : errorAnswer(problem, made.version);
     this.#exchange.end(this.#route, answer.status);
     this.#writer.answer(withFields(answer, fieldsFor(this.request)), this.#exchange.requestId);
+    this.#hasBegun = true;
   }
 
   #fail(error: unknown): void {

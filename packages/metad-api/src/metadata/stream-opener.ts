@@ -6,13 +6,13 @@ import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
 import { type Checked, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
-import type { Answers, Question } from '../read/answers.ts';
+import type { Question } from '../read/answers.ts';
 import type { Freshness } from '../read/freshness.ts';
-import type { Sessions } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
+import type { PermittedAnswers } from './permitted-answers.ts';
 import type { Reply } from './reply.ts';
 
 const EVENT_STREAM = 'text/event-stream';
@@ -29,12 +29,11 @@ const EVENT_FORM = { format: 'json', pretty: false } as const;
 
 interface OpenerParts {
   readonly feed: ChangeFeed;
-  readonly answers: Answers;
+  readonly answers: PermittedAnswers;
   readonly freshness: Freshness;
   readonly catchUp: CatchUp;
   readonly waits: Budget;
   readonly transfers: Transfers;
-  readonly sessions: Sessions;
   readonly streams: EventStreams;
   readonly settings: MetadSettings;
 }
@@ -53,7 +52,7 @@ export class StreamOpener {
     query: URLSearchParams | null,
     reply: Reply,
   ): Promise<Checked<Answer | null>> {
-    const { feed, answers, freshness, waits, streams, transfers, sessions, settings } = this.#parts;
+    const { feed, answers, freshness, waits, streams, transfers, settings } = this.#parts;
     const { request } = reply;
     const problem = await freshness.ensure(request, query, 'local');
     if (problem !== null) return refuse(problem);
@@ -64,6 +63,7 @@ export class StreamOpener {
     const since = readLastEventId(query, request.header('last-event-id'));
     const refused = await this.#reach(since, request);
     if (refused !== null) return refuse(refused);
+    if (reply.hasBegun) return ok(null);
     const fields = [...FIELDS, VERSION_HEADER, String(feed.version)];
     if (request.method === 'HEAD') return ok(headersOnly(fields, feed.version));
     const share = waits.take(request.claimant);
@@ -84,7 +84,8 @@ export class StreamOpener {
           };
           return transfers.admit(answer, { claimant, onDone }) === null ? release : null;
         },
-        findProblem: () => sessions.findProblem(request, host) ?? freshness.ensureLag(maxLagMs.value),
+        isAllowed: () => reply.isAllowed,
+        findProblem: () => freshness.ensureLag(maxLagMs.value),
         onGone: (listener) => request.onGone(listener),
         onClosed: () => waits.giveBack(share.value),
       },

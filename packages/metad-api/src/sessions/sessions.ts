@@ -6,7 +6,7 @@ import { badRequest, type Checked, ok, type Problem, refuse } from '../http/prob
 import type { MetadSettings } from '../settings.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Mode, NO_POLICY, readPolicy, type SessionPolicy, stampOf } from './policy.ts';
-import { isValidToken, keyOf, makeToken, newKey } from './token.ts';
+import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
 
 /** `PUT` makes a token here. `GET` reads data, like everywhere. */
 export const TOKEN_PATH = '/latest/api/token';
@@ -17,9 +17,19 @@ const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER];
 const MAX_TTL_SECONDS = 6 * 60 * 60;
 
-const TOKEN_NEEDED: Problem = {
+const CHALLENGE = 'Metad-Token realm="metadata"';
+const ADVICE = `get one with PUT ${TOKEN_PATH} and send it as X-Metad-Token`;
+
+export const TOKEN_NEEDED: Problem = {
   reason: 'unauthorized',
-  message: `the session token is missing, has expired or belongs to another client; get one with PUT ${TOKEN_PATH} and send it as X-Metad-Token`,
+  message: `the session token is missing, has expired or belongs to another client; ${ADVICE}`,
+  headers: { 'WWW-Authenticate': CHALLENGE },
+};
+/** For a request that was admitted. As in Digest authentication, `stale` says that a retry with a new token will work. */
+export const PASS_ENDED: Problem = {
+  reason: 'unauthorized',
+  message: `this request needs a new session token; ${ADVICE}`,
+  headers: { 'WWW-Authenticate': `${CHALLENGE}, stale=true` },
 };
 const INVALID_TTL = badRequest(
   `${TTL_HEADERS[0]}: expected the lifetime of the token, from 1 to ${MAX_TTL_SECONDS} seconds`,
@@ -31,6 +41,18 @@ const FORWARDED: Problem = {
 };
 
 type TokenRequest = Pick<ApiRequest, 'peerAddress' | 'header'>;
+
+/** The right of an admitted request to its answer. It ends when a new request like it would be refused. */
+export interface Pass {
+  readonly request: TokenRequest;
+  readonly client: string | null;
+  /** The policy under which `expiresAt` was found. */
+  policy: SessionPolicy;
+  /** In ms since 1970. `Infinity` if the client needs no token. */
+  expiresAt: number;
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
 
 /** The reads without a valid token, by mode. */
 export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
@@ -58,6 +80,10 @@ export class Sessions {
     this.#feed = parts.feed;
     this.#clientIp = parts.clientIp;
     this.#isFromClient = createForwardCheck(parts.settings);
+    parts.feed.listen((changes) => {
+      // A replaced state may have another policy at the same version.
+      if (changes.some((change) => change.type === 'reset')) this.#readAt = null;
+    });
   }
 
   /** This is in the path of every read, so it reads the state only once per version. */
@@ -70,18 +96,28 @@ export class Sessions {
     return this.#counts;
   }
 
-  /** Judges a new read, and counts it if it has no valid token. Returns a problem if it must be refused. */
-  admit(request: TokenRequest, client: string | null): Problem | null {
-    const mode = this.#modeWithoutToken(request, client);
-    if (mode === 'off') return null;
-    this.#counts[mode] += 1;
-    if (client !== null) this.clientsWithoutToken.add(client);
-    return mode === 'required' ? TOKEN_NEEDED : null;
+  /** Judges a new read, and counts it if it has no valid token. Null: it must be refused. */
+  admit(request: TokenRequest, client: string | null): Pass | null {
+    const pass = { request, client, policy: this.policy, expiresAt: NEVER };
+    const mode = modeOf(pass);
+    if (mode === 'off') return pass;
+    const expiresAt = tokenExpiry(pass);
+    if (expiresAt === 0) {
+      this.#counts[mode] += 1;
+      if (client !== null) this.clientsWithoutToken.add(client);
+    }
+    if (mode === 'required') pass.expiresAt = expiresAt;
+    return pass.expiresAt === 0 ? null : pass;
   }
 
-  /** Returns a problem if an open stream must end, because its token has expired or is needed now. */
-  findProblem(request: TokenRequest, client: string | null): Problem | null {
-    return this.#modeWithoutToken(request, client) === 'required' ? TOKEN_NEEDED : null;
+  /** Whether an admitted request may still get data. Verifies its token again only after a change of the policy. */
+  honors(pass: Pass): boolean {
+    const { policy } = this;
+    if (pass.policy !== policy) {
+      pass.policy = policy;
+      pass.expiresAt = modeOf(pass) === 'required' ? tokenExpiry(pass) : NEVER;
+    }
+    return pass.expiresAt === NEVER || Date.now() < pass.expiresAt;
   }
 
   /** Answers a request for a token. Null: sessions were never set up, and the client can do without one. */
@@ -101,20 +137,6 @@ export class Sessions {
     return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
   }
 
-  /** The client's mode; `off` if the request has a valid token. */
-  #modeWithoutToken(request: TokenRequest, client: string | null): Mode {
-    const { standard, clients, key } = this.policy;
-    if (standard === 'off' && clients.size === 0) return 'off';
-    const mode = (client === null ? undefined : clients.get(client)) ?? standard;
-    if (mode === 'off' || client === null || key === null) return mode;
-    const now = Date.now();
-    const isValid = TOKEN_HEADERS.some((name) => {
-      const token = request.header(name);
-      return token !== undefined && isValidToken(token, key, { client, now });
-    });
-    return isValid ? 'off' : mode;
-  }
-
   #refresh(): void {
     this.#feed.read((view, version) => {
       const stamp = stampOf(view);
@@ -123,6 +145,21 @@ export class Sessions {
       this.#readAt = version;
     });
   }
+}
+
+function modeOf({ policy: { standard, clients }, client }: Pass): Mode {
+  return client === null || clients.size === 0 ? standard : (clients.get(client) ?? standard);
+}
+
+/** When the token of the request expires, in ms since 1970; 0 without a valid token. */
+function tokenExpiry({ policy: { key }, request, client }: Pass): number {
+  if (client === null || key === null) return 0;
+  const now = Date.now();
+  for (const name of TOKEN_HEADERS) {
+    const token = request.header(name);
+    if (token !== undefined && isValidToken(token, key, { client, now })) return expiryOf(token);
+  }
+  return 0;
 }
 
 const MAX_RECENT_CLIENTS = 10_000;

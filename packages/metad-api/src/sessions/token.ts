@@ -41,6 +41,11 @@ export function isValidToken(
   return timingSafeEqual(bytes.subarray(EXPIRY_BYTES), sign(key, client, expiry));
 }
 
+/** When a valid token expires, in ms since 1970. */
+export function expiryOf(token: string): number {
+  return Buffer.from(token, 'base64url').readUIntBE(0, EXPIRY_BYTES);
+}
+
 function sign(key: KeyObject, client: string, expiry: Buffer): Buffer {
   return createHmac('sha256', key).update(expiry).update(client).digest();
 }

@@ -1,0 +1,52 @@
+import type { Answer } from '../http/answer.ts';
+import type { Asker } from '../http/api-request.ts';
+import { unavailable } from '../http/problem.ts';
+import type { Answers, Question } from '../read/answers.ts';
+import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import { errorAnswer } from './reply.ts';
+
+const MAX_READS = 4;
+const UNSETTLED = unavailable('the rules or the mapping of this client keep changing; try again');
+
+interface PermittedParts {
+  readonly answers: Answers;
+  readonly feed: ChangeFeed;
+  readonly profiles: ClientProfiles;
+}
+
+/** A large answer takes many turns. It is read again if the client's rules or mapping change before it is complete. */
+export class PermittedAnswers {
+  readonly #parts: PermittedParts;
+
+  constructor(parts: PermittedParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns a promise only for a large answer. */
+  answer(question: Question, asker: Asker, readsLeft = MAX_READS): Answer | Promise<Answer> {
+    const made = this.#parts.answers.answer(question, asker);
+    const { host } = question;
+    if (!(made instanceof Promise) || host === null) return made;
+    const profile = this.#profileOf(host);
+    return made.then((answer) => {
+      if (this.#isPermitted(answer, host, profile)) return answer;
+      if (readsLeft === 1) return errorAnswer(UNSETTLED, this.#parts.feed.version);
+      return this.answer(question, asker, readsLeft - 1);
+    });
+  }
+
+  #isPermitted({ status, version }: Answer, host: string, before: ClientProfile): boolean {
+    const { feed } = this.#parts;
+    if (status !== 200 || version === null || version === feed.version) return true;
+    // Equal profiles are no proof: a queued read may have begun under a third one.
+    if (feed.covers(version) && feed.latest.concernsHost(host, version)) return false;
+    return this.#profileOf(host) === before;
+  }
+
+  #profileOf(host: string): ClientProfile {
+    const { feed, profiles } = this.#parts;
+    const changesKnownTo = feed.deliveredVersion;
+    return feed.read((view, version) => profileAt(profiles, host, { view, version, changesKnownTo }));
+  }
+}
