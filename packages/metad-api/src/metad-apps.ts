@@ -68,6 +68,8 @@ export interface MetadDependencies {
   readonly onError?: (error: unknown, requestId: string) => void;
   /** Called for each refused request of the manage port, and for each one that changed who may do what. */
   readonly onAudit?: (entry: AuditEntry) => void;
+  /** With `xff`: called for each request whose `X-Forwarded-For` is ignored, because its peer is not a trusted proxy. */
+  readonly onUntrustedProxy?: (peer: string) => void;
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
   readonly random?: () => number;
@@ -86,8 +88,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const feed = new ChangeFeed(replica, settings);
   const profiles = followProfiles(feed, settings);
   const { catchUpTimeoutMs } = settings;
-  const clientIp = createClientIp(settings);
-  const claimants = createClaimants({ feed, profiles, clientIp, settings });
+  const clientIp = createClientIp(settings, dependencies.onUntrustedProxy);
+  // Budgets look a client up again, which must not report its request twice.
+  const claimants = createClaimants({ feed, profiles, clientIp: createClientIp(settings), settings });
   const common = { feed, clock };
   const catchUp = new CatchUp({
     ...common,

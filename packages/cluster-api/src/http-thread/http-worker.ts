@@ -17,6 +17,7 @@ import { HttpMetrics, sessionText } from '../http/metrics.ts';
 import { answerStarting, resetWhileStarting } from '../http/refusals.ts';
 import { failRequest } from '../http/request-scope.ts';
 import type { ServerPort } from '../http/server-port.ts';
+import { UntrustedProxies } from '../http/untrusted-proxies.ts';
 import { auditLog } from '../process/audit-log.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
 import { saveCompiledCodeSoon } from '../process/program.ts';
@@ -186,11 +187,15 @@ function createApps(
   },
 ): MetadApps {
   const metrics = new HttpMetrics();
+  const untrusted = new UntrustedProxies(logger);
   const apps: MetadApps = createMetadApps({
     replica,
     settings: metadSettings(config),
     metrics: async () => {
-      const own = metrics.text(apps.budgets(), ports.connections) + sessionText(apps.readsWithoutToken());
+      const own =
+        metrics.text(apps.budgets(), ports.connections) +
+        sessionText(apps.readsWithoutToken()) +
+        untrusted.metricText();
       return { contentType: metrics.contentType, body: `${await replica.consensusMetrics()}${own}` };
     },
     certificateOf: ({ socket }) => clientNameOf(socket),
@@ -199,6 +204,7 @@ function createApps(
       metrics.observe(request);
       logger.debug(request, 'request');
     },
+    onUntrustedProxy: (peer) => untrusted.note(peer),
     onAudit: auditLog(logger),
     onError: (err, requestId) => {
       if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });

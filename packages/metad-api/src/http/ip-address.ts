@@ -55,8 +55,10 @@ const THIS_MACHINE = ['127.0.0.0/8', '::1'];
  * Clients can write anything into X-Forwarded-For, and each proxy appends the address that it was called from. So the
  * client is the right-most address that is not a trusted proxy. If all addresses are trusted, the client may have written
  * the header itself, and is unknown.
+ *
+ * With `xff`, `onUntrusted` is called with each peer whose header is ignored.
  */
-export function createClientIp(settings: ProxySettings): ClientIp {
+export function createClientIp(settings: ProxySettings, onUntrusted?: (peer: string) => void): ClientIp {
   const trusted = trustedPrefixes(settings);
   const peers = new BoundedCache<Peer>({ maxWeight: MAX_REMEMBERED });
   const headers = new BoundedCache<string | null>({ maxWeight: MAX_REMEMBERED });
@@ -64,7 +66,11 @@ export function createClientIp(settings: ProxySettings): ClientIp {
   return (peerAddress, forwardedFor) => {
     if (peerAddress === undefined) return null;
     const peer = remembered(peers, peerAddress, (text) => readPeer(text, trusted));
-    if (!settings.xff || forwardedFor === undefined || !peer.isTrusted) return peer.address;
+    if (!settings.xff || forwardedFor === undefined) return peer.address;
+    if (!peer.isTrusted) {
+      onUntrusted?.(peer.address ?? peerAddress);
+      return peer.address;
+    }
     const named = remembered(headers, forwardedFor, (header) => rightMostUntrusted(header, trusted));
     return named === '' ? peer.address : named;
   };
