@@ -5,6 +5,8 @@ export interface Request {
   readonly port: number;
   readonly path: string;
   readonly method?: string | undefined;
+  /** The address of the client. Linux has all of 127.0.0.0/8. */
+  readonly from?: string | undefined;
   readonly headers?: http.OutgoingHttpHeaders | undefined;
   readonly body?: string | Buffer | undefined;
   readonly timeoutMs?: number | undefined;
@@ -37,6 +39,7 @@ export function send(request: Request): Promise<Reply> {
       method,
       headers: { ...headers, ...length },
       agent: false,
+      localAddress: request.from,
     };
     const outgoing = http.request({ ...options, ...(signal && { signal }) }, (incoming) => {
       collect(incoming).then(resolve, reject);

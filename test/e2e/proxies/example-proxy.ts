@@ -1,0 +1,68 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Cluster } from '../../harness/cluster.ts';
+import { send } from '../../harness/http.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+
+export const EXAMPLES = [
+  { file: 'nginx.conf', program: 'nginx' },
+  { file: 'haproxy.cfg', program: 'haproxy' },
+  { file: 'haproxy-link-local.cfg', program: 'haproxy' },
+] as const;
+type Example = (typeof EXAMPLES)[number];
+
+export interface ExampleProxy {
+  readonly port: number;
+  stop(): Promise<void>;
+}
+
+/** Why this machine can't run the example; null if it can. */
+export function findObstacle({ program }: Example): string | null {
+  if (process.platform !== 'linux') return 'the clients need the loopback addresses of Linux';
+  return spawnSync(program, ['-v']).status === 0 ? null : `${program} is not on the PATH`;
+}
+
+/** Runs a file of examples/proxies in front of nodes 1 to 3. Only its addresses and paths are replaced. */
+export async function startProxy({ file, program }: Example, cluster: Cluster): Promise<ExampleProxy> {
+  const [port = 0] = await cluster.ports(1);
+  const folder = cluster.scratch(program);
+  const nodes = cluster.ids.map((id) => cluster.node(id).ports.metadata);
+  // Only root may create the default folders of nginx.
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (use) => `${use}_temp_path ${folder}/${use};`,
+  );
+  const text = readFileSync(new URL(`../../../examples/proxies/${file}`, import.meta.url), 'utf8')
+    .replace(/^( +server .*?)[\d.]+:\d+/gm, (_, start) => `${start}127.0.0.1:${nodes.shift()}`)
+    .replace(/^( +(?:listen|bind) )[\d.:]+/gm, (_, start) => `${start}127.0.0.1:${port}`)
+    .replace(/^pid .*/m, `pid ${folder}/pid;`)
+    .replace(/^http \{/m, `http { ${paths.join(' ')}`);
+  const outside = text.match(/\d+(?:\.\d+){3}/g)?.find((address) => address !== '127.0.0.1');
+  if (outside !== undefined) throw new Error(`${file}: ${outside} was not replaced by a loopback address`);
+  writeFileSync(join(folder, file), text);
+
+  const child = spawn(program, [program === 'nginx' ? '-c' : '-f', join(folder, file)], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  const closed = once(child, 'close');
+  const kill = (): boolean => child.kill();
+  process.once('exit', kill);
+  let log = '';
+  child.stderr.on('data', (chunk) => {
+    log += chunk;
+  });
+  await waitUntil(
+    async () => child.exitCode !== null || send({ port, path: '/favicon.ico' }),
+    `${program} to listen`,
+  );
+  if (child.exitCode !== null) throw new Error(`${program} has ended: ${log}`);
+  return {
+    port,
+    async stop() {
+      process.off('exit', kill);
+      kill();
+      await closed;
+    },
+  };
+}
