@@ -1,10 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
-import { json } from '../harness/http.ts';
+import { json, type Reply } from '../harness/http.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
@@ -48,13 +49,22 @@ async function fillWithData(): Promise<number> {
   throw new Error('the disks are too large');
 }
 
+/** A few more writes may fit after a refusal: a node with little room compacts its log and truncates its WAL. */
+async function nextRefusal(id: number): Promise<Reply> {
+  for (let count = 0; count < 50; count += 1) {
+    const reply = await cluster.manage(id, 'PUT', `/v1/data/bulk/${randomUUID()}`, VALUE);
+    if (reply.status !== 200) return reply;
+  }
+  throw new Error(`node ${id} still accepts writes`);
+}
+
 /** Expects the nodes to run and serve reads with full disks, and to refuse writes. */
 async function expectService(): Promise<void> {
   for (const id of IDS) {
     expect(cluster.process(id).exit, `node ${id} runs`).toBeNull();
     expect((await cluster.manage(id, 'GET', '/ready')).status).toBe(200);
     expect(await cluster.read(id, 'bulk/0')).toBe(VALUE);
-    const refused = await cluster.manage(id, 'PUT', '/v1/data/more', VALUE);
+    const refused = await nextRefusal(id);
     expect([refused.status, refused.headers['retry-after']]).toEqual([507, '30']);
     expect(refused.text).toMatch(/nearly full: node \d.*make room on them, or delete data/);
   }
