@@ -8,8 +8,10 @@ import { waitUntil } from '../../harness/wait-until.ts';
 
 const cluster = useCluster();
 
-/** Blocks the HTTP thread while the file `BLOCK_FILE` exists. */
+/** Blocks the HTTP thread while the file `BLOCK_FILE` exists, and starts the count of dropped log lines at 7. */
 const BLOCKER = `
+  const dropped = new BigInt64Array(new SharedArrayBuffer(8)).fill(7n);
+  require('node:worker_threads').setEnvironmentData('metad.dropped', dropped.buffer);
   setInterval(() => {
     while (/http-worker/.test(process.argv[1]) && require('node:fs').existsSync(process.env.BLOCK_FILE))
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
@@ -28,7 +30,10 @@ test('a stuck HTTP thread fails /health of the cluster port, and check health', 
   const stuckFirst = [1, 2].map((id) => cluster.endpoints(id)[1]).join(',');
   const { output } = await metadctl('check', 'health', '--endpoints', stuckFirst);
   expect(output).toMatch(/^FAILED +threads: a thread of node 1 is stuck/m);
-  expect(await metadctlOk('status', ...cluster.endpoints(2))).toMatch(/^1 .* http thread stuck$/m);
+  expect(output).toMatch(/^WARNING +log: node 1: 7 lines were dropped/m);
+  expect(await metadctlOk('status', ...cluster.endpoints(2))).toMatch(
+    /^1 .* http thread stuck, 7 log lines dropped$/m,
+  );
   rmSync(block);
   await waitUntil(async () => (await health()) === 200, 'a recovery');
 });
