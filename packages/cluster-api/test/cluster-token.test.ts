@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import type { TlsConfig, TlsMode } from '../src/config/tls.ts';
 import { ClusterCredentials } from '../src/peers/handshake/cluster-credentials.ts';
 import { ClusterToken, SignedRequest, TokenGate } from '../src/peers/handshake/cluster-token.ts';
+import { acceptedProof } from '../src/peers/handshake/link-proof.ts';
 
 const TOKEN = 'a-token';
 const HEADERS = { Upgrade: 'metad-peer/2', 'x-metad-node': '1', 'x-metad-instance': 'i', 'x-metad-to': '2' };
@@ -129,5 +130,5 @@ test.for([
   });
   credentials.set({ clusterTokens: [TOKEN], tls: tls('links') });
   expect(credentials.waysTo(nodeId(2)).map((way) => way?.type ?? 'plain')).toEqual(ways);
-  expect(credentials.judgeLink(new Duplex(), nodeId(2)) === null).toBe(acceptsPlain);
+  expect(credentials.judgeLink(acceptedProof(new Duplex(), TOKEN), nodeId(2)) === null).toBe(acceptsPlain);
 });

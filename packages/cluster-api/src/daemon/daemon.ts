@@ -16,6 +16,9 @@ import { type BoundPorts, NodePorts } from './node-ports.ts';
 const CALLS_GRACE_MS = 2_000;
 /** How long a stopping node lets clients of the cluster port read their answers. */
 const STOP_GRACE_MS = 5_000;
+/** A peer may refuse the new credentials, so a reload does not wait longer for its links. */
+const RENEWAL_WAIT_MS = 2_000;
+const RENEWAL_CHECK_MS = 10;
 
 export interface DaemonOptions {
   readonly config: NodeConfig;
@@ -126,7 +129,15 @@ export class Daemon {
   /** Applies the settings that can change while the node runs. */
   reload(settings: ReloadedConfig): void {
     this.#credentials.set(settings);
+    this.#parts.transport.reviewLinks();
     this.#ports.reload(settings, this.#credentials);
+  }
+
+  /** Resolves when the links use the reloaded credentials, so that the next step of a rotation cuts none. */
+  async linksRenewed(): Promise<void> {
+    const deadline = performance.now() + RENEWAL_WAIT_MS;
+    while (this.#parts.transport.hasOutdatedLinks() && performance.now() < deadline)
+      await setTimeout(RENEWAL_CHECK_MS);
   }
 
   /**

@@ -80,9 +80,9 @@ export class ServerPort {
     else this.server.close();
   }
 
-  /** Shows other certificates to those who connect from now on. A port without TLS stays without. */
+  /** Applies new certificates and keys, also to open connections. A port without TLS stays without. */
   reload(tls: ServerTls): void {
-    if (tls.mode !== 'off') this.#secure?.set(tls);
+    this.#secure?.set(tls);
   }
 
   drain(): void {

@@ -9,6 +9,7 @@ import { parseDialAddress } from '../config/address.ts';
 import { type Connection, connect, type Ways } from '../tls/connect.ts';
 import { ASK, CHALLENGE, SignedRequest } from './handshake/cluster-token.ts';
 import { printable, readWithout, TOKEN_ADVICE } from './handshake/handshake.ts';
+import { dialledProof, type LinkProof } from './handshake/link-proof.ts';
 import { type PeerIdentity, type RefusedPeer, readIdentity } from './handshake/peer-identity.ts';
 import { chooseProtocol, type ProtocolRange } from './wire/protocol.ts';
 
@@ -20,6 +21,7 @@ export type DialOutcome =
       readonly socket: Duplex;
       readonly head: Buffer;
       readonly protocol: number;
+      readonly proof: LinkProof;
     }
   | { readonly type: 'identified'; readonly peer: PeerIdentity }
   /** A node answered and refused this one. */
@@ -95,7 +97,8 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
   ): void => {
     const asked = ask(connection, headers);
     asked.on('upgrade', (response, socket, head) => {
-      finish(readUpgrade({ response, socket, head }, options.protocols, isProvenBy));
+      const proof = dialledProof(socket, connection.way, options.token);
+      finish(readUpgrade({ response, socket, head, proof }, options.protocols, isProvenBy));
     });
     asked.on('response', (response) => readAnswer(response, isProvenBy, finish));
   };
@@ -143,17 +146,18 @@ interface Upgraded {
   readonly response: IncomingMessage;
   readonly socket: Duplex;
   readonly head: Buffer;
+  readonly proof: LinkProof;
 }
 
 function readUpgrade(
-  { response, socket, head }: Upgraded,
+  { response, socket, head, proof }: Upgraded,
   offered: ProtocolRange,
   isProvenBy: ProofCheck,
 ): DialOutcome {
   const peer = readIdentity(response.headers);
   const protocol = chooseProtocol(response.headers.upgrade, offered);
   const isProven = isProvenBy(response.headers);
-  if (peer && protocol !== null && isProven) return { type: 'opened', peer, protocol, socket, head };
+  if (peer && protocol !== null && isProven) return { type: 'opened', peer, protocol, socket, head, proof };
   socket.destroy();
   if (!isProven) return UNPROVEN;
   return failed(

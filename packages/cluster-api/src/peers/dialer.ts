@@ -38,6 +38,11 @@ export class PeerDialer {
     this.#dial();
   }
 
+  /** Dials although a link is open, to replace it. */
+  renew(): void {
+    if (this.#state.type === 'linked') this.#dial();
+  }
+
   /**
    * The link is closed. One that was closed at once counts as a failure, or two nodes could open and close links in a
    * loop.

@@ -21,6 +21,13 @@ export type PeerEvent =
       readonly direction: LinkDirection;
       readonly reason: string;
     }
+  /** The token or the certificate of an open link no longer counts. `linkClosed` follows. */
+  | {
+      readonly type: 'linkDistrusted';
+      readonly node: NodeId;
+      readonly direction: LinkDirection;
+      readonly reason: string;
+    }
   /** One end has refused the other. `node` is null if the dialling node did not identify itself. */
   | {
       readonly type: 'linkRefused';
@@ -44,6 +51,11 @@ export type PeerEvent =
 /** Maximum number of remembered problems. An unknown client must not be able to fill the memory. */
 const MAX_REMEMBERED = 256;
 type Problem = Extract<PeerEvent, { type: 'linkRefused' | 'dialFailed' | 'frameRejected' }>;
+
+/** In the log, `node` is the node that writes the line. */
+function fieldsOf({ node, ...others }: PeerEvent): object {
+  return { peer: node, ...others };
+}
 
 /**
  * Logs changes of the connections to peers. A link that can't be opened is retried every two seconds. Its problem is
@@ -74,9 +86,15 @@ export class PeerEventLog {
       case 'frameRejected':
         this.#warn(event, 'a peer sent an invalid frame');
         return;
+      case 'linkDistrusted':
+        this.#logger.warn(
+          fieldsOf(event),
+          `closed a connection with node ${event.node}, which is no longer trusted`,
+        );
+        return;
       case 'linkClosed':
       case 'messagesDropped':
-        this.#logger.debug(event, 'peer connection');
+        this.#logger.debug(fieldsOf(event), 'peer connection');
         return;
     }
   }
@@ -88,13 +106,13 @@ export class PeerEventLog {
 
   #logOpened(event: Extract<PeerEvent, { type: 'linkOpened' }>): void {
     const known = this.#logged.delete(`${event.node} ${event.direction}`);
-    this.#logger[known ? 'info' : 'debug'](event, `connected with node ${event.node}`);
+    this.#logger[known ? 'info' : 'debug'](fieldsOf(event), `connected with node ${event.node}`);
   }
 
   /** A problem that was left out is logged the next time. */
   #logProblem(key: string, event: Problem, message: string): void {
     if (this.#logged.get(key) === event.reason) {
-      this.#logger.debug(event, message);
+      this.#logger.debug(fieldsOf(event), message);
       return;
     }
     if (!this.#warn(event, message)) return;
@@ -107,7 +125,7 @@ export class PeerEventLog {
     // Dials of this node have a limit of their own, so that other nodes can't use it up.
     const kind = event.type === 'linkRefused' ? `${event.type} ${event.direction}` : event.type;
     if (!this.#limit.allows(kind)) return false;
-    this.#logger.warn(event, message);
+    this.#logger.warn(fieldsOf(event), message);
     return true;
   }
 }

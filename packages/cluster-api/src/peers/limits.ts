@@ -24,6 +24,8 @@ export interface PeerLimits {
    * that removes it.
    */
   readonly unlistedLingerMs: number;
+  /** How long a link that a newer one has replaced stays open for its calls. */
+  readonly retireTimeoutMs: number;
   /** How long a connection that is closing may take to send its queue. */
   readonly closeTimeoutMs: number;
 }
@@ -38,5 +40,6 @@ export const DEFAULT_PEER_LIMITS: PeerLimits = {
   pingIntervalMs: 2000,
   maxSilentIntervals: 3,
   unlistedLingerMs: 2000,
+  retireTimeoutMs: 60_000,
   closeTimeoutMs: 1000,
 };

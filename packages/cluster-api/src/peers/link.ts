@@ -2,6 +2,7 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
+import type { LinkProof } from './handshake/link-proof.ts';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLimits } from './limits.ts';
 import type { PeerHandlers, SnapshotChannel } from './transport.ts';
@@ -27,6 +28,7 @@ export interface LinkOptions {
   readonly peer: PeerIdentity;
   /** The peer protocol on which both ends have agreed. */
   readonly protocol: number;
+  readonly proof: LinkProof;
   readonly limits: PeerLimits;
   readonly handlers: Pick<PeerHandlers, 'receive' | 'call' | 'snapshot' | 'digests' | 'clock' | 'disk'>;
   readonly onEvent: (event: PeerEvent) => void;
@@ -38,6 +40,7 @@ export interface LinkOptions {
 export class PeerLink {
   readonly peer: PeerIdentity;
   readonly direction: LinkDirection;
+  readonly proof: LinkProof;
   /** For sending and receiving snapshots over this link. */
   readonly snapshots: SnapshotChannel;
   /** Whether the link has been open for at least one ping interval. */
@@ -53,11 +56,13 @@ export class PeerLink {
   #closed = false;
   #closeReason: string | null = null;
   #closeTimer: NodeJS.Timeout | null = null;
+  #retireTimer: NodeJS.Timeout | null = null;
   #silentIntervals = 0;
 
   constructor(options: LinkOptions) {
     this.peer = options.peer;
     this.direction = options.direction;
+    this.proof = options.proof;
     this.#options = options;
     this.#socket = options.socket;
     this.#parser = new FrameParser(options.limits.maxFrameBytes);
@@ -152,6 +157,18 @@ export class PeerLink {
     this.#calls.abandon(message);
   }
 
+  /** A newer link has replaced this one. It stays open until its calls are answered, at most for `retireTimeoutMs`. */
+  retire(): void {
+    this.#retireTimer = setTimeout(() => this.end(REPLACED), this.#options.limits.retireTimeoutMs);
+    this.#endIfRetired();
+  }
+
+  /** The dialling end switches to the newer link last, so only it knows that no further call will come. */
+  #endIfRetired(): void {
+    if (this.#retireTimer === null || this.direction !== 'dialled') return;
+    if (this.#calls.size + this.#answering === 0) this.end(REPLACED);
+  }
+
   /** Closes the connection after its queue is sent, or after `closeTimeoutMs`. */
   end(reason: string): void {
     if (this.#closed || this.#closeTimer) return;
@@ -176,6 +193,7 @@ export class PeerLink {
     if (this.#closed) return;
     this.#closed = true;
     if (this.#closeTimer) clearTimeout(this.#closeTimer);
+    if (this.#retireTimer) clearTimeout(this.#retireTimer);
     const reason = this.#closeReason ?? 'the connection broke';
     this.#calls.abandon(`the connection to node ${this.peer.node} broke: ${reason}`);
     this.#closeSignal.abort();
@@ -257,6 +275,7 @@ export class PeerLink {
       this.#handle(frame);
     }
     if (error && !this.#closed) this.#reject(error.message);
+    this.#endIfRetired();
   }
 
   #reject(reason: string): void {
@@ -349,6 +368,7 @@ const FRAME_TARGET_BYTES = 1024 * 1024;
 /** Size of a call's frame without its command. */
 const CALL_OVERHEAD_BYTES = 64;
 
+const REPLACED = 'a newer connection has replaced it';
 const NOT_UPGRADED = 'the leader runs release 0.1.0, which does not know this: upgrade all nodes first';
 
 function messagesOf(frame: PeerFrame): readonly Message[] {

@@ -6,6 +6,7 @@ import type { PeerEvent } from './events.ts';
 import type { LinkSecurity } from './handshake/cluster-credentials.ts';
 import { CHALLENGE, type ClusterToken } from './handshake/cluster-token.ts';
 import { answerHead, judgeUpgrade, type Refusal, type UpgradeVerdict } from './handshake/handshake.ts';
+import { acceptedProof, type LinkProof } from './handshake/link-proof.ts';
 import { type Admission, identityHeaders, type PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerHandlers } from './transport.ts';
 import { type ProtocolRange, protocolName, protocolOffer } from './wire/protocol.ts';
@@ -30,6 +31,7 @@ export interface AcceptedConnection {
   readonly remote: string;
   /** The newest peer protocol that both ends support. */
   readonly protocol: number;
+  readonly proof: LinkProof;
 }
 
 /**
@@ -67,7 +69,13 @@ export class PeerListener {
     switch (verdict.type) {
       case 'accepted':
         socket.write(answerHead('101 Switching Protocols', this.#upgradeHeaders(verdict)));
-        onOpened(verdict.peer, { socket, head, remote, protocol: verdict.protocol });
+        onOpened(verdict.peer, {
+          socket,
+          head,
+          remote,
+          protocol: verdict.protocol,
+          proof: acceptedProof(socket, verdict.token),
+        });
         return;
       case 'identify':
         this.#answer(socket, '200 OK', verdict.sign(identityHeaders(handlers.identity())));
@@ -92,7 +100,7 @@ export class PeerListener {
       headers: request.headers,
       gate: token.gate,
       binding: bindingOf(socket),
-      judgeLink: (node) => security.judgeLink(socket, node),
+      judgeLink: (node) => security.judgeLink(acceptedProof(socket, null), node),
       self: handlers.identity(),
       admit: (peer) => handlers.admit(peer),
     });

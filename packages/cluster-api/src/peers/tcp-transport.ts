@@ -14,9 +14,11 @@ import type { LinkDirection, PeerEvent } from './events.ts';
 import { type LinkSecurity, PLAIN_LINKS } from './handshake/cluster-credentials.ts';
 import type { ClusterToken } from './handshake/cluster-token.ts';
 import { isExpectedInstance, judgeRun } from './handshake/handshake.ts';
+import type { LinkProof } from './handshake/link-proof.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { PeerLink } from './link.ts';
+import { LinkTrust, mayRenew } from './link-trust.ts';
 import { type AcceptedConnection, PeerListener } from './listener.ts';
 import { type DialledMember, MemberDials } from './member-dials.ts';
 import type { IdentifyOutcome, PeerHandlers, PeerTransport, SnapshotChannel } from './transport.ts';
@@ -51,6 +53,10 @@ export interface TcpTransport extends PeerTransport {
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
   /** Starts to dial and to accept connections. `identify` works before. */
   start(): void;
+  /** Call it when tokens or certificates have changed. Closes links that are no longer trusted, and renews outdated ones. */
+  reviewLinks(): void;
+  /** Whether an open link still uses an earlier token or certificate of this node. */
+  hasOutdatedLinks(): boolean;
 }
 
 /** Creates a transport whose connections are opened by an HTTP Upgrade. */
@@ -66,6 +72,7 @@ class Transport implements TcpTransport {
   readonly #locate: (node: NodeId, recorded: string) => string;
   readonly #listener: PeerListener;
   readonly #dials: MemberDials;
+  readonly #trust: LinkTrust;
   readonly #peers = new Map<NodeId, Peer>();
   /** All links that are not closed yet, including those that are no longer used. */
   readonly #links = new Set<PeerLink>();
@@ -82,6 +89,7 @@ class Transport implements TcpTransport {
     this.#random = options.random ?? Math.random;
     this.#locate = options.locate ?? ((_node, recorded) => recorded);
     const { token, security = PLAIN_LINKS, protocols = SUPPORTED_PROTOCOLS } = options;
+    this.#trust = new LinkTrust(token, security);
     this.#dials = new MemberDials({
       handlers: options.handlers,
       token,
@@ -105,6 +113,7 @@ class Transport implements TcpTransport {
     this.#state = 'running';
     this.#listener.start();
     this.#pings = setInterval(() => {
+      this.#closeDistrusted();
       for (const link of this.#links) link.tick();
     }, this.#limits.pingIntervalMs);
     for (const peer of this.#peers.values()) peer.dialer?.start();
@@ -132,6 +141,32 @@ class Transport implements TcpTransport {
 
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     this.#listener.handle(request, socket, head);
+  }
+
+  reviewLinks(): void {
+    this.#closeDistrusted();
+    for (const peer of this.#peers.values()) {
+      peer.dialer?.wake();
+      this.#renewIfOutdated(peer);
+    }
+  }
+
+  hasOutdatedLinks(): boolean {
+    return [...this.#links].some((link) => this.#trust.isOutdated(link));
+  }
+
+  #closeDistrusted(): void {
+    for (const link of this.#links) {
+      const { direction, peer } = link;
+      const reason = this.#trust.judge(link.proof, peer.node);
+      if (reason === null) continue;
+      this.#onEvent({ type: 'linkDistrusted', node: peer.node, direction, reason });
+      link.destroy(reason);
+    }
+  }
+
+  #renewIfOutdated({ links: { dialled }, announced, dialer }: Peer): void {
+    if (dialled && this.#trust.needsRenewal(dialled, announced)) dialer?.renew();
   }
 
   setPeers(records: ReadonlyMap<NodeId, NodeRecord>, membership: LogId): void {
@@ -189,7 +224,7 @@ class Transport implements TcpTransport {
     const known = this.#peers.get(node);
     if (known) return known;
     const links = { dialled: null, accepted: null };
-    const peer: Peer = { node, record: null, dialer: null, links, linger: null };
+    const peer: Peer = { node, record: null, dialer: null, links, linger: null, announced: null };
     this.#peers.set(node, peer);
     return peer;
   }
@@ -250,7 +285,10 @@ class Transport implements TcpTransport {
   #dial(peer: Peer, settle: (result: DialResult) => void): () => void {
     const member = () => this.#dialledMember(peer);
     const { addr } = member().record;
-    return this.#dials.dial(member, (outcome) => this.#settleDial(peer, addr, outcome, settle));
+    peer.announced = null;
+    return this.#dials.dial(member, (outcome) =>
+      this.#settleDial(peer, addr, this.#trust.confirm(outcome), settle),
+    );
   }
 
   #dialledMember({ node, record }: Peer): DialledMember {
@@ -299,8 +337,10 @@ class Transport implements TcpTransport {
   #accept(identity: PeerIdentity, connection: AcceptedConnection): void {
     const peer = this.#peer(identity.node);
     const older = peer.links.accepted;
-    // A peer that connects again has given up its older connection, even if this end has not noticed.
-    older?.destroy('the peer has opened a newer connection');
+    // Unless it renews the link, a peer that connects again has given up the older one, even if this end has not noticed.
+    if (older && !(older.peer.run === identity.run && mayRenew(connection.proof, older.proof)))
+      older.destroy('the peer has opened a newer connection');
+    peer.announced = connection.proof;
     this.#open({ peer, identity, direction: 'accepted', connection });
     peer.dialer?.wake();
   }
@@ -315,6 +355,7 @@ class Transport implements TcpTransport {
     const { remote, protocol } = connection;
     const link = new PeerLink({
       socket: connection.socket,
+      proof: connection.proof,
       protocol,
       direction,
       self: this.#handlers.identity().node,
@@ -326,10 +367,12 @@ class Transport implements TcpTransport {
     });
     // The peer may have been removed from the map while it had no links.
     this.#peers.set(peer.node, peer);
+    peer.links[direction]?.retire();
     peer.links[direction] = link;
     this.#links.add(link);
     this.#onEvent({ type: 'linkOpened', node: peer.node, direction, remote, protocol });
     link.start(connection.head);
+    this.#renewIfOutdated(peer);
   }
 
   /** Stops using a link for sending. */
@@ -373,6 +416,8 @@ interface Peer {
   dialer: PeerDialer | null;
   /** At most one link in each direction. */
   readonly links: Record<LinkDirection, PeerLink | null>;
+  /** That of the last link that the peer has opened since this node began to dial it. */
+  announced: LinkProof | null;
   /** Runs while links to a removed member stay open. */
   linger: NodeJS.Timeout | null;
 }

@@ -1,11 +1,12 @@
-import type { X509Certificate } from 'node:crypto';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket, TlsOptions, Server as TlsServer } from 'node:tls';
 import { badRequest, type Problem } from '@metad/metad-api';
 import { clientNameIn } from '../certificates/names.ts';
 import type { PortTls } from '../config/tls.ts';
+import { AdmittedConnections, type Handshake, handshakeOf } from './admitted.ts';
 import type { SharedKey } from './shared-key.ts';
+import { ShownCertificates } from './shown-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */
 const TLS_HANDSHAKE = 0x16;
@@ -30,13 +31,23 @@ interface ConnectionLimit {
   refuse(socket: Socket, problem: Problem): void;
 }
 
+/** A handshake goes on with the settings of its beginning, even if a reload replaces them. */
+interface BegunHandshake {
+  readonly plain: Socket;
+  readonly tls: ServerTls;
+  readonly certificates: ShownCertificates;
+}
+
 /**
  * Lets an HTTP server accept TLS connections beside plain ones, or instead of them. The server itself goes on listening,
  * so that it is closed like any other.
  */
 export class SecureConnections {
   readonly #server: TlsServer;
+  readonly #admitted = new AdmittedConnections(() => this.#tls);
+  readonly #keyNames = new WeakMap<TLSSocket, readonly string[]>();
   #tls: ServerTls;
+  #certificates: ShownCertificates;
 
   constructor(
     http: Server,
@@ -49,34 +60,34 @@ export class SecureConnections {
   ) {
     const { connections, handshakeTimeoutMs } = options;
     this.#tls = options.tls;
-    this.#server = createTlsServer(
-      options.tls,
-      handshakeTimeoutMs,
-      (name) => this.#tls.sharedKeys.find((known) => known.name === name)?.key ?? null,
+    this.#certificates = new ShownCertificates(options.tls.ca);
+    this.#server = createTlsServer(options.tls, handshakeTimeoutMs, (socket, name) =>
+      this.#findKey(socket, name),
     );
     const [serve] = http.listeners('connection');
     if (serve === undefined) throw new Error('an HTTP server serves its connections by a listener');
     http.removeAllListeners('connection');
 
     /** By their clients' addresses: the TLS server doesn't say which connection it has secured. */
-    const handshakes = new Map<string, Socket>();
+    const handshakes = new Map<string, BegunHandshake>();
     this.#server.on('secureConnection', (secure) => {
       const client = clientOf(secure);
-      const plain = handshakes.get(client);
+      const begun = handshakes.get(client);
       handshakes.delete(client);
-      if (plain === undefined) return secure.destroy();
+      if (begun === undefined || !this.#admitted.add(secure, this.#conclude(secure, begun)))
+        return secure.destroy();
       secure.allowHalfOpen = true;
-      connections.replace(plain, secure);
+      connections.replace(begun.plain, secure);
       return serve.call(http, secure);
     });
     // Node.js leaves a connection whose handshake fails or takes too long to this listener.
     this.#server.on('tlsClientError', (_error, failed) => failed.destroy());
     const secure = (socket: Socket): void => {
       const client = clientOf(socket);
-      handshakes.set(client, socket);
+      handshakes.set(client, { plain: socket, tls: this.#tls, certificates: this.#certificates });
       socket.once('close', () => {
         // The client may use its port again by now.
-        if (handshakes.get(client) === socket) handshakes.delete(client);
+        if (handshakes.get(client)?.plain === socket) handshakes.delete(client);
       });
       // A client that leaves during the handshake waits for no answer. After it, HTTP decides.
       socket.allowHalfOpen = false;
@@ -86,24 +97,50 @@ export class SecureConnections {
       connections.add(socket);
       whenFirstByteArrives(socket, handshakeTimeoutMs, (byte) => {
         if (byte === TLS_HANDSHAKE) return secure(socket);
-        if (this.#tls.mode === 'only') connections.refuse(socket, TLS_REQUIRED);
+        if (!this.#admitted.add(socket, null)) connections.refuse(socket, TLS_REQUIRED);
         serve.call(http, socket);
         return socket.resume();
       });
     });
   }
 
-  /** Counts for the connections that are opened from now on. */
-  set(tls: ServerTls): void {
+  /** Applies new settings, and closes the connections that they would not admit. Only a restart turns TLS off. */
+  set(wanted: ServerTls): void {
+    const { mode, certificate } = wanted.mode === 'off' ? this.#tls : wanted;
+    const tls = { ...wanted, mode, certificate };
     this.#tls = tls;
+    this.#certificates = new ShownCertificates(tls.ca);
+    // A new context has new ticket keys, so no earlier session can be resumed.
     this.#server.setSecureContext(contextOptions(tls));
+    Object.assign(this.#server, { requestCert: tls.ca !== null });
+    this.#admitted.review();
+  }
+
+  #findKey(socket: TLSSocket, name: string): Buffer | null {
+    const found = this.#tls.sharedKeys.find((known) => known.name === name);
+    if (found !== undefined) this.#keyNames.set(socket, [name]);
+    return found?.key ?? null;
+  }
+
+  #conclude(secure: TLSSocket, { tls, certificates }: BegunHandshake): Handshake {
+    const verified = certificates.read(secure);
+    // A resumed session can outlive its certificate. Like any client with an invalid one, it then needs a token.
+    const shown = verified?.isTrusted(this.#tls.ca) ? verified : null;
+    // A resumed session does not say from which key it comes.
+    const possibleKeys = tls.certificate === null ? tls.sharedKeys : [];
+    return {
+      shown,
+      clientName: clientNameIn(shown?.leaf.subjectAltName ?? ''),
+      own: tls.certificate?.cert ?? null,
+      keyNames: this.#keyNames.get(secure) ?? possibleKeys.map(({ name }) => name),
+    };
   }
 }
 
 function createTlsServer(
   tls: ServerTls,
   handshakeTimeout: number,
-  findKey: (name: string) => Buffer | null,
+  findKey: (socket: TLSSocket, name: string) => Buffer | null,
 ): TlsServer {
   const options: TlsOptions = {
     ...contextOptions(tls),
@@ -112,7 +149,7 @@ function createTlsServer(
     // What a certificate allows is decided by each request.
     requestCert: tls.ca !== null,
     rejectUnauthorized: false,
-    pskCallback: (_socket, name) => findKey(name),
+    pskCallback: findKey,
   };
   // Loaded only here: it takes 30 ms, which every start of a node would pay for.
   return process.getBuiltinModule('node:tls').createServer(options);
@@ -149,40 +186,10 @@ function whenFirstByteArrives(
   });
 }
 
-/**
- * Returns the certificate of a client, if one of the authorities has signed it and it has not expired. TLS checks that only when
- * it opens the first connection, and not when the client resumes its session.
- */
-export function validCertificateOf(socket: TLSSocket): X509Certificate | null {
-  // A client with a shared key is authorized without a certificate.
-  const shown = socket.authorized ? socket.getPeerX509Certificate() : undefined;
-  return shown !== undefined && Date.now() < shown.validToDate.getTime() ? shown : null;
-}
-
-interface ClientName {
-  readonly name: string | null;
-  /** In ms since 1970. */
-  readonly expiresAt: number;
-}
-
-const NO_NAME: ClientName = { name: null, expiresAt: Number.POSITIVE_INFINITY };
-const clientNames = new WeakMap<Socket, ClientName>();
-
-/** Returns the name in the valid certificate of a client, or null. */
+/** Returns the name in the certificate of a client, or null unless that certificate is trusted now. */
 export function clientNameOf(socket: Socket | null): string | null {
-  if (socket === null || !('getPeerX509Certificate' in socket)) return null;
-  const { name, expiresAt } = clientNames.get(socket) ?? readClientName(socket as TLSSocket);
-  return Date.now() < expiresAt ? name : null;
-}
-
-function readClientName(socket: TLSSocket): ClientName {
-  const shown = validCertificateOf(socket);
-  const found =
-    shown === null
-      ? NO_NAME
-      : { name: clientNameIn(shown.subjectAltName ?? ''), expiresAt: shown.validToDate.getTime() };
-  clientNames.set(socket, found);
-  return found;
+  const handshake = socket && handshakeOf(socket);
+  return handshake?.shown?.isTrusted() ? handshake.clientName : null;
 }
 
 function clientOf({ remoteAddress, remotePort }: Socket): string {

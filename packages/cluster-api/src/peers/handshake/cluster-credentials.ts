@@ -1,12 +1,11 @@
-import type { Duplex } from 'node:stream';
-import type { TLSSocket } from 'node:tls';
 import type { NodeId } from '@metad/raft-core';
 import { judgeNodeNames } from '../../certificates/names.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import type { ClientTls, Ways } from '../../tls/connect.ts';
-import { type ServerTls, validCertificateOf } from '../../tls/server.ts';
+import type { ServerTls } from '../../tls/server.ts';
 import { ClusterToken } from './cluster-token.ts';
+import type { LinkProof } from './link-proof.ts';
 
 type CredentialSettings = Pick<NodeConfig, 'clusterTokens' | 'tls'>;
 
@@ -17,11 +16,13 @@ export interface LinkSecurity {
    * for a node that can't be reached by the one before. null stands for a plain connection.
    */
   waysTo(node: NodeId | null): Ways;
-  /** What is wrong with a connection over which that node wants to open a link; null: nothing. */
-  judgeLink(socket: Duplex, node: NodeId): string | null;
+  /** Returns why a link with that node may not open or stay open, or null. Does not check the token. */
+  judgeLink(proof: LinkProof, node: NodeId): string | null;
+  /** The certificate that this node shows on new links, a PEM text. */
+  readonly certificate: string | null;
 }
 
-export const PLAIN_LINKS: LinkSecurity = { waysTo: () => [null], judgeLink: () => null };
+export const PLAIN_LINKS: LinkSecurity = { waysTo: () => [null], judgeLink: () => null, certificate: null };
 
 /** What this node and its peers know each other by: the cluster token, certificates, or both. */
 export class ClusterCredentials implements LinkSecurity {
@@ -35,7 +36,7 @@ export class ClusterCredentials implements LinkSecurity {
     this.#tls = tls;
   }
 
-  /** Counts for connections that are opened from now on. */
+  /** Afterwards, the port and the transport must review their open connections. */
   set({ clusterTokens, tls }: CredentialSettings): void {
     this.token.set(clusterTokens);
     this.#tls = this.#startedWithTls ? tls : acceptingPlainLinks(tls);
@@ -49,6 +50,11 @@ export class ClusterCredentials implements LinkSecurity {
   get server(): ServerTls {
     const { ports, ca } = this.#tls;
     return { ...ports.cluster, ca, sharedKeys: this.token.sharedKeys };
+  }
+
+  get certificate(): string | null {
+    const { mode, certificate } = this.#tls.ports.cluster;
+    return mode === 'off' ? null : (certificate?.cert ?? null);
   }
 
   waysTo(node: NodeId | null): Ways {
@@ -67,15 +73,15 @@ export class ClusterCredentials implements LinkSecurity {
     return mode === 'both' ? [...ways, null] : ways;
   }
 
-  judgeLink(socket: Duplex, node: NodeId): string | null {
+  judgeLink({ isEncrypted, shown }: LinkProof, node: NodeId): string | null {
+    if (shown !== null && !shown.isTrusted(this.#tls.ca))
+      return 'the certificate of the peer has expired, or tls_ca no longer has its authority';
     const { mode, certificate } = this.#tls.ports.cluster;
     if (mode === 'off' || mode === 'both') return null;
-    if (!('getPeerX509Certificate' in socket))
-      return 'this node accepts links only over TLS: set tls_cluster on both';
+    if (!isEncrypted) return 'this node accepts links only over TLS: set tls_cluster on both';
     if (certificate === null) return null;
-    const shown = validCertificateOf(socket as TLSSocket);
     if (shown === null) return 'this node asks its peers for a certificate of tls_ca';
-    return judgeNodeNames(shown.subjectAltName ?? '', node);
+    return judgeNodeNames(shown.leaf.subjectAltName ?? '', node);
   }
 }
 

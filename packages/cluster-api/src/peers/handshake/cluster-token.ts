@@ -68,12 +68,17 @@ export class TokenGate {
    * Checks a signed request. Returns null unless it answers an unused challenge of this gate with a valid signature.
    */
   open(headers: SignedHeaders, binding = ''): SignAnswer | null {
+    return this.verify(headers, binding)?.sign ?? null;
+  }
+
+  /** Like `open`, and also returns the token that has signed the request. */
+  verify(headers: SignedHeaders, binding = ''): { readonly token: string; readonly sign: SignAnswer } | null {
     const { [CHALLENGE]: challenge, [NONCE]: nonce, [PROOF]: proof } = headers;
     if (typeof challenge !== 'string' || typeof nonce !== 'string') return null;
     const request = { challenge, nonce, headers, binding };
     const token = this.tokens.find((candidate) => isEqual(proof, requestProof(candidate, request)));
     if (token === undefined || !this.#use(challenge)) return null;
-    return (answer) => ({ ...answer, [PROOF]: answerProof(token, String(proof), answer) });
+    return { token, sign: (answer) => ({ ...answer, [PROOF]: answerProof(token, String(proof), answer) }) };
   }
 
   #use(challenge: string): boolean {
@@ -169,6 +174,11 @@ export class ClusterToken {
   /** The keys that encrypt connections between nodes without certificates: one for each accepted token, in the same order. */
   get sharedKeys(): readonly SharedKey[] {
     return this.#sharedKeys;
+  }
+
+  /** Whether a peer that has proved this token, or none, may stay connected. */
+  accepts(proved: string | null): boolean {
+    return this.accepted.length === 0 || (proved !== null && this.accepted.includes(proved));
   }
 
   /** Replaces the tokens, for requests and connections from now on. */

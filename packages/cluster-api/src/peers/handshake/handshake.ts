@@ -36,6 +36,8 @@ export type UpgradeVerdict =
       readonly type: 'accepted';
       readonly peer: PeerIdentity;
       readonly protocol: number;
+      /** The cluster token that the peer has proved. */
+      readonly token: string | null;
       readonly sign: SignAnswer;
     }
   | { readonly type: 'identify'; readonly sign: SignAnswer }
@@ -92,8 +94,9 @@ export function judgeUpgrade(options: {
     if (gate !== null) return { type: 'challenge', challenge: gate.challenge() };
     return refuse(401, `this node has no cluster token: ${TOKEN_ADVICE}`);
   }
-  const sign = gate === null ? unsigned : gate.open(headers, binding);
-  if (sign === null) return refuse(401, `the cluster token is missing or wrong: ${TOKEN_ADVICE}`);
+  const proved = gate === null ? { token: null, sign: unsigned } : gate.verify(headers, binding);
+  if (proved === null) return refuse(401, `the cluster token is missing or wrong: ${TOKEN_ADVICE}`);
+  const { token, sign } = proved;
   if (headers[IDENTIFY] !== undefined) return { type: 'identify', sign };
   const peer = readIdentity(headers);
   if (!peer)
@@ -108,7 +111,7 @@ export function judgeUpgrade(options: {
     const { without } = admission;
     return without === null ? refusal : { ...refusal, headers: sign({ [WITHOUT]: logIdText(without) }) };
   }
-  return { type: 'accepted', peer, protocol, sign };
+  return { type: 'accepted', peer, protocol, token, sign };
 }
 
 /** Checks the identity of the node that has answered a dial. Returns the reason for a refusal, or null. */
