@@ -679,3 +679,18 @@ describe('security', () => {
     }
   });
 });
+
+test('a time or a small size without a unit is accepted with a warning', () => {
+  expect(warnings(['--drain_time', '30'], { METAD_MAX_STATE_SIZE: '2048' })).toEqual([
+    'drain_time (--drain_time): 30 has no unit, so it means 30 milliseconds; write 30ms or 30s',
+    expect.stringContaining('(METAD_MAX_STATE_SIZE): 2048 has no unit, so it means 2048 bytes'),
+  ]);
+  expect(warnings(['--drain_time', '0', '--max_path_size', '100B', '--disk_reserve', '8388608'])).toEqual([]);
+});
+
+test('ports that bypass a token or TLS cause warnings', () => {
+  expect(warnings(['--listen_cluster', '192.0.2.1:21001'], { METAD_CLUSTER_TOKEN: STRONG_TOKEN })).toEqual([
+    expect.stringMatching(/^the cluster port .* plain HTTP.*; set tls_cert/),
+    expect.stringMatching(/^the manage port .* has no token.*; set manage_token_file$/),
+  ]);
+});

@@ -1,8 +1,9 @@
 import { PACKAGE_VERSION } from '../process/program.ts';
 import { readConfigFile } from './file.ts';
 import { type Flags, helpText, readFlags } from './flags.ts';
+import { describeMissingUnits } from './missing-units.ts';
 import type { NodeConfig } from './node-config.ts';
-import { checkTogether } from './rules.ts';
+import { checkTogether, type Trust } from './rules.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
 import { didYouMean, type Given, type Source } from './source.ts';
 
@@ -16,7 +17,13 @@ export type ConfigOutcome =
       readonly isCheck: boolean;
     }
   /** The process must print `output` and exit with `code`. Unless `code` is 0, `output` belongs on standard error. */
-  | { readonly type: 'exit'; readonly code: number; readonly output: string };
+  | {
+      readonly type: 'exit';
+      readonly code: number;
+      readonly output: string;
+      /** Present if each setting is valid by itself. A running node still applies it: see `planReload`. */
+      readonly trust?: Trust;
+    };
 
 /** Exit code for an invalid configuration. */
 export const USAGE_EXIT_CODE = 2;
@@ -33,16 +40,18 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   const sources = [flags, readEnvironment(env), ...fileSource(flags, env)];
   const given = firstOfEach(sources);
   const errors = sources.flatMap((source) => source.errors);
-  const warnings = sources.flatMap((source) => source.warnings);
+  const warnings = [...sources.flatMap((source) => source.warnings), ...describeMissingUnits(given)];
   const parsed = SETTINGS.safeParse(rawSettings(given));
   if (!parsed.success) {
     errors.push(...parsed.error.issues.map(({ path, message }) => describe(String(path[0]), given, message)));
     return refusal(errors, warnings);
   }
   const checked = checkTogether(parsed.data, (name) => given.get(name)?.origin ?? 'default');
-  errors.push(...checked.errors);
   warnings.push(...checked.warnings);
-  if (errors.length > 0) return refusal(errors, warnings);
+  if (errors.length > 0) return refusal([...errors, ...checked.errors], warnings);
+  const { clusterTokens, manageTokens, tls } = checked.config;
+  if (checked.errors.length > 0)
+    return { ...refusal(checked.errors, warnings), trust: { clusterTokens, manageTokens, ca: tls.ca } };
   return { type: 'config', config: checked.config, warnings, isCheck: flags.check };
 }
 
@@ -70,7 +79,10 @@ function describe(name: string, given: ReadonlyMap<string, Given>, message: stri
 }
 
 /** Includes the warnings: a setting may be missing because its variable is misspelled. */
-function refusal(errors: readonly string[], warnings: readonly string[]): ConfigOutcome {
+export function refusal(
+  errors: readonly string[],
+  warnings: readonly string[],
+): Extract<ConfigOutcome, { type: 'exit' }> {
   const head =
     errors.length === 1 ? 'the configuration has an error' : `the configuration has ${errors.length} errors`;
   const lines = errors.map((error) => `  ${error}\n`).join('');

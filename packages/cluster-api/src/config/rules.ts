@@ -28,6 +28,9 @@ export interface CheckedConfig {
   readonly warnings: readonly string[];
 }
 
+/** The tokens and authorities that a node accepts. Empty or null: not set, or the file can't be used. */
+export type Trust = Pick<NodeConfig, 'clusterTokens' | 'manageTokens'> & Pick<TlsConfig, 'ca'>;
+
 export interface Check {
   readonly settings: Settings;
   /** Where a setting was given: `--id`, `METAD_ID`, `metad.yaml:3` or `default`. */

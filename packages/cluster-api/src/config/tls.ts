@@ -1,5 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { quoteName } from '../certificates/causes.ts';
+import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
 import { nodeUri, urisOf } from '../certificates/names.ts';
 import { reasonOf } from '../process/reason.ts';
 import type { Check } from './rules.ts';
@@ -18,8 +20,10 @@ export type TlsMode = 'off' | 'both' | 'links' | 'only';
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
-  /** Milliseconds since 1970. */
+  /** When the first certificate of its chain to `tls_ca` expires, in ms since 1970. */
   readonly expiresAt: number;
+  /** The name of that certificate if it is an authority, for messages. */
+  readonly expiringAuthority?: string;
   /** The setting that names its file, for messages. */
   readonly setting: string;
 }
@@ -50,11 +54,11 @@ type FileSetting = (typeof TLS_FILES)[number];
 /** Reads and checks the certificates, and determines the mode of each port. */
 export function readTls(check: Check, hasClusterToken: boolean): TlsConfig {
   const { settings, named, fail, warn } = check;
-  const shared = readCertificate(check, OWN_FILES.cluster);
   const ca = readAuthorities(check);
+  const shared = readCertificate(check, OWN_FILES.cluster, ca);
   const certificates = {
-    metadata: readCertificate(check, OWN_FILES.metadata) ?? shared,
-    manage: readCertificate(check, OWN_FILES.manage) ?? shared,
+    metadata: readCertificate(check, OWN_FILES.metadata, ca) ?? shared,
+    manage: readCertificate(check, OWN_FILES.manage, ca) ?? shared,
     cluster: ca === null ? null : shared,
   };
   const modes: Record<PortName, TlsMode> = {
@@ -87,12 +91,13 @@ const WARNING_DAYS = 30;
 /** Returns a warning for each certificate that has expired or will expire within 30 days. */
 export function describeExpiry({ ports }: Pick<TlsConfig, 'ports'>, now = Date.now()): string[] {
   const certificates = new Set(Object.values(ports).flatMap(({ certificate }) => certificate ?? []));
-  return [...certificates].flatMap(({ setting, expiresAt }) => {
+  return [...certificates].flatMap(({ setting, expiresAt, expiringAuthority }) => {
+    const name = expiringAuthority === undefined ? 'the certificate' : `its authority ${expiringAuthority}`;
     const days = Math.floor((expiresAt - now) / DAY_MS);
     if (days >= WARNING_DAYS) return [];
-    if (days >= 0) return [`${setting}: the certificate expires in ${days} days; renew it`];
+    if (days >= 0) return [`${setting}: ${name} expires in ${days} days; renew it`];
     const date = new Date(expiresAt).toISOString().slice(0, 10);
-    return [`${setting}: the certificate expired on ${date}; replace it`];
+    return [`${setting}: ${name} expired on ${date}; replace it`];
   });
 }
 
@@ -108,6 +113,7 @@ export function warnOfExpiryDaily(tls: () => TlsConfig, warn: (message: string) 
 function readCertificate(
   check: Check,
   [certName, keyName]: readonly [FileSetting, FileSetting],
+  ca: string | null,
 ): Certificate | null {
   const { settings, named, fail, warn } = check;
   const certFile = settings[certName];
@@ -121,16 +127,29 @@ function readCertificate(
   const cert = readPem(check, certName, certFile, (pem) => new X509Certificate(pem));
   const key = readPem(check, keyName, keyFile, createPrivateKey);
   if (cert === null || key === null) return null;
-  if (!cert.parsed.checkPrivateKey(key.parsed))
-    fail(`${named(keyName)}: ${keyFile} is not the private key of ${named(certName)}`);
-  else {
+  if (!cert.parsed.checkPrivateKey(key.parsed)) {
+    const isLater = readCertificates(cert.pem).certificates.some((one) => one.checkPrivateKey(key.parsed));
+    if (isLater)
+      fail(`${named(certName)}: wrong order; put the certificate of ${keyName} first, then its chain`);
+    else fail(`${named(keyName)}: ${keyFile} is not the private key of ${named(certName)}`);
+  } else {
     const problem = findTlsProblem({ cert: cert.pem, key: key.pem });
     if (problem !== null) fail(`${named(certName)}: TLS can't use ${certFile}: ${problem}`);
   }
   const open = describeOpenFile(keyFile);
   if (open !== null) warn(`${named(keyName)}: ${open}`);
-  const expiresAt = cert.parsed.validToDate.getTime();
-  return { cert: cert.pem, key: key.pem, expiresAt, setting: named(certName) };
+  return { cert: cert.pem, key: key.pem, setting: named(certName), ...readExpiry(cert, ca) };
+}
+
+function readExpiry(
+  { pem, parsed: leaf }: { readonly pem: string; readonly parsed: X509Certificate },
+  ca: string | null,
+): Pick<Certificate, 'expiresAt' | 'expiringAuthority'> {
+  const trusted = readCertificates(ca ?? '').certificates;
+  const chain = findChain(leaf, { trusted, intermediates: readCertificates(pem).certificates }) ?? [leaf];
+  const expiresAt = expiryOf(chain);
+  const first = chain.find(({ validToDate }) => validToDate.getTime() === expiresAt);
+  return first === leaf ? { expiresAt } : { expiresAt, expiringAuthority: quoteName(first?.subject) };
 }
 
 /**
@@ -156,10 +175,11 @@ function readAuthorities(check: Check): string | null {
 /** Other nodes refuse a certificate without the id of this node. */
 function checkNodeName({ settings, named, fail }: Check, { cert }: Certificate): void {
   const expected = nodeUri(settings.id);
-  if (urisOf(new X509Certificate(cert).subjectAltName ?? '').includes(expected)) return;
+  const uris = urisOf(new X509Certificate(cert).subjectAltName ?? '');
+  if (uris.includes(expected)) return;
   fail(
-    `${named('tls_cert')}: expected a certificate with the URI ${expected}, which identifies this node; ` +
-      `create one with metadctl cert node --id ${settings.id}`,
+    `${named('tls_cert')}: expected a certificate with the URI ${expected}, which identifies this node, ` +
+      `but its subjectAltName has ${uris.join(', ') || 'no URI'}; create one with metadctl cert node --id ${settings.id}`,
   );
 }
 

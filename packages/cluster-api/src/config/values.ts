@@ -94,13 +94,19 @@ export function duration({ min, max }: { readonly min: number; readonly max: num
   });
 }
 
-const BYTES_PER: Readonly<Record<string, number>> = { '': 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 };
+const BYTES_PER: Readonly<Record<string, number>> = {
+  '': 1,
+  B: 1,
+  KiB: 1024,
+  MiB: 1024 ** 2,
+  GiB: 1024 ** 3,
+};
 
-/** A size, written `4096`, `4KiB` or `1MiB`. Bounds and result are in bytes. */
+/** A size, written `4096`, `4096B`, `4KiB` or `1MiB`. Bounds and result are in bytes. */
 export function size({ min, max }: { readonly min: number; readonly max: number }) {
-  const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, such as 4096, 64KiB or 8MiB`;
+  const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, such as 512B, 64KiB or 8MiB`;
   return text((raw) => {
-    const value = scaled(raw, /^(\d{1,12})(KiB|MiB|GiB|)$/, BYTES_PER);
+    const value = scaled(raw, /^(\d{1,12})(B|KiB|MiB|GiB|)$/, BYTES_PER);
     return value >= min && value <= max ? value : reject(allowed);
   });
 }

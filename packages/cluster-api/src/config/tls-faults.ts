@@ -1,0 +1,118 @@
+import { X509Certificate } from 'node:crypto';
+import {
+  type Cause,
+  type Chain,
+  explainChain,
+  explainDates,
+  explainRefusal,
+  explainUsage,
+  quoteName,
+} from '../certificates/causes.ts';
+import { findChain, isRoot, isSignedBy, readCertificates } from '../certificates/chain.ts';
+import { tryHandshake } from '../certificates/trial-handshake.ts';
+import { type Certificate, PORT_NAMES, type PortName, type TlsConfig } from './tls.ts';
+
+/** A reason for which peers or clients would refuse a certificate. `text` begins with the setting. */
+export interface TlsFault extends Cause {
+  /** Null: a fault of `tls_ca` alone. */
+  readonly port: PortName | null;
+  /** The links that need the certificate and can't open. One direction is enough if the peer's certificate is right. */
+  readonly brokenLinks: 'none' | 'oneDirection' | 'all';
+}
+
+/** Verifies the certificates of all ports with TLS. `running` is the configuration that `tls` should replace. */
+export async function findTlsFaults(tls: TlsConfig, running: TlsConfig = tls): Promise<TlsFault[]> {
+  const ca = tls.ca ?? '';
+  const faults = verifyAuthorities(ca);
+  for (const port of PORT_NAMES) {
+    const { mode, certificate } = tls.ports[port];
+    if (mode === 'off' || certificate === null) continue;
+    const before = running.ports[port].certificate ?? certificate;
+    const { causes, broken } =
+      port === 'cluster'
+        ? await verifyForPeers(certificate, ca)
+        : await verifyForClients(certificate, { ca, before });
+    const brokenLinks = mode === 'both' ? 'none' : broken;
+    for (const { kind, text } of causes)
+      faults.push({ port, kind, brokenLinks, text: `${certificate.setting}: ${text}` });
+  }
+  return faults;
+}
+
+/** Several ports can share a certificate. This names each fault once. */
+export function describeFaults(faults: readonly TlsFault[]): string[] {
+  return [...new Set(faults.map(({ text }) => text))];
+}
+
+interface Verdict {
+  readonly causes: readonly Cause[];
+  readonly broken: TlsFault['brokenLinks'];
+}
+
+function verifyAuthorities(ca: string): TlsFault[] {
+  const { certificates, isDamaged } = readCertificates(ca);
+  const fault = (kind: string, text: string): TlsFault[] => [
+    { port: null, brokenLinks: 'none', kind, text: `tls_ca: ${text}` },
+  ];
+  if (isDamaged)
+    return fault(
+      'damaged',
+      `certificate ${certificates.length + 1} in the file is damaged or incomplete; copy the file again`,
+    );
+  // OpenSSL's own format can mark any certificate as an end of chains.
+  if (ca === '' || certificates.some(isRoot) || ca.includes('BEGIN TRUSTED')) return [];
+  return fault(
+    'no root',
+    'the file has no root certificate, and an intermediate alone verifies nothing; add the root',
+  );
+}
+
+/** Assumes that the peers have the same `tls_ca`. */
+async function verifyForPeers({ cert, key }: Certificate, ca: string): Promise<Verdict> {
+  const { server, client } = await tryHandshake({ cert, key, ca });
+  const refusal = server ?? client;
+  if (refusal === null) return { causes: [], broken: 'none' };
+  const [leaf, ...intermediates] = chainIn(cert);
+  const trusted = readCertificates(ca).certificates;
+  const chain = findChain(leaf, { trusted, intermediates }) ?? [leaf];
+  const causes = [
+    ...explainDates(chain),
+    ...explainUsage(chain, 'serverAuth'),
+    ...explainUsage(chain, 'clientAuth'),
+    ...explainChain([leaf, ...intermediates], trusted),
+  ];
+  return {
+    causes: causes.length > 0 ? causes : [explainRefusal(refusal)],
+    broken: server !== null && client !== null ? 'all' : 'oneDirection',
+  };
+}
+
+/** Clients may trust other authorities than `tls_ca`, so the chain need not lead there. */
+async function verifyForClients(
+  { cert, key }: Certificate,
+  { ca, before }: { readonly ca: string; readonly before: Certificate },
+): Promise<Verdict> {
+  const [leaf, ...others] = chainIn(cert);
+  const issuer = [...others, ...readCertificates(ca).certificates].find((other) => isSignedBy(leaf, other));
+  const chain = issuer !== undefined && !isRoot(issuer) ? [leaf, issuer] : [leaf];
+  const causes = [...explainDates(chain), ...explainUsage(chain, 'serverAuth')];
+  if (causes.length === 0) {
+    const { server } = await tryHandshake({ cert, key, ca: chain.join(''), allowPartialTrustChain: true });
+    if (server !== null) causes.push(explainRefusal(server));
+  }
+  const hadIntermediate = chainIn(before.cert).some((other) => !isRoot(other) && isSignedBy(leaf, other));
+  if (issuer === undefined && (hadIntermediate || others.length > 0)) {
+    const text = `the intermediate ${quoteName(leaf.issuer)} is missing; append it to the certificate's file`;
+    causes.push({ kind: 'chain', text });
+  }
+  if (!/(^|, )(DNS|IP Address):/.test(leaf.subjectAltName ?? '')) {
+    const text =
+      'the certificate has no DNS name or IP address in subjectAltName; add those by which clients reach this node';
+    causes.push({ kind: 'names', text });
+  }
+  return { causes, broken: 'none' };
+}
+
+function chainIn(pem: string): Chain {
+  return [new X509Certificate(pem), ...readCertificates(pem).certificates.slice(1)];
+}
