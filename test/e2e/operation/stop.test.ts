@@ -115,6 +115,12 @@ test('SIGHUP reads the tokens and the log level again, and wrong settings change
   );
   expect(await statusWith('the-first-manage-token')).toBe(401);
 
+  writeFileSync(settings, `manage_token_file: ${token}\nlog_level: loud\n`);
+  cluster.process(1).signal('SIGHUP');
+  await waitUntil(() => /cannot reload.*log_level/s.test(cluster.process(1).log), 'a refusal in the log');
+  expect(await statusWith('another-manage-token')).toBe(200);
+
+  // This comes last: it cuts the node off from its peers, which have no token.
   const secret = 'a-cluster-token-for-one-node';
   writeFileSync(settings, `manage_token_file: ${token}\ncluster_token: ${secret}\n`);
   cluster.process(1).signal('SIGHUP');
@@ -123,11 +129,6 @@ test('SIGHUP reads the tokens and the log level again, and wrong settings change
     'the cluster port to need a token',
   );
   expect(await statusWith(secret, peers)).toBe(200);
-
-  writeFileSync(settings, `manage_token_file: ${token}\nlog_level: loud\n`);
-  cluster.process(1).signal('SIGHUP');
-  await waitUntil(() => /cannot reload.*log_level/s.test(cluster.process(1).log), 'a refusal in the log');
-  expect(await statusWith('another-manage-token')).toBe(200);
 });
 
 test('SIGINT stops a node cleanly, too', async () => {
