@@ -1,0 +1,120 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { NodeSet } from '../harness/node-set.ts';
+import { readExports } from './exports.ts';
+import { RELEASES_FOLDER, ROOT, readReleases, type StoredState, type Surface } from './release.ts';
+import { AS_ADMIN, QUESTIONS, readAnswer, TOKEN_FLAGS, writeOnce, writeSample } from './sample-state.ts';
+import { findServed, readMetrics, readParameters, UNDESCRIBED_ROUTES } from './served.ts';
+
+const USAGE = `Runs a release, and records what it offers and stores in test/compatibility/releases/VERSION.
+
+  --checkout PATH   A built checkout of the release (default: this one)
+  --node PATH       The Node.js that runs it (default: this one)`;
+
+const { values } = parseArgs({
+  options: {
+    checkout: { type: 'string', default: ROOT },
+    node: { type: 'string', default: process.execPath },
+    help: { type: 'boolean' },
+  },
+});
+const checkout = resolve(values.checkout);
+
+function scriptOf(program: string): string {
+  return join(checkout, 'packages/cluster-api/bin', `${program}.js`);
+}
+
+function run(program: string, ...args: string[]): string {
+  return execFileSync(values.node, [scriptOf(program), ...args], { encoding: 'utf8' });
+}
+
+function flagsIn(help: string): string[] {
+  return (help.match(/(?<=^ {2})-[\w-]+(, -[\w-]+)?/gm) ?? []).flatMap((names) => names.split(', '));
+}
+
+function readCommands(words: readonly string[] = []): Surface['commands'] {
+  const help = run('metadctl', ...words, '--help');
+  const variables = help.match(/(?<=env:\s+)METADCTL_\w+/g) ?? [];
+  const own = { [['metadctl', ...words].join(' ')]: [...flagsIn(help), ...variables].join(' ') };
+  if (!/^Usage: .*\[command\]/.test(help)) return own;
+  const names = (help.match(/(?<=^ {2})(?!metadctl)[a-z][a-z|-]*/gm) ?? []).flatMap((name) =>
+    name.split('|'),
+  );
+  return Object.assign(own, ...names.map((name) => readCommands([...words, name])));
+}
+
+async function startRelease(nodes: NodeSet): Promise<void> {
+  const script = join(nodes.scratch('release'), 'metad.sh');
+  writeFileSync(script, 'exec "$RELEASE_NODE" "$RELEASE_METAD" "$@"\n');
+  nodes.install(1, script);
+  // 0.1.0 refuses to start with a variable that it does not know.
+  nodes.setEnvironment(1, {
+    RELEASE_NODE: values.node,
+    RELEASE_METAD: scriptOf('metad'),
+    METAD_DRAIN_TIME: undefined,
+  });
+  await nodes.form(1, ...TOKEN_FLAGS);
+}
+
+/** Leaves a backup and the data directory of a killed node in `folder`. */
+async function recordState(nodes: NodeSet, folder: string): Promise<StoredState> {
+  await startRelease(nodes);
+  const node = nodes.node(1);
+  const token = await writeSample(node);
+  const version = await writeOnce(node);
+  const answers = await Promise.all(
+    QUESTIONS.map(async (question) => [question, await readAnswer(node, question)]),
+  );
+  const backup = await fetch(`http://${node.addr}/backup`, { headers: AS_ADMIN });
+  writeFileSync(join(folder, 'backup'), Buffer.from(await backup.arrayBuffer()));
+  run('metadctl', 'verify', join(folder, 'backup'));
+  await nodes.kill9(1);
+  // This file only occupies space, with random bytes that don't compress.
+  rmSync(join(node.dataDir, 'disk-reserve'), { force: true });
+  renameSync(node.dataDir, join(folder, 'data'));
+  return { version, token, answers: Object.fromEntries(answers) };
+}
+
+async function recordSurface(nodes: NodeSet): Promise<Surface> {
+  await startRelease(nodes);
+  const node = nodes.node(1);
+  await writeSample(node);
+  const flags = flagsIn(run('metad', '--help'));
+  const settings = flags.filter((flag) => /^--(?!(help|version|check)$)/.test(flag));
+  const parameters = await readParameters(node);
+  const known = readReleases().flatMap(({ surface }) => surface.routes);
+  return {
+    flags,
+    variables: settings.map((flag) => `METAD_${flag.slice(2).toUpperCase()}`),
+    commands: readCommands(),
+    routes: await findServed(node, [
+      ...new Set([...Object.keys(parameters), ...UNDESCRIBED_ROUTES, ...known]),
+    ]),
+    parameters,
+    metrics: await readMetrics(node),
+    exports: readExports(checkout, values.node),
+  };
+}
+
+async function record(): Promise<void> {
+  const folder = join(RELEASES_FOLDER, run('metad', '--version').replace('metad ', '').trim());
+  if (existsSync(folder))
+    throw new Error(`${folder} exists; delete it only if that version was never published`);
+  const nodes = new NodeSet();
+  try {
+    const files = nodes.scratch('files');
+    const documents = { state: await recordState(nodes, files), surface: await recordSurface(nodes) };
+    mkdirSync(folder);
+    execFileSync('tar', ['-czf', join(folder, 'data.tar.gz'), '-C', files, 'backup', 'data']);
+    for (const [name, document] of Object.entries(documents))
+      writeFileSync(join(folder, `${name}.json`), `${JSON.stringify(document, null, 2)}\n`);
+    console.log(`recorded ${folder}`);
+  } finally {
+    await nodes.close();
+  }
+}
+
+if (values.help) console.log(USAGE);
+else await record();

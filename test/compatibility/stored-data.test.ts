@@ -1,0 +1,56 @@
+import { execFileSync } from 'node:child_process';
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { useCluster } from '../harness/cluster.ts';
+import { send, versionOf } from '../harness/http.ts';
+import { metadctlOk } from '../harness/metadctl.ts';
+import type { Node } from '../harness/node-set.ts';
+import { readReleases } from './release.ts';
+import { manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
+
+const HISTORY = 'manage /v1/history';
+
+describe.for(readReleases())('written by $name', ({ archive, state }) => {
+  const cluster = useCluster();
+  const files = cluster.scratch('files');
+  const { [HISTORY]: history, ...content } = state.answers;
+
+  beforeAll(() => {
+    execFileSync('tar', ['-xzf', archive, '-C', files]);
+  });
+
+  async function expectContent(node: Node): Promise<void> {
+    for (const [question, answer] of Object.entries(content))
+      if (node.id === 1 || answer.status !== 401)
+        expect(await readAnswer(node, question), question).toEqual(answer);
+  }
+
+  async function acceptsCredential({ ports }: Node): Promise<boolean> {
+    const headers = { Authorization: `Bearer ${state.token}` };
+    return (await send({ port: ports.manage, path: '/v1/data', headers })).status === 200;
+  }
+
+  test('the data directory of a killed node opens whole, and takes writes', async () => {
+    const node = await cluster.add(1, ...TOKEN_FLAGS);
+    renameSync(join(files, 'data'), node.dataDir);
+    await cluster.start(1);
+    await expectContent(node);
+    expect({ history: await readAnswer(node, HISTORY) }).toMatchObject({ history });
+    expect(await acceptsCredential(node)).toBe(state.token !== null);
+    expect(versionOf(await manage(node, 'GET', '/v1/data'))).toBe(state.version);
+    expect(versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'))).toBeGreaterThan(state.version);
+    await cluster.stop(1);
+    await metadctlOk('verify', node.dataDir);
+  });
+
+  test('a backup is restored whole, without its credentials', async () => {
+    const node = await cluster.add(2, ...TOKEN_FLAGS);
+    const flags = ['--id', '2', '--data_dir', node.dataDir, '--advertise_cluster', node.addr];
+    await metadctlOk('restore', join(files, 'backup'), ...flags);
+    await cluster.start(2);
+    await expectContent(node);
+    expect(await acceptsCredential(node)).toBe(false);
+    expect(versionOf(await manage(node, 'PUT', '/v1/data/new', 'value'))).toBeGreaterThan(state.version);
+  });
+});
