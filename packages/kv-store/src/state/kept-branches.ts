@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import { asideTables } from '../apply/large-edits.ts';
-import type { TreeName } from '../commands/command.ts';
-import { segmentsOf } from '../commands/path.ts';
+import type { ChangeKind, TreeName } from '../commands/command.ts';
+import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { Version } from '../commands/version.ts';
 
 /** The deepest branch that contains all values of one tree that a version changed. */
@@ -10,43 +10,65 @@ export interface KeptBranch {
   readonly path: string;
 }
 
-type Ends = [first: string | null, last: string | null];
+/** Returns the first kept name in byte order that is not before `from`. */
+type Seek = (from: string) => string | undefined;
 
-/** Finds the branches that a version changed, from the values that an undo would restore. Reads few of them. */
+/** Tells where a version made its changes, from the values that an undo would restore. Reads few of them. */
 export class KeptBranches {
   readonly #db: Database.Database;
-  readonly #ends: Database.Statement<{ version: number; tree: TreeName }, Ends>;
+  readonly #first: Database.Statement<[version: number, kind: ChangeKind, from: string], string>;
 
   constructor(db: Database.Database) {
     this.#db = db;
-    const end = (order: string) =>
-      `(SELECT name FROM kept WHERE version = $version AND kind = $tree ORDER BY name ${order} LIMIT 1)`;
-    this.#ends = db
-      .prepare<{ version: number; tree: TreeName }, Ends>(`SELECT ${end('ASC')}, ${end('DESC')}`)
-      .raw();
+    this.#first = db
+      .prepare<[number, ChangeKind, string], string>(
+        'SELECT name FROM kept WHERE version = ? AND kind = ? AND name >= ? ORDER BY name LIMIT 1',
+      )
+      .pluck();
   }
 
   find(version: Version): KeptBranch[] {
-    const aside = asideTables(this.#db, version);
     return (['data', 'mapping'] as const).flatMap((tree) => {
-      const tables = aside.filter((one) => one.tree === tree).map(({ table }) => this.#endsOf(table));
-      const paths = [this.#ends.get({ version, tree }) ?? [], ...tables]
-        .flat()
-        .filter((path) => path !== null);
-      return paths.length === 0 ? [] : [{ tree, path: commonBranch(paths) }];
+      const seeks = this.#seeks(version, tree);
+      let [path] = seeks.flatMap((seek) => seek('') ?? []);
+      if (path === undefined) return [];
+      const containsAll = (branch: string) => seeks.every((seek) => isWithin(seek, [branch]));
+      while (!containsAll(path)) path = parentOf(path) ?? ROOT;
+      return [{ tree, path }];
     });
   }
 
-  #endsOf(table: string): Ends {
-    const statement = this.#db.prepare<[], Ends>(
-      `SELECT (SELECT min(path) FROM ${table}), (SELECT max(path) FROM ${table})`,
-    );
-    return statement.raw().get() ?? [null, null];
+  /** Whether the version changed nothing of this kind outside the branches. */
+  isWithin(version: Version, kind: ChangeKind, branches: readonly string[]): boolean {
+    return this.#seeks(version, kind).every((seek) => isWithin(seek, branches));
+  }
+
+  /** Whether the version changed something at or below the path. */
+  hasAt(version: Version, tree: TreeName, path: string): boolean {
+    const { from } = rangeBelow(path);
+    return this.#seeks(version, tree).some((seek) => seek(path) === path || seek(from)?.startsWith(from));
+  }
+
+  /** One for each table that has names of the version. */
+  #seeks(version: Version, kind: ChangeKind): Seek[] {
+    const aside = asideTables(this.#db, version)
+      .filter(({ tree }) => tree === kind)
+      .map(({ table }): Seek => {
+        const sql = `SELECT path FROM ${table} WHERE path >= ? ORDER BY path LIMIT 1`;
+        const first = this.#db.prepare<[string], string>(sql).pluck();
+        return (from) => first.get(from);
+      });
+    return [(from) => this.#first.get(version, kind, from), ...aside];
   }
 }
 
-function commonBranch(paths: readonly string[]): string {
-  const [first = [], ...others] = paths.map(segmentsOf);
-  const end = first.findIndex((name, at) => others.some((names) => names[at] !== name));
-  return `/${first.slice(0, end < 0 ? first.length : end).join('/')}`;
+/** Skips from branch to branch. The first and the last name are not enough: `/a-b` lies between `/a` and `/a/b`. */
+function isWithin(seek: Seek, branches: readonly string[]): boolean {
+  for (let from = ''; ; ) {
+    const name = seek(from);
+    if (name === undefined) return true;
+    const branch = branches.find((one) => isAtOrBelow(name, one));
+    if (branch === undefined) return false;
+    from = name === branch ? `${name}\0` : rangeBelow(branch).to;
+  }
 }
