@@ -86,7 +86,8 @@ export class CommandApplier {
     if (command.type !== 'write') return false;
     const { operations } = command;
     if (isUndo(operations)) return true;
-    if (!clearsAny(operations) && leavesIn(operations) <= this.#limits.large.rows) return false;
+    if (operations.reduce((sum, one) => sum + namesIn(one), 0) > this.#limits.large.rows) return true;
+    if (!clearsAny(operations)) return false;
     const { data, mapping } = byKind(operations);
     return this.#trees.data.isLarge(data) || this.#trees.mapping.isLarge(mapping);
   }
@@ -233,8 +234,12 @@ function clearsAny(operations: readonly ContentCommand[]): boolean {
   return operations.some(({ type }) => type === 'delete' || type === 'replace');
 }
 
-function leavesIn(operations: readonly ContentCommand[]): number {
-  return operations.reduce((sum, one) => sum + ('leaves' in one ? one.leaves.length : 0), 0);
+/** The number of paths, hosts and rules that an operation lists. */
+function namesIn(operation: ContentCommand): number {
+  if ('leaves' in operation) return operation.leaves.length;
+  if ('paths' in operation) return operation.paths.length;
+  if ('hosts' in operation) return operation.hosts.length;
+  return 'rules' in operation ? operation.rules.reduce((sum, [, rules]) => sum + 1 + rules.length, 0) : 0;
 }
 
 /** Operations of different kinds change different rows, so only the order within a kind matters. */

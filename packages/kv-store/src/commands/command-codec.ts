@@ -156,9 +156,14 @@ const OPCODE = {
 function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
   switch (command.type) {
     case 'merge':
-      return [OPCODE.merge, TREES.indexOf(command.tree), command.leaves.flat()];
+      return [OPCODE.merge, TREES.indexOf(command.tree), flatPairs(command.leaves, (leaf) => leaf)];
     case 'replace':
-      return [OPCODE.replace, TREES.indexOf(command.tree), command.path, command.leaves.flat()];
+      return [
+        OPCODE.replace,
+        TREES.indexOf(command.tree),
+        command.path,
+        flatPairs(command.leaves, (leaf) => leaf),
+      ];
     case 'delete':
       return [OPCODE.delete, TREES.indexOf(command.tree), command.paths];
     case 'deleteValue':
@@ -166,7 +171,10 @@ function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
     case 'setRules':
       return [
         OPCODE.setRules,
-        command.rules.flatMap(([host, rules]) => [host, rules.flatMap(({ path, mode }) => [path, mode])]),
+        flatPairs(command.rules, ([host, rules]) => [
+          host,
+          flatPairs(rules, ({ path, mode }) => [path, mode]),
+        ]),
       ];
     case 'deleteRules':
       return [OPCODE.deleteRules, command.hosts];
@@ -177,6 +185,16 @@ function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
     default:
       return unreachable(command);
   }
+}
+
+/** Like `flatMap`, which is several times slower. A large write is encoded in one turn of a serving thread. */
+function flatPairs<T>(items: readonly T[], pairOf: (item: T) => readonly [Plain, Plain]): Plain[] {
+  const flat: Plain[] = [];
+  for (const item of items) {
+    const pair = pairOf(item);
+    flat.push(pair[0], pair[1]);
+  }
+  return flat;
 }
 
 function readContent(value: unknown): ContentCommand | FeatureLevelCommand {
