@@ -5,4 +5,5 @@
  * @module
  */
 
-export {};
+export { admitWrite } from './credentials/write-admission.ts';
+export { FEW_VALUES } from './routes/json-shape.ts';

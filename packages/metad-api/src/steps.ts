@@ -46,7 +46,7 @@ export function finish<T>(steps: Steps<T>): T {
   }
 }
 
-/** Runs up to `maxSteps` steps at once. Returns null, and abandons the work, if this is not enough. */
+/** Runs up to `maxSteps` steps at once. Returns null if this is not enough. */
 export function finishWithin<T extends object>(steps: Steps<T>, maxSteps: number): T | null {
   for (let count = 0; count < maxSteps; count += 1) {
     const step = steps.next();
@@ -58,4 +58,13 @@ export function finishWithin<T extends object>(steps: Steps<T>, maxSteps: number
 /** Resolves in the next turn of the event loop. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
+}
+
+/** Runs a few steps in each turn of the event loop. Short work needs no further turn. */
+export async function inTurns<T extends object>(steps: Steps<T>): Promise<T> {
+  for (;;) {
+    const result = finishWithin(steps, MAX_STEPS_AT_ONCE);
+    if (result !== null) return result;
+    await nextTurn();
+  }
 }

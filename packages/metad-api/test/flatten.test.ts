@@ -1,14 +1,20 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { flatten } from '../src/manage/data-tree.ts';
-import { parseJsonBody } from '../src/routes/json-body.ts';
+import { WriteSize } from '../src/manage/write-size.ts';
+import { type JsonValue, parseJsonBody } from '../src/routes/json-body.ts';
+import { finish } from '../src/steps.ts';
 
 const LIMITS = { maxPathDepth: 64, maxPathBytes: 2048, maxValueBytes: 1024, maxLeaves: 1000 };
+
+function flattenAll(base: string, document: JsonValue) {
+  return finish(flatten(base, document, LIMITS, new WriteSize({ ...LIMITS, maxBodyBytes: 2 ** 23 })));
+}
 
 function flattenText(text: string, base = '/c'): unknown {
   const parsed = parseJsonBody(text);
   if (parsed.type === 'problem') return parsed.problem;
-  const leaves = flatten(base, parsed.value, LIMITS);
+  const leaves = flattenAll(base, parsed.value);
   return leaves.type === 'ok' ? Object.fromEntries(leaves.value) : leaves.problem;
 }
 
@@ -167,7 +173,7 @@ test('the leaves of a document, put together again, give the document with strin
   }));
   fc.assert(
     fc.property(fc.dictionary(name, tree, { minKeys: 1 }), (document) => {
-      const leaves = flatten('/c', JSON.parse(JSON.stringify(document)), LIMITS);
+      const leaves = flattenAll('/c', JSON.parse(JSON.stringify(document)));
       const expanded: Record<string, unknown> = Object.create(null);
       for (const [path, value] of leaves.type === 'ok' ? leaves.value : [])
         put(expanded, path.split('/').slice(2), value);

@@ -26,6 +26,7 @@ import {
   tooLarge,
   unavailable,
 } from '@metad/metad-api';
+import { admitWrite, FEW_VALUES } from '@metad/metad-api/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { CallRouter } from '../calls/call-router.ts';
@@ -76,8 +77,9 @@ export function kvRoutes(deps: KvDeps): Route[] {
       checksPaths: true,
       headers: z.object({ 'idempotency-key': KEY.optional() }),
       body: WRITE,
+      maxBodyValues: FEW_VALUES,
       answers: { 200: { description: 'Done', content: { 'application/json': z.literal('OK') } } },
-      handle({ http, identity, headers, body, exchange }) {
+      async handle({ http, identity, headers, body, exchange, findWithdrawal }) {
         const path = parseKvKey('Put' in body ? body.Put.key : body.Del.key, limits);
         if (path.type === 'problem') return path.problem;
         const lack = findLack(identity, { scopes: ['write'], path: path.value });
@@ -85,8 +87,17 @@ export function kvRoutes(deps: KvDeps): Route[] {
         const operation = operationOf(body, path.value, limits);
         if (operation.type === 'problem') return operation.problem;
         const author = authorOf({ identity, http });
-        const idempotencyKey = headers['idempotency-key'] ?? '';
-        const command = encodeCommand(writeOf([operation.value], { author, idempotencyKey }));
+        const operations = [operation.value];
+        let idempotencyKey = headers['idempotency-key'] ?? '';
+        if (identity.name !== null) {
+          // Another node may have revoked the credential.
+          const refusal = (await findStaleness({ consistency: 'linearizable' }, node)) ?? findWithdrawal();
+          if (refusal !== null) return refusal;
+          const key = state.read((view) => admitWrite(view, identity, { operations, idempotencyKey }));
+          if (key.type === 'problem') return key.problem;
+          idempotencyKey = key.value;
+        }
+        const command = encodeCommand(writeOf(operations, { author, idempotencyKey }));
         deps.trace.begin(command, { stage: 'http', since: exchange.startedAt });
         return deps.router.execute({ type: 'propose', command }).then((outcome) => {
           deps.trace.answered(command);
@@ -103,15 +114,16 @@ export function kvRoutes(deps: KvDeps): Route[] {
       checksPaths: true,
       query: READ_QUERY,
       body: KV_KEY,
+      maxBodyValues: FEW_VALUES,
       answers: {
         200: { description: 'The value', content: { 'application/json': z.object({ OK: z.string() }) } },
       },
-      async handle({ identity, query, body }) {
+      async handle({ identity, query, body, findWithdrawal }) {
         const path = parseKvKey(body, limits);
         if (path.type === 'problem') return path.problem;
         const lack = findLack(identity, { scopes: ['read'], path: path.value });
         if (lack !== null) return lack;
-        const problem = await findStaleness(query, node);
+        const problem = (await findStaleness(query, node)) ?? findWithdrawal();
         if (problem !== null) return problem;
         return state.read((view) =>
           jsonAnswer({ OK: view.value('data', path.value) ?? '' }, { version: view.version() }),

@@ -7,8 +7,14 @@ export const FIRST_FEATURE_LEVEL = 1;
  */
 export const UNDO_LEVEL = 2;
 
+/**
+ * Each credential has its own idempotency keys. The commands are those of the level before. But all nodes must derive the
+ * same key for a request, or a retry through another node would be applied twice.
+ */
+export const OWN_KEYS_LEVEL = 3;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
-export const MAX_FEATURE_LEVEL = 2;
+export const MAX_FEATURE_LEVEL = 3;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;

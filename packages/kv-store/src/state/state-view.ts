@@ -3,6 +3,7 @@ import type Database from 'better-sqlite3';
 import { areUndoable, decodeValues, type PriorValue } from '../apply/prior-values.ts';
 import { decodeRules } from '../apply/rule-table.ts';
 import type { AccessRule, ChangeKind, Leaf, Setting, TreeName } from '../commands/command.ts';
+import { OWN_KEYS_LEVEL } from '../commands/feature-level.ts';
 import { isAtOrBelow, rangeBelow } from '../commands/path.ts';
 import { type Version, version } from '../commands/version.ts';
 import { decodeLogId, type LogIdRow } from '../log/entry-codec.ts';
@@ -149,6 +150,30 @@ export class StateView {
     return this.#openAdditions().kept.find(changedBy);
   }
 
+  /**
+   * The names that an undo would restore.
+   * @internal
+   */
+  kept(): KeptBranches {
+    return this.#openAdditions().kept;
+  }
+
+  /**
+   * Whether each credential has its own idempotency keys.
+   * @internal
+   */
+  separatesKeys(): boolean {
+    return this.featureLevel() >= OWN_KEYS_LEVEL;
+  }
+
+  /**
+   * The applied request with this idempotency key. Its author is null if it changed nothing, or has left the history.
+   * @internal
+   */
+  request(key: string): { readonly author: string | null } | undefined {
+    return this.#openAdditions().request.get(key);
+  }
+
   /** The number of values, including hidden ones. Reads every row. */
   count(tree: TreeName): number {
     return this.#open().trees[tree].count.get() ?? 0;
@@ -261,6 +286,9 @@ function prepareAdditions(db: Database.Database) {
       )
       .raw(),
     kept: new KeptBranches(db),
+    request: db.prepare<[key: string], { author: string | null }>(
+      'SELECT author FROM requests LEFT JOIN history USING (version, time) WHERE key = ?',
+    ),
     setting: db.prepare<[name: string], string>('SELECT value FROM settings WHERE name = ?').pluck(),
     settings: db
       .prepare<[from: string, to: string], Setting>(

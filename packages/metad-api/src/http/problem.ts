@@ -57,7 +57,12 @@ const RETRY_AFTER_SECONDS = 1;
 /** Longer, as an operator must first free space on a disk. */
 const RETRY_AFTER_ROOM_SECONDS = 30;
 
-export function badRequest(message: string): Problem {
+/** A message may quote the request, which can have megabytes. */
+const MAX_MESSAGE_CHARACTERS = 4096;
+
+export function badRequest(text: string): Problem {
+  const isLong = text.length > MAX_MESSAGE_CHARACTERS;
+  const message = isLong ? `${text.slice(0, MAX_MESSAGE_CHARACTERS).toWellFormed()}...` : text;
   return { reason: 'badRequest', message };
 }
 

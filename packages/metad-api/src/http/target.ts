@@ -86,3 +86,21 @@ export function describePathExcess(excess: PathExcess, limits: PathLimits): stri
     ? `the path is longer than ${limits.maxPathBytes} bytes`
     : `the path is deeper than ${limits.maxPathDepth} levels`;
 }
+
+/** Dots, repeated slashes and escapes make a written path longer than the one that it stands for. */
+const MAX_WRITTEN_MULTIPLE = 4;
+
+/** Refuses a path from a body that is far too long. Splitting megabytes of it into names would block the thread. */
+export function findWrittenExcess(written: string, limits: PathLimits): Problem | null {
+  const isTooLong = written.length > MAX_WRITTEN_MULTIPLE * limits.maxPathBytes;
+  return isTooLong ? badRequest(describePathExcess('tooLong', limits)) : null;
+}
+
+/** Makes a path from a body canonical, and checks its limits. */
+export function readPath(written: string, limits: PathLimits): Checked<string> {
+  const problem = findWrittenExcess(written, limits);
+  if (problem !== null) return refuse(problem);
+  const path = canonicalPath(written.toWellFormed());
+  const excess = findPathExcess(path, limits);
+  return excess === null ? ok(path) : refuse(badRequest(describePathExcess(excess, limits)));
+}

@@ -1,6 +1,5 @@
 import {
   type ContentCommand,
-  canonicalPath,
   isAtOrBelow,
   type Precondition,
   ROOT,
@@ -9,20 +8,22 @@ import {
 } from '@metad/kv-store';
 import { z } from 'zod';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
-import { describePathExcess, findPathExcess, findPathProblem, splitTarget } from '../http/target.ts';
+import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../http/target.ts';
 import type { JsonValue } from '../routes/json-body.ts';
-import { type Route, route } from '../routes/route.ts';
+import { jsonDescribedBy } from '../routes/parameters.ts';
+import { checkDocument, type Route, route } from '../routes/route.ts';
+import { inTurns, type Steps } from '../steps.ts';
 import { type ManageParts, notAnAddress, WRITE_QUERY } from './common.ts';
 import { deleteRules, setRules } from './rule-commands.ts';
 import {
   deleteFromTree,
-  findLeafExcess,
   type LeafLimits,
   type TreeKind,
   type TreeKinds,
   writeTree,
 } from './tree-commands.ts';
 import { refuseConditions, WRITE_ANSWERS, WRITE_HEADERS, write } from './write.ts';
+import { WriteSize } from './write-size.ts';
 
 /** Operations that are applied together, and their preconditions. */
 interface Batch {
@@ -33,6 +34,7 @@ interface Batch {
 /** The trees that a batch can write, and the limits of one write. */
 interface BatchRules extends LeafLimits {
   readonly kinds: TreeKinds;
+  readonly size: WriteSize;
 }
 
 const MAX_ITEMS = 1000;
@@ -40,7 +42,13 @@ const RULES_TARGET = '/v1/rule';
 
 /** JSON can contain half a surrogate pair, and the state only Unicode. It is replaced, as in the data. */
 const TEXT = z.string().overwrite((text) => text.toWellFormed());
-const NAMES = z.array(TEXT).optional();
+/** The list is cut behind its first wrong item, because zod would describe each of them. */
+const NAMES = z
+  .preprocess((list) => {
+    const wrong = Array.isArray(list) ? list.findIndex((name) => typeof name !== 'string') : -1;
+    return Array.isArray(list) && wrong >= 0 ? list.slice(0, wrong + 1) : list;
+  }, z.array(TEXT))
+  .optional();
 const CONDITION = z
   .strictObject({
     tree: z.enum(['data', 'mapping']).default('data'),
@@ -70,20 +78,22 @@ const OPERATION = z
     error: '"put" and "post" need a "value", and "delete" must not have one',
   })
   .meta({ oneOf: oneOf(['put', 'value'], ['post', 'value'], ['delete']) });
-const BATCH = z.strictObject(
-  {
-    if: z.array(CONDITION).max(MAX_ITEMS).default([]),
-    do: z.array(OPERATION).min(1).max(MAX_ITEMS),
-  },
-  { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "do"' : undefined) },
-);
+const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Item, operation: Other) =>
+  z.strictObject(
+    {
+      if: z.array(condition).max(MAX_ITEMS).default([]),
+      do: z.array(operation).min(1).max(MAX_ITEMS),
+    },
+    { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "do"' : undefined) },
+  );
+/** The items are checked one by one, in steps. */
+const LISTS = batchOf(z.custom<JsonValue>(), z.custom<JsonValue>());
 
 type ConditionItem = z.infer<typeof CONDITION>;
 type OperationItem = z.infer<typeof OPERATION>;
 
 /** `/v1/batch`: applies several operations as one write, at one version. */
 export function batchRoute(kinds: TreeKinds, parts: ManageParts): Route {
-  const rules = { ...parts.settings, kinds };
   return route({
     method: 'POST',
     path: '/v1/batch',
@@ -94,36 +104,40 @@ export function batchRoute(kinds: TreeKinds, parts: ManageParts): Route {
     checksPaths: true,
     query: WRITE_QUERY,
     headers: WRITE_HEADERS,
-    body: BATCH,
+    body: jsonDescribedBy(batchOf(CONDITION, OPERATION)),
     answers: WRITE_ANSWERS,
     async handle(request) {
       const refusal = refuseConditions(request.http);
       if (refusal !== null) return refusal;
-      const batch = readBatch(request.body, rules);
+      const rules = { ...parts.settings, kinds, size: new WriteSize(parts.settings) };
+      const batch = await inTurns(readBatch(request.body, rules));
       return batch.type === 'ok' ? write({ ...batch.value, listedAs: 'if' }, request, parts) : batch.problem;
     },
   });
 }
 
 /** The message of a problem begins with the position of the item: `do[3]: …`. */
-function readBatch(batch: z.infer<typeof BATCH>, rules: BatchRules): Checked<Batch> {
-  const preconditions = readItems('if', batch.if, (item) => readCondition(item, rules));
-  if (preconditions.type === 'problem') return preconditions;
-  const operations = readItems('do', batch.do, (item) => readOperation(item, rules));
-  if (operations.type === 'problem') return operations;
-  const excess = findLeafExcess(leavesIn(operations.value), rules);
-  if (excess !== null) return refuse(excess);
-  return ok({ preconditions: preconditions.value, operations: operations.value });
-}
-
-function readItems<I, T>(list: string, items: readonly I[], read: (item: I) => Checked<T>): Checked<T[]> {
-  const values: T[] = [];
-  for (const [i, item] of items.entries()) {
-    const value = read(item);
-    if (value.type === 'problem') return refuse(atItem(`${list}[${i}]`, value.problem));
-    values.push(value.value);
+function* readBatch(document: JsonValue, rules: BatchRules): Steps<Checked<Batch>> {
+  const lists = checkDocument(document, LISTS);
+  if (lists.type === 'problem') return lists;
+  const preconditions: Precondition[] = [];
+  for (const [i, sent] of lists.value.if.entries()) {
+    const item = checkDocument(sent, CONDITION, ['if', i]);
+    if (item.type === 'problem') return item;
+    const condition = readCondition(item.value, rules);
+    if (condition.type === 'problem') return refuse(atItem(`if[${i}]`, condition.problem));
+    preconditions.push(condition.value);
+    if (rules.size.steps.isFullWith(1, item.value.path.length)) yield;
   }
-  return ok(values);
+  const operations: ContentCommand[] = [];
+  for (const [i, sent] of lists.value.do.entries()) {
+    const item = checkDocument(sent, OPERATION, ['do', i]);
+    if (item.type === 'problem') return item;
+    const operation = yield* readOperation(item.value, rules);
+    if (operation.type === 'problem') return refuse(atItem(`do[${i}]`, operation.problem));
+    operations.push(operation.value);
+  }
+  return ok({ preconditions, operations });
 }
 
 function atItem(position: string, problem: Problem): Problem {
@@ -131,9 +145,9 @@ function atItem(position: string, problem: Problem): Problem {
 }
 
 function readCondition(item: ConditionItem, rules: BatchRules): Checked<Precondition> {
-  const path = canonicalPath(item.path);
-  const excess = findPathExcess(path, rules);
-  if (excess !== null) return refuse(badRequest(describePathExcess(excess, rules)));
+  const read = readPath(item.path, rules);
+  if (read.type === 'problem') return read;
+  const path = read.value;
   const stored = rules.kinds[item.tree].locate(path);
   if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
   const at = { tree: item.tree, path: stored };
@@ -143,42 +157,50 @@ function readCondition(item: ConditionItem, rules: BatchRules): Checked<Precondi
   return ok({ type: item.absent ? 'absent' : 'present', ...at });
 }
 
-function readOperation(item: OperationItem, rules: BatchRules): Checked<ContentCommand> {
-  const target = splitTarget(item.put ?? item.post ?? item.delete ?? ROOT);
+function* readOperation(item: OperationItem, rules: BatchRules): Steps<Checked<ContentCommand>> {
+  const written = item.put ?? item.post ?? item.delete ?? ROOT;
+  const tooLong = findWrittenExcess(written, rules);
+  if (tooLong !== null) return refuse({ ...tooLong, reason: 'pathTooLong' });
+  if (rules.size.steps.isFullWith(1, written.length)) yield;
+  const target = splitTarget(written);
   if (target.type === 'problem') return target;
   const { path, query } = target.value;
   if (query !== null) {
     return refuse(badRequest('a target must not have a query; use "subs" or "hosts" of the item'));
   }
-  if (path === RULES_TARGET) return ruleOperation(item, rules);
+  if (path === RULES_TARGET) return yield* ruleOperation(item, rules);
   for (const kind of Object.values(rules.kinds)) {
     const top = `/v1/${kind.tree}`;
     if (!isAtOrBelow(path, top)) continue;
     const below = path.slice(top.length) || ROOT;
     const excess = findPathProblem(below, rules);
-    return excess === null ? treeOperation(item, kind, below) : refuse(excess);
+    return excess === null ? yield* treeOperation(item, kind, below, rules.size) : refuse(excess);
   }
   return refuse(badRequest(`${path} is not a path of /v1/data, /v1/mapping or ${RULES_TARGET}`));
 }
 
-function treeOperation(item: OperationItem, kind: TreeKind, path: string): Checked<ContentCommand> {
+function* treeOperation(
+  item: OperationItem,
+  kind: TreeKind,
+  path: string,
+  size: WriteSize,
+): Steps<Checked<ContentCommand>> {
   if (item.hosts !== undefined) return refuse(badRequest(`"hosts" is only allowed for ${RULES_TARGET}`));
-  if (item.value === undefined) return deleteFromTree(kind, { path, names: item.subs ?? null });
+  if (item.value === undefined) return yield* deleteFromTree(kind, { path, names: item.subs ?? null }, size);
   if (item.subs !== undefined) return refuse(badRequest('"subs" is only allowed with "delete"'));
-  return writeTree(kind, item.put === undefined ? 'replace' : 'merge', { path, document: item.value });
+  return yield* writeTree(
+    kind,
+    item.put === undefined ? 'replace' : 'merge',
+    { path, document: item.value },
+    size,
+  );
 }
 
-function ruleOperation(item: OperationItem, rules: BatchRules): Checked<ContentCommand> {
+function* ruleOperation(item: OperationItem, rules: BatchRules): Steps<Checked<ContentCommand>> {
   if (item.subs !== undefined) return refuse(badRequest('"subs" is only allowed for data and mappings'));
-  if (item.value === undefined) return ok(deleteRules(item.hosts ?? []));
+  if (item.value === undefined) return ok(yield* deleteRules(item.hosts ?? [], rules.size.steps));
   if (item.hosts !== undefined) return refuse(badRequest('"hosts" is only allowed with "delete"'));
-  return setRules(item.value, rules);
-}
-
-function leavesIn(operations: readonly ContentCommand[]): number {
-  let count = 0;
-  for (const operation of operations) if ('leaves' in operation) count += operation.leaves.length;
-  return count;
+  return yield* setRules(item.value, rules, rules.size.steps);
 }
 
 /** JSON Schema for objects with the members of exactly one of the lists. */

@@ -10,8 +10,9 @@ import {
 } from '../credentials/credential.ts';
 import { type CredentialSetting, credentialsIn } from '../credentials/stored-credentials.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
-import { findPathProblem } from '../http/target.ts';
+import { findPathProblem, findWrittenExcess } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
+import { FEW_VALUES } from '../routes/json-shape.ts';
 import { type Route, type RouteRequest, route } from '../routes/route.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Steps } from '../steps.ts';
@@ -91,6 +92,7 @@ export function credentialRoutes(parts: ManageParts, hasOwnToken: () => boolean)
       // Without an idempotency key: only the answer has the new token, so a repeated request must make another one.
       headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
       body: GIVEN,
+      maxBodyValues: FEW_VALUES,
       answers: {
         200: {
           description: 'The credential. Its token is never shown again',
@@ -176,6 +178,10 @@ function readCredential(
   const scopes: Record<string, readonly string[]> = {};
   for (const [scope, given] of Object.entries(body.scopes)) {
     if (given === undefined) continue;
+    for (const written of given === true ? [] : given) {
+      const excess = findWrittenExcess(written, settings);
+      if (excess !== null) return refuse(excess);
+    }
     const paths = given === true ? [ROOT] : given.map((written) => canonicalPath(written.toWellFormed()));
     for (const one of paths) {
       const problem = findPathProblem(one, settings);

@@ -8,7 +8,7 @@ import {
   refuse,
   tooLarge,
 } from '../http/problem.ts';
-import { describePathExcess, findPathExcess } from '../http/target.ts';
+import { describePathExcess, findPathExcess, findWrittenExcess } from '../http/target.ts';
 import {
   isJsonArray,
   isJsonObject,
@@ -17,15 +17,17 @@ import {
   type JsonValue,
   SentNumber,
 } from '../routes/json-body.ts';
-import { findLeafExcess, type LeafLimits, type TreeKind } from './tree-commands.ts';
+import type { Steps } from '../steps.ts';
+import type { LeafLimits, TreeKind } from './tree-commands.ts';
+import type { WriteSize } from './write-size.ts';
 
 /** The tree of the metadata. It takes any path and any JSON document. */
 export function dataTree(limits: LeafLimits): TreeKind {
   return {
     tree: 'data',
     locate: (path) => path,
-    leavesOf: (path, document) => {
-      const leaves = flatten(path, document, limits);
+    *leavesOf(path, document, size) {
+      const leaves = yield* flatten(path, document, limits, size);
       return leaves.type === 'ok' ? ok({ path, leaves: leaves.value }) : leaves;
     },
     childName: (_path, name) => (name.trim() === '' ? null : name),
@@ -40,62 +42,65 @@ export function dataTree(limits: LeafLimits): TreeKind {
  * - A key may be a relative path, such as `a/b` or `../c`, but must not lead above `base`.
  * - An empty key at the top level is ignored. Deeper in the document it stands for the object that contains it.
  */
-export function flatten(base: string, document: JsonValue, limits: LeafLimits): Checked<Leaf[]> {
-  const flattener = new Flattener(base, document, limits);
-  flattener.add(document, []);
-  return flattener.problem === null ? ok([...flattener.leaves]) : refuse(flattener.problem);
+export function* flatten(
+  base: string,
+  document: JsonValue,
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<Leaf[]>> {
+  const flattener = new Flattener(base, document, limits, size);
+  const problem = yield* flattener.add(document, '');
+  return problem === null ? ok([...flattener.leaves]) : refuse(problem);
 }
 
 class Flattener {
   /** Values by path. If a path occurs twice, the last value counts. */
   readonly leaves = new Map<string, string>();
-  /** The first problem. Nothing is added after it. */
-  problem: Problem | null = null;
   readonly #base: string;
   readonly #document: JsonValue;
   readonly #limits: LeafLimits;
+  readonly #size: WriteSize;
 
-  constructor(base: string, document: JsonValue, limits: LeafLimits) {
+  constructor(base: string, document: JsonValue, limits: LeafLimits, size: WriteSize) {
     this.#base = base;
     this.#document = document;
     this.#limits = limits;
+    this.#size = size;
   }
 
-  /** `names` is the path from the base to `value`. */
-  add(value: JsonValue, names: readonly string[]): void {
-    if (this.problem !== null) return;
-    if (isJsonArray(value)) {
-      for (const [i, item] of value.entries()) this.add(item, [...names, String(i)]);
-    } else if (isJsonObject(value)) {
-      this.#addMembers(value, names, value === this.#document);
-    } else {
-      this.#addLeaf(value, names);
+  /** `below` is the path from the base to `value`; empty for the base itself. Returns the first problem. */
+  *add(value: JsonValue, below: string): Steps<Problem | null> {
+    if (this.#size.steps.isFullWith(1, below.length)) yield;
+    if (isJsonObject(value)) return yield* this.#addMembers(value, below);
+    if (!isJsonArray(value)) return this.#addLeaf(value, below);
+    for (const [i, item] of value.entries()) {
+      const problem = yield* this.add(item, `${below}/${i}`);
+      if (problem !== null) return problem;
     }
+    return null;
   }
 
-  #addMembers(object: JsonObject, names: readonly string[], isDocument: boolean): void {
-    for (const [rawKey, member] of Object.entries(object)) {
+  *#addMembers(object: JsonObject, below: string): Steps<Problem | null> {
+    for (const rawKey of Object.keys(object)) {
       const key = rawKey.toWellFormed();
-      if (key === '' && isDocument) continue;
-      const path = resolveKey(names, key);
-      if (path === null) {
-        this.problem ??= badRequest(`the key ${JSON.stringify(key)} leads out of the path that is written`);
-        return;
-      }
-      this.add(member, path);
+      if (key === '' && object === this.#document) continue;
+      const excess = findWrittenExcess(below + key, this.#limits);
+      if (excess !== null) return excess;
+      if (this.#size.steps.isFullWith(0, key.length)) yield;
+      const path = resolveKey(below, key);
+      if (path === null)
+        return badRequest(`the key ${JSON.stringify(key)} leads out of the path that is written`);
+      const problem = yield* this.add(object[rawKey] ?? null, path);
+      if (problem !== null) return problem;
     }
+    return null;
   }
 
-  #addLeaf(scalar: JsonScalar, names: readonly string[]): void {
-    const path = names.length === 0 ? this.#base : joinPath(this.#base, `/${names.join('/')}`);
+  #addLeaf(scalar: JsonScalar, below: string): Problem | null {
+    const path = joinPath(this.#base, below || ROOT);
     const value = scalarText(scalar);
-    this.problem =
-      value === null
-        ? invalidJson('a number is too large; send it as a string')
-        : this.#findProblem(path, value);
-    if (value === null || this.problem !== null) return;
-    this.leaves.set(path, value);
-    this.problem = findLeafExcess(this.leaves.size, this.#limits);
+    if (value === null) return invalidJson('a number is too large; send it as a string');
+    return this.#findProblem(path, value) ?? this.#size.addLeaf(this.leaves, path, value);
   }
 
   #findProblem(path: string, value: string): Problem | null {
@@ -109,9 +114,9 @@ class Flattener {
 }
 
 /** Appends a key, which may be a relative path. Returns null if it leads above the base. */
-function resolveKey(names: readonly string[], key: string): readonly string[] | null {
-  if (!key.includes('/') && key !== '' && key !== '.' && key !== '..') return [...names, key];
-  const resolved = [...names];
+function resolveKey(below: string, key: string): string | null {
+  if (!key.includes('/') && key !== '' && key !== '.' && key !== '..') return `${below}/${key}`;
+  const resolved = below.split('/').slice(1);
   for (const segment of key.split('/')) {
     if (segment === '..') {
       if (resolved.pop() === undefined) return null;
@@ -119,7 +124,7 @@ function resolveKey(names: readonly string[], key: string): readonly string[] | 
       resolved.push(segment);
     }
   }
-  return resolved;
+  return ['', ...resolved].join('/');
 }
 
 /** Returns null for a number outside the range of a double. */
@@ -135,6 +140,7 @@ function scalarText(value: JsonScalar): string | null {
  * few characters could become gigabytes of zeros.
  */
 function plainDecimal(text: string): string {
+  if (!text.includes('e') && !text.includes('E')) return text;
   const match = /^(-?)(\d+)(?:\.(\d+))?[eE]([+-]?\d+)$/.exec(text);
   if (match === null) return text;
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = match;

@@ -1,8 +1,10 @@
 import { canonicalPath, isAtOrBelow, ROOT, segmentsOf, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
+import { allows } from '../credentials/credential.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
+import { FEW_VALUES } from '../routes/json-shape.ts';
 import { type Route, route } from '../routes/route.ts';
 import {
   answerDocument,
@@ -25,6 +27,10 @@ const STANDARD_PAGE = 100;
 const MAX_LIMIT = 1000;
 
 const TREE = z.enum(['data', 'mapping', 'rule'], 'expected "data", "mapping" or "rule"').optional();
+const PARTIAL = z
+  .enum(['true', 'false'], 'expected "true" or "false"')
+  .optional()
+  .describe('List the changes that the credential may read, even if it may not read the whole path');
 type TreeOption = z.output<typeof TREE>;
 
 const CHANGE = z.object({
@@ -63,21 +69,33 @@ function historyRoute(routePath: string, kinds: TreeKinds, { freshness, trees }:
     scope: 'read',
     orScope: 'rules',
     checksPaths: true,
-    query: z.object({ limit: LIMIT.optional(), before: VERSION.optional(), tree: TREE, ...READ_QUERY }),
+    query: z.object({
+      limit: LIMIT.optional(),
+      before: VERSION.optional(),
+      tree: TREE,
+      partial: PARTIAL,
+      ...READ_QUERY,
+    }),
     answers: { 200: { description: 'A page of the history', content: documentContent(HISTORY) } },
     async handle({ http, identity, path, query, search, form }) {
       const lack = findReadLack(identity, query.tree ?? 'data', path);
-      if (lack !== null) return lack;
+      if (lack !== null && query.partial !== 'true') return lack;
       const scope = readScope(query.tree, path, kinds);
       if (scope.type === 'problem') return scope.problem;
       const isLimited = findReadLack(identity, 'mapping', ROOT) !== null;
+      const readable =
+        lack === null ? [path] : (identity.scopes.read ?? []).filter((one) => isAtOrBelow(one, path));
+      const branches = isLimited || lack !== null ? readable : null;
+      const covers: HistoryScope['covers'] = (change) =>
+        scope.value.covers(change) &&
+        (change.kind === 'data' ? allows(identity, 'read', change.path) : !isLimited);
       const problem = await freshness.ensure(http, search, 'linearizable');
       if (problem !== null) return problem;
       const before = query.before === undefined ? null : versionOf(query.before);
       const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
-      const key = `history ${isLimited} ${query.tree ?? ''} ${before} ${limit} ${path}`;
+      const key = `history ${isLimited} ${JSON.stringify(branches)} ${query.tree ?? ''} ${before} ${limit} ${path}`;
       return answerDocument(trees, { http, form }, key, (view) =>
-        readHistoryPage(view, { scope: scope.value, before, limit, isLimited }),
+        readHistoryPage(view, { scope: { covers }, before, limit, branches }),
       );
     },
   });
@@ -170,6 +188,7 @@ function undoRoute(parts: ManageParts): Route {
     query: WRITE_QUERY,
     headers: WRITE_HEADERS,
     body: UNDO,
+    maxBodyValues: FEW_VALUES,
     answers: WRITE_ANSWERS,
     async handle(request) {
       const refusal = refuseConditions(request.http);

@@ -4,8 +4,10 @@ import { canonicalAddress } from '../http/ip-address.ts';
 import { badRequest, ok, type Problem, refuse } from '../http/problem.ts';
 import { describePathExcess, findPathExcess } from '../http/target.ts';
 import { isJsonObject, type JsonObject, type JsonValue } from '../routes/json-body.ts';
+import type { Steps } from '../steps.ts';
 import { ADDRESS, notAnAddress } from './common.ts';
-import { findLeafExcess, type LeafLimits, type TreeKind } from './tree-commands.ts';
+import type { LeafLimits, TreeKind } from './tree-commands.ts';
+import type { WriteSize } from './write-size.ts';
 
 const TARGET = z.string().regex(/^\//);
 /** A mapping key is one name. */
@@ -21,11 +23,11 @@ export function mappingTree(limits: LeafLimits): TreeKind {
   return {
     tree: 'mapping',
     locate,
-    leavesOf: (path, document) => {
+    *leavesOf(path, document, size) {
       const stored = locate(path);
       if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
-      const reader = new MappingReader(limits);
-      reader.read(stored, document);
+      const reader = new MappingReader(limits, size);
+      yield* reader.read(stored, document);
       if (reader.problem !== null) return refuse(reader.problem);
       return ok({ path: stored, leaves: [...reader.leaves] });
     },
@@ -46,13 +48,17 @@ class MappingReader {
   readonly leaves = new Map<string, string>();
   problem: Problem | null = null;
   readonly #limits: LeafLimits;
+  readonly #size: WriteSize;
 
-  constructor(limits: LeafLimits) {
+  constructor(limits: LeafLimits, size: WriteSize) {
+    this.#size = size;
     this.#limits = limits;
   }
 
   /** `path` must have a canonical address. */
-  read(path: string, document: JsonValue): void {
+  *read(path: string, document: JsonValue): Steps<void> {
+    if (this.#size.steps.isFullWith(1, path.length + (typeof document === 'string' ? document.length : 0)))
+      yield;
     const depth = segmentsOf(path).length;
     if (depth <= 1 && !isJsonObject(document)) {
       this.problem ??= badRequest(
@@ -61,20 +67,20 @@ class MappingReader {
           : `the mapping of ${path.slice(1)} must be an object`,
       );
     } else if (isJsonObject(document)) {
-      this.#readMembers(path, document);
+      yield* this.#readMembers(path, document);
     } else {
       this.#readTarget(path, document);
     }
   }
 
-  #readMembers(path: string, object: JsonObject): void {
+  *#readMembers(path: string, object: JsonObject): Steps<void> {
     const excess = findPathExcess(path, this.#limits);
     if (excess !== null) this.problem ??= badRequest(describePathExcess(excess, this.#limits));
     const written = new Set<string>();
-    for (const [rawKey, member] of Object.entries(object)) {
+    for (const rawKey of Object.keys(object)) {
       if (this.problem !== null) return;
       const key = path === ROOT ? this.#readHost(rawKey, written) : this.#readKey(rawKey.toWellFormed());
-      if (key !== null) this.read(joinPath(path, `/${key}`), member);
+      if (key !== null) yield* this.read(joinPath(path, `/${key}`), object[rawKey] ?? null);
     }
   }
 
@@ -100,12 +106,12 @@ class MappingReader {
     }
     const wellFormed = target.toWellFormed();
     const excess =
-      findPathExcess(path, this.#limits) ?? findPathExcess(canonicalPath(wellFormed), this.#limits);
-    if (excess !== null || Buffer.byteLength(wellFormed) > this.#limits.maxPathBytes) {
-      this.problem = badRequest(describePathExcess(excess ?? 'tooLong', this.#limits));
-    } else {
-      this.leaves.set(path, wellFormed);
-      this.problem = findLeafExcess(this.leaves.size, this.#limits);
-    }
+      Buffer.byteLength(wellFormed) > this.#limits.maxPathBytes
+        ? 'tooLong'
+        : (findPathExcess(path, this.#limits) ?? findPathExcess(canonicalPath(wellFormed), this.#limits));
+    this.problem =
+      excess === null
+        ? this.#size.addLeaf(this.leaves, path, wellFormed)
+        : badRequest(describePathExcess(excess, this.#limits));
   }
 }

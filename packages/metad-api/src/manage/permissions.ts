@@ -1,17 +1,17 @@
 import {
   type ContentCommand,
+  type HistoryChange,
   isUndo,
   type Operations,
   type Precondition,
   ROOT,
+  type StateView,
   type Version,
 } from '@metad/kv-store';
 import { unreachable } from '@metad/raft-core';
-import type { Identity } from '../credentials/credential.ts';
+import { allows, type Identity } from '../credentials/credential.ts';
 import { findLack, type Need } from '../credentials/permission.ts';
 import type { Problem } from '../http/problem.ts';
-import type { RoutedRequest } from '../routes/route.ts';
-import type { ManageParts } from './common.ts';
 
 /** Mappings and rules belong to no part of the data, and each of them can open all of it. */
 const READ_ACCESS: Need = { scopes: ['read', 'rules'], path: ROOT };
@@ -28,8 +28,6 @@ export function findReadLack(
   return findLack(identity, tree === 'data' ? { scopes: ['read'], path } : READ_ACCESS);
 }
 
-type Sender = Pick<RoutedRequest, 'identity' | 'http'>;
-
 interface SentWrite {
   readonly operations: Operations;
   readonly preconditions: readonly Precondition[];
@@ -41,13 +39,13 @@ interface SentWrite {
  * Returns a problem if the identity may not send a write. Every operation of every write is judged here, so an operation of a
  * batch needs the same scopes as its single request.
  */
-export async function findWriteLack(
-  { identity, http }: Sender,
+export function findWriteLack(
+  view: StateView,
+  identity: Identity,
   { operations, preconditions, listedAs }: SentWrite,
-  parts: Pick<ManageParts, 'freshness' | 'feed'>,
-): Promise<Problem | null> {
+): Problem | null {
+  if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
   if (identity.scopes.admin !== undefined) return null;
-  if (isUndo(operations)) return findUndoLack({ identity, http }, operations[0].version, parts);
   const at = (list: string, i: number, { message, ...rest }: Problem): Problem => ({
     ...rest,
     message: listedAs === undefined ? message : `${list}[${i}]: ${message}`,
@@ -108,26 +106,35 @@ function pathsOf(
   }
 }
 
-const CHANGED_MORE = 'this version changed more than the credential may write';
+/** Without the path: the client may not know of it. */
+const CHANGED_MORE: Problem = {
+  reason: 'forbidden',
+  message: 'this version changed more than the credential may write',
+};
+const CHANGED_SETTINGS: Problem = {
+  reason: 'conflict',
+  message:
+    "this version changed credentials or session settings, which can't be undone; make a new credential, or change the settings again",
+};
 
 /** An undo changes the same paths as the version did. If they are not known any more, it may change everything. */
-async function findUndoLack(
-  { identity, http }: Sender,
-  version: Version,
-  { freshness, feed }: Pick<ManageParts, 'freshness' | 'feed'>,
-): Promise<Problem | null> {
-  // The version may be known only to other nodes yet.
-  const problem = await freshness.ensure(http, null, 'linearizable');
-  if (problem !== null) return problem;
-  const [entry] = feed.read((view) => view.history({ before: version, limit: 1 }));
-  const changes = entry?.version === version ? entry.changes : null;
-  if (changes === null) return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS);
-  for (const { kind, path } of changes) {
-    const lack = findLack(identity, kind === 'data' ? { scopes: ['write'], path } : CHANGE_ACCESS);
-    // Without the path: the client may not know of it.
-    if (lack !== null) return { ...lack, message: CHANGED_MORE };
-  }
-  return null;
+function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
+  const page = { before: version, limit: 1 };
+  const entry = [...view.history(page), ...view.undoableBeforeHistory(page)].find(
+    (one) => one.version === version,
+  );
+  if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
+  const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS);
+  if (lack === null || entry === undefined || (entry.changes === null && !entry.isUndoable)) return lack;
+  const mayChangeAccess = allows(identity, 'rules');
+  const keptIn = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>
+    view.kept().isWithin(version, kind, paths);
+  const isAllowed =
+    entry.changes?.every(({ kind, path }) =>
+      kind === 'data' ? allows(identity, 'write', path) : mayChangeAccess,
+    ) ??
+    (keptIn('data', identity.scopes.write) && (mayChangeAccess || (keptIn('mapping') && keptIn('rules'))));
+  return isAllowed ? null : CHANGED_MORE;
 }
 
 /** Whether a write changes more than data, and belongs into the audit log. */

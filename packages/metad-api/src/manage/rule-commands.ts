@@ -1,70 +1,75 @@
-import { type AccessRule, type ContentCommand, canonicalPath } from '@metad/kv-store';
+import type { AccessRule, ContentCommand } from '@metad/kv-store';
 import { z } from 'zod';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
-import { describePathExcess, findPathExcess, type PathLimits } from '../http/target.ts';
-import type { RuleSets } from '../render/render.ts';
-import { isJsonObject, type JsonValue } from '../routes/json-body.ts';
+import { type PathLimits, readPath } from '../http/target.ts';
+import { isJsonArray, isJsonObject, type JsonValue } from '../routes/json-body.ts';
+import type { StepMeter, Steps } from '../steps.ts';
 import { ADDRESS, notAnAddress } from './common.ts';
 
 const MODE = z.literal([0, 1], {
   error: ({ input }) => `expected 0 or 1, not ${JSON.stringify(input)}`,
 });
-const RULE_LIST = z.array(z.object({ path: z.string(), mode: MODE.nullish() })).nullable();
-
-type RuleBody = NonNullable<z.infer<typeof RULE_LIST>>[number];
+const RULE = z.object({ path: z.string(), mode: MODE.nullish() });
 
 /** Lists of rules by client address. */
-export const RULES = z.record(ADDRESS, RULE_LIST);
+export const RULES = z.record(ADDRESS, z.array(RULE).nullable());
 
-/** Replaces the list of rules of each client in the document. */
-export function setRules(document: JsonValue, limits: PathLimits): Checked<ContentCommand> {
-  const rules = readRuleSets(document, limits);
-  return rules.type === 'problem' ? rules : ok({ type: 'setRules', rules: rules.value });
+/** Replaces the list of rules of each client in the document `{address: [{path, mode}]}`. */
+export function* setRules(
+  document: JsonValue,
+  limits: PathLimits,
+  steps: StepMeter,
+): Steps<Checked<ContentCommand>> {
+  if (!isJsonObject(document))
+    return refuse(invalidJson('expected an object with a list of rules for each IP address'));
+  const ruleSets = new Map<string, readonly AccessRule[]>();
+  for (const host of Object.keys(document)) {
+    const address = canonicalAddress(host);
+    if (address === null) return refuse(notAnAddress(host));
+    if (ruleSets.has(address)) return refuse(badRequest(`the IP address ${address} occurs twice`));
+    const rules = yield* readRules(address, document[host] ?? [], limits, steps);
+    if (rules.type === 'problem') return rules;
+    ruleSets.set(address, rules.value);
+    if (steps.isFullWith(1, 0)) yield;
+  }
+  return ok({ type: 'setRules', rules: [...ruleSets] });
 }
 
 /** Names that are not IP addresses are ignored, as they have no rules. */
-export function deleteRules(names: readonly string[]): ContentCommand {
+export function* deleteRules(names: readonly string[], steps: StepMeter): Steps<ContentCommand> {
   const hosts = new Set<string>();
   for (const name of names) {
     const host = canonicalAddress(name.trim());
     if (host !== null) hosts.add(host);
+    if (steps.isFullWith(1, name.length)) yield;
   }
   return { type: 'deleteRules', hosts: [...hosts] };
 }
 
-/** Reads `{address: [{path, mode}]}`. A rule without a mode forbids. `null` stands for an empty list. */
-function readRuleSets(document: JsonValue, limits: PathLimits): Checked<RuleSets> {
-  if (!isJsonObject(document))
-    return refuse(invalidJson('expected an object with a list of rules for each IP address'));
-  const ruleSets = new Map<string, readonly AccessRule[]>();
-  for (const [host, list] of Object.entries(document)) {
-    const parsed = RULE_LIST.safeParse(list);
-    if (!parsed.success) return refuse(invalidJson(describe(host, parsed.error)));
-    const address = canonicalAddress(host);
-    if (address === null) return refuse(notAnAddress(host));
-    if (ruleSets.has(address)) return refuse(badRequest(`the IP address ${address} occurs twice`));
-    const rules = readRules(address, parsed.data ?? [], limits);
-    if (rules.type === 'problem') return rules;
-    ruleSets.set(address, rules.value);
-  }
-  return ok([...ruleSets]);
-}
-
-function readRules(host: string, list: readonly RuleBody[], limits: PathLimits): Checked<AccessRule[]> {
+/** A rule without a mode forbids. */
+function* readRules(
+  host: string,
+  list: JsonValue,
+  limits: PathLimits,
+  steps: StepMeter,
+): Steps<Checked<AccessRule[]>> {
+  if (!isJsonArray(list)) return refuse(invalidJson(`rules of ${host}: expected a list of rules`));
   const rules = new Map<string, AccessRule>();
-  for (const { path: written, mode } of list) {
-    const path = canonicalPath(written.toWellFormed());
-    const excess = findPathExcess(path, limits);
-    if (excess !== null) return refuse(badRequest(describePathExcess(excess, limits)));
+  for (const [i, item] of list.entries()) {
+    const rule = RULE.safeParse(item);
+    if (!rule.success) return refuse(invalidJson(`rules of ${host}[${i}]${describe(rule.error)}`));
+    const read = readPath(rule.data.path, limits);
+    if (read.type === 'problem') return read;
+    const path = read.value;
     if (rules.has(path)) return refuse(badRequest(`${host} has two rules for the path ${path}; keep one`));
-    rules.set(path, { path, mode: mode ?? 0 });
+    rules.set(path, { path, mode: rule.data.mode ?? 0 });
+    if (steps.isFullWith(1, rule.data.path.length)) yield;
   }
   return ok([...rules.values()]);
 }
 
-function describe(host: string, error: z.ZodError): string {
-  const [issue] = error.issues;
+function describe({ issues: [issue] }: z.ZodError): string {
   const position = (issue?.path ?? []).map((step) => `[${String(step)}]`).join('');
-  return `rules of ${host}${position}: ${issue?.message ?? 'expected a list of rules'}`;
+  return `${position}: ${issue?.message ?? 'expected a rule'}`;
 }

@@ -10,7 +10,7 @@ import type { JsonValue } from '../routes/json-body.ts';
 import { jsonDescribedBy, NAMES } from '../routes/parameters.ts';
 import { type Result, type Route, type RouteRequest, route } from '../routes/route.ts';
 import { compareUtf8 } from '../sort.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
+import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
 import type { ReadLimits } from '../view/leaf-reader.ts';
 import type { NamedChange } from '../wait/change-window.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY, WRITE_QUERY } from './common.ts';
@@ -35,7 +35,7 @@ export function ruleRoutes(parts: ManageParts): Route[] {
     async handle(request: RouteRequest<unknown, z.output<typeof WRITE_HEADERS>, JsonValue>): Promise<Result> {
       const refusal = refuseConditions(request.http);
       if (refusal !== null) return refusal;
-      const operation = setRules(request.body, parts.settings);
+      const operation = await inTurns(setRules(request.body, parts.settings, new StepMeter()));
       if (operation.type === 'problem') return operation.problem;
       return write({ operations: [operation.value], preconditions: [] }, request, parts);
     },
@@ -66,7 +66,10 @@ export function ruleRoutes(parts: ManageParts): Route[] {
       answers: WRITE_ANSWERS,
       async handle(request) {
         const { hosts } = request.query;
-        const plan = { operations: [deleteRules(hosts ?? [])], preconditions: [] };
+        const plan = {
+          operations: [await inTurns(deleteRules(hosts ?? [], new StepMeter()))],
+          preconditions: [],
+        };
         const noted = hosts === undefined ? { ...plan, note: NO_HOSTS } : plan;
         return refuseConditions(request.http) ?? write(noted, request, parts);
       },

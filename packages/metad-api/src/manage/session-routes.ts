@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { tooLarge } from '../http/problem.ts';
 import { record } from '../render/document.ts';
+import { FEW_VALUES } from '../routes/json-shape.ts';
 import { type Route, route } from '../routes/route.ts';
 import { MODE, type PolicyChange, settingsFor } from '../sessions/policy.ts';
 import {
@@ -66,6 +67,7 @@ export function sessionRoutes(parts: ManageParts): Route[] {
       // Without an idempotency key: the same change can be sent again.
       headers: WRITE_HEADERS.pick({ 'x-metad-author': true }),
       body: CHANGE,
+      maxBodyValues: MAX_CLIENTS + FEW_VALUES,
       answers: WRITE_ANSWERS,
       async handle(request) {
         // This node may not know the present key yet. A second one would make all tokens invalid.

@@ -1,7 +1,9 @@
 import { type ContentCommand, joinPath, type Leaf, type TreeName } from '@metad/kv-store';
-import { badRequest, type Checked, ok, type Problem, refuse, tooLarge } from '../http/problem.ts';
+import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import type { PathLimits } from '../http/target.ts';
 import type { JsonValue } from '../routes/json-body.ts';
+import type { Steps } from '../steps.ts';
+import type { WriteSize } from './write-size.ts';
 
 /** The differences between the two trees of the manage API. */
 export interface TreeKind {
@@ -9,7 +11,11 @@ export interface TreeKind {
   /** Converts a path of the API to the stored path. Returns null if nothing can ever be stored there. */
   locate(path: string): string | null;
   /** Converts a document that is written to `path` into leaves. Also returns the stored path. */
-  leavesOf(path: string, document: JsonValue): Checked<{ readonly path: string; readonly leaves: Leaf[] }>;
+  leavesOf(
+    path: string,
+    document: JsonValue,
+    size: WriteSize,
+  ): Steps<Checked<{ readonly path: string; readonly leaves: Leaf[] }>>;
   /** Converts a name from `subs` to the stored name of a child. Returns null if no child can have it. */
   childName(path: string, name: string): string | null;
 }
@@ -25,45 +31,41 @@ export interface LeafLimits extends PathLimits {
   readonly maxLeaves: number;
 }
 
-/** Returns null if one write may have this number of leaves. */
-export function findLeafExcess(count: number, { maxLeaves }: LeafLimits): Problem | null {
-  return count <= maxLeaves
-    ? null
-    : tooLarge(`a write can have at most ${maxLeaves} values; send several writes`);
-}
-
 /** `merge` (PUT) keeps other values at the path. `replace` (POST) deletes them. */
-export function writeTree(
+export function* writeTree(
   kind: TreeKind,
   how: 'merge' | 'replace',
   written: { readonly path: string; readonly document: JsonValue },
-): Checked<ContentCommand> {
+  size: WriteSize,
+): Steps<Checked<ContentCommand>> {
   const { tree } = kind;
-  const found = kind.leavesOf(written.path, written.document);
+  const found = yield* kind.leavesOf(written.path, written.document, size);
   if (found.type === 'problem') return found;
   const { path, leaves } = found.value;
   return ok(how === 'merge' ? { type: how, tree, leaves } : { type: how, tree, path, leaves });
 }
 
 /** With `names`, deletes only these children. Unknown names are ignored. */
-export function deleteFromTree(
+export function* deleteFromTree(
   kind: TreeKind,
   deleted: { readonly path: string; readonly names: readonly string[] | null },
-): Checked<ContentCommand> {
+  size: WriteSize,
+): Steps<Checked<ContentCommand>> {
   const { path, names } = deleted;
   if (names?.some((name) => name.includes('/'))) {
     return refuse(badRequest('subs: expected names of children, not paths'));
   }
   const stored = kind.locate(path);
-  const paths = stored === null ? [] : names === null ? [stored] : childrenOf(kind, stored, names);
-  return ok({ type: 'delete', tree: kind.tree, paths });
-}
-
-function childrenOf(kind: TreeKind, parent: string, names: readonly string[]): string[] {
+  const { tree } = kind;
+  if (stored === null || names === null)
+    return ok({ type: 'delete', tree, paths: stored === null ? [] : [stored] });
   const paths = new Set<string>();
   for (const name of names) {
-    const child = kind.childName(parent, name);
-    if (child !== null && child !== '.' && child !== '..') paths.add(joinPath(parent, `/${child}`));
+    const child = kind.childName(stored, name);
+    if (child !== null && child !== '.' && child !== '..') paths.add(joinPath(stored, `/${child}`));
+    const excess = size.addName(stored.length + name.length);
+    if (excess !== null) return refuse(excess);
+    if (size.steps.isFullWith(1, name.length)) yield;
   }
-  return [...paths];
+  return ok({ type: 'delete', tree, paths: [...paths] });
 }

@@ -1,11 +1,14 @@
 import { z } from 'zod';
 import type { JsonValue } from '../routes/json-body.ts';
+import { shapeLimits } from '../routes/json-shape.ts';
 import { jsonDescribedBy, NAMES } from '../routes/parameters.ts';
 import { type Result, type Route, type RouteRequest, route } from '../routes/route.ts';
+import { inTurns } from '../steps.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from './common.ts';
 import { deleteFromTree, type TreeKind, writeTree } from './tree-commands.ts';
 import { TREE_QUERY, TreeReads } from './tree-reads.ts';
 import { CONDITIONAL_HEADERS, readConditions, WRITE_ANSWERS, write } from './write.ts';
+import { WriteSize } from './write-size.ts';
 
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
 const SHOWN = contentOf(z.unknown());
@@ -43,7 +46,9 @@ function routesAt(path: string, kind: TreeKind, body: z.ZodType<JsonValue>, part
     return async (request: RouteRequest<unknown, Headers, JsonValue>): Promise<Result> => {
       const conditions = readConditions(request.headers, kind, request.path);
       if (conditions.type === 'problem') return conditions.problem;
-      const operation = writeTree(kind, how, { path: request.path, document: request.body });
+      const operation = await inTurns(
+        writeTree(kind, how, { path: request.path, document: request.body }, new WriteSize(parts.settings)),
+      );
       if (operation.type === 'problem') return operation.problem;
       return write({ operations: [operation.value], preconditions: conditions.value }, request, parts);
     };
@@ -55,6 +60,7 @@ function routesAt(path: string, kind: TreeKind, body: z.ZodType<JsonValue>, part
     query: WRITE_QUERY,
     headers: CONDITIONAL_HEADERS,
     body,
+    maxBodyValues: shapeLimits(parts.settings).maxMembers,
     answers: WRITE_ANSWERS,
   };
   return [
@@ -87,7 +93,9 @@ function routesAt(path: string, kind: TreeKind, body: z.ZodType<JsonValue>, part
         const conditions = readConditions(request.headers, kind, request.path);
         if (conditions.type === 'problem') return conditions.problem;
         const names = request.query.subs ?? null;
-        const operation = deleteFromTree(kind, { path: request.path, names });
+        const operation = await inTurns(
+          deleteFromTree(kind, { path: request.path, names }, new WriteSize(parts.settings)),
+        );
         if (operation.type === 'problem') return operation.problem;
         return write({ operations: [operation.value], preconditions: conditions.value }, request, parts);
       },

@@ -1,9 +1,11 @@
 import {
   isIdempotencyKey,
+  isUndo,
   type Obstacle,
   type Operations,
   type Precondition,
   ROOT,
+  type StateView,
   segmentsOf,
   type Version,
   version,
@@ -13,6 +15,7 @@ import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import { authorOf } from '../credentials/author.ts';
 import type { Identity } from '../credentials/credential.ts';
+import { admitWrite } from '../credentials/write-admission.ts';
 import { answerOf } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { readEtags } from '../http/etag.ts';
@@ -50,7 +53,7 @@ export const CONDITIONAL_HEADERS = WRITE_HEADERS.extend({
 
 export type WriteRequest = Pick<
   RouteRequest<unknown, z.output<typeof WRITE_HEADERS>>,
-  'http' | 'identity' | 'headers' | 'form' | 'exchange'
+  'http' | 'identity' | 'headers' | 'form' | 'exchange' | 'findWithdrawal'
 >;
 
 export const WRITE_ANSWERS: RouteDescription['answers'] = {
@@ -79,10 +82,17 @@ export async function write(plan: Plan, request: WriteRequest, parts: ManagePart
   const { form, headers, exchange } = request;
   const { operations, preconditions } = plan;
   if (isAdministrative(operations)) exchange.isAudited = true;
-  const lack = await findWriteLack(request, plan, parts);
-  if (lack !== null) return lack;
+  const isPlain = request.identity.name === null && !isUndo(operations);
+  // Another node may have revoked the credential, or made the version to undo.
+  const stale = isPlain ? null : await parts.freshness.passBarrier();
+  const refusal = stale ?? request.findWithdrawal();
+  if (refusal !== null) return refusal;
+  const key = isPlain
+    ? ok(headers['idempotency-key'] ?? '')
+    : parts.feed.read((view) => judge(view, plan, request));
+  if (key.type === 'problem') return key.problem;
   const author = authorOf(request, headers['x-metad-author']);
-  const idempotencyKey = headers['idempotency-key'] ?? '';
+  const idempotencyKey = key.value;
   const outcome = await parts.replica.propose(writeOf(operations, { author, idempotencyKey, preconditions }));
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, request.identity);
@@ -95,6 +105,13 @@ export async function write(plan: Plan, request: WriteRequest, parts: ManagePart
     version,
     ...(repeated ? { headers: REPLAYED } : {}),
   });
+}
+
+/** Returns the idempotency key to propose, if the sender may make the write. */
+function judge(view: StateView, plan: Plan, { identity, headers }: WriteRequest): Checked<string> {
+  const lack = findWriteLack(view, identity, plan);
+  if (lack !== null) return refuse(lack);
+  return admitWrite(view, identity, { ...plan, idempotencyKey: headers['idempotency-key'] ?? '' });
 }
 
 /** No cache may keep a new token. */

@@ -138,6 +138,11 @@ export class Freshness {
     return (barrier !== null && barrier.begunAt >= oldest ? barrier : this.#beginBarrier()).outcome;
   }
 
+  /** Waits until this node shows everything that was committed before the call. Returns a problem, or null on success. */
+  passBarrier(): Promise<Problem | null> {
+    return this.#beginBarrier().outcome;
+  }
+
   #beginBarrier(): Barrier {
     const begunAt = this.#clock.now();
     const outcome = this.#passBarrier(begunAt).finally(() => {

@@ -1,4 +1,6 @@
-import { badRequest, type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
+import { type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
+import { finish } from '../steps.ts';
+import { findShapeExcess } from './json-shape.ts';
 
 /** A number that a double can't represent with the same digits, such as `1.10` or an ID of 19 digits. */
 export class SentNumber {
@@ -23,15 +25,16 @@ export interface JsonObject {
 /** A parsed JSON document. */
 export type JsonValue = JsonScalar | readonly JsonValue[] | JsonObject;
 
-/** Limits the recursion over a document. The limit for paths is much lower. */
-const MAX_DEPTH = 256;
-
 /** Parses a body as JSON. If a key occurs twice, the last value counts. */
 export function parseJsonBody(text: string): Checked<JsonValue> {
-  // Checked before parsing: the objects of a body that is all brackets would take a hundred times its size.
-  if (text.length > MAX_DEPTH && isDeeperThan(text, MAX_DEPTH)) {
-    return refuse(badRequest(`the body is nested deeper than ${MAX_DEPTH} levels`));
-  }
+  const excess = finish(findShapeExcess(text, ANY_SIZE));
+  return excess === null ? parseAtOnce(text) : refuse(excess);
+}
+
+const ANY_SIZE = { maxValues: Infinity, maxBranches: Infinity, maxMembers: Infinity };
+
+/** Parses a text whose shape has been checked. */
+export function parseAtOnce(text: string): Checked<JsonValue> {
   try {
     return ok(INEXACT_NUMBER.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text));
   } catch (error) {
@@ -59,33 +62,3 @@ export function isJsonArray(value: JsonValue): value is readonly JsonValue[] {
 export function isJsonObject(value: JsonValue): value is JsonObject {
   return typeof value === 'object' && value !== null && !isJsonArray(value) && !(value instanceof SentNumber);
 }
-
-function isDeeperThan(text: string, maxDepth: number): boolean {
-  let depth = 0;
-  for (let i = 0; i < text.length; i += 1) {
-    const character = text.charCodeAt(i);
-    if (character === QUOTE) i = endOfString(text, i + 1);
-    else if (character === OPEN_BRACKET || character === OPEN_BRACE) {
-      depth += 1;
-      if (depth > maxDepth) return true;
-    } else if (character === CLOSE_BRACKET || character === CLOSE_BRACE) depth -= 1;
-  }
-  return false;
-}
-
-function endOfString(text: string, start: number): number {
-  let i = start;
-  for (; i < text.length; i += 1) {
-    const character = text.charCodeAt(i);
-    if (character === QUOTE) break;
-    if (character === BACKSLASH) i += 1;
-  }
-  return i;
-}
-
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
-const OPEN_BRACKET = 0x5b;
-const CLOSE_BRACKET = 0x5d;
-const OPEN_BRACE = 0x7b;
-const CLOSE_BRACE = 0x7d;

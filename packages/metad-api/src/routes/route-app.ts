@@ -25,6 +25,7 @@ import type { Guard } from './guard.ts';
 import { openApiRoute } from './openapi.ts';
 import { basePathOf, type Content, type Result, type Route, type RoutedRequest } from './route.ts';
 import { answerWeb } from './web-exchange.ts';
+import { type FindWithdrawal, streamWhileTrusted, whileTrusted, withdrawalBetween } from './withdrawal.ts';
 
 /** Sends the response to one request. Exactly one of `answer` and `stream` is called, once. */
 export interface RouteResponseWriter {
@@ -49,7 +50,7 @@ export interface RouteAppOptions {
   readonly problems: ProblemForm;
   readonly guard: Guard;
   readonly observer: Observer;
-  readonly limits: PathLimits & { readonly maxBodyBytes: number };
+  readonly limits: PathLimits & { readonly maxBodyBytes: number; readonly maxLeaves?: number };
   readonly transfers: Transfers;
 }
 
@@ -148,16 +149,23 @@ async function sendStream(
     readonly writer: RouteResponseWriter;
     readonly exchange: Exchange;
     readonly end: (status: number) => void;
+    readonly findWithdrawal: FindWithdrawal;
   },
 ): Promise<void> {
-  const { writer, exchange, end } = to;
+  const { writer, exchange, end, findWithdrawal } = to;
   try {
-    await writer.stream(answer, exchange.requestId);
+    const guarded = streamWhileTrusted(answer, findWithdrawal, () => writer.abort());
+    const sending = writer.stream(guarded, exchange.requestId).then(() => null);
+    if ((await whileTrusted(sending, findWithdrawal)) !== null) writer.abort();
     end(200);
   } catch (error) {
     exchange.fail(error);
     end(STATUS_OF.internal);
   }
+}
+
+function discard(result: Result): void {
+  if ('stream' in result) void result.stream.cancel();
 }
 
 function matches({ basePath, isTree }: ServedRoute, path: string): boolean {
@@ -181,7 +189,11 @@ class RouteServer {
 
   constructor(options: RouteAppOptions) {
     this.#options = options;
-    this.#bodies = { maxBytes: options.limits.maxBodyBytes, budget: options.transfers.received };
+    this.#bodies = {
+      maxBytes: options.limits.maxBodyBytes,
+      maxLeaves: options.limits.maxLeaves,
+      budget: options.transfers.received,
+    };
     this.routes = [...options.routes, openApiRoute(options)].map((route) => {
       const basePath = basePathOf(route);
       const isAudited = route.need?.scopes.some((scope) => AUDITED.has(scope)) ?? false;
@@ -209,11 +221,12 @@ class RouteServer {
       if (!exchange.isAudited && (isOpen || !REFUSALS.has(status))) return;
       exchange.audit({ name: identity.name, address: http.peerAddress ?? null, path, status });
     };
+    const findWithdrawal: FindWithdrawal = () => (isOpen ? null : withdrawalBetween(identity, guard(http)));
     let isAnswered = false;
     const finish = (result: Result): void => {
       isAnswered = true;
       if ('stream' in result) {
-        void sendStream(result, { writer, exchange, end });
+        void sendStream(result, { writer, exchange, end, findWithdrawal });
         return;
       }
       const render = (problem: Problem): Answer => problems.render(problem, { basePath, form });
@@ -239,9 +252,11 @@ class RouteServer {
       const result =
         served === null
           ? this.#refuse(others, target)
-          : this.#answer(served, arrival, { identity, form, exchange });
-      if (result instanceof Promise) result.then(finish).catch(fail);
-      else finish(result);
+          : this.#answer(served, arrival, { identity, form, exchange, findWithdrawal });
+      if (!(result instanceof Promise)) finish(result);
+      // A write that has taken effect gets its answer, even if it revoked its own credential.
+      else if (served?.route.method !== 'GET') result.then(finish).catch(fail);
+      else whileTrusted(result, findWithdrawal, discard).then(finish).catch(fail);
     } catch (error) {
       fail(error);
     }
@@ -250,7 +265,7 @@ class RouteServer {
   #answer(
     { route, basePath, isTree }: ServedRoute,
     { http, target }: Arrival,
-    more: Pick<RoutedRequest, 'identity' | 'form' | 'exchange'>,
+    more: Pick<RoutedRequest, 'identity' | 'form' | 'exchange' | 'findWithdrawal'>,
   ): Result | Promise<Result> {
     const { limits } = this.#options;
     const lack = route.need === null ? null : findLack(more.identity, route.need);

@@ -8,8 +8,12 @@ import type { Form } from '../http/negotiate.ts';
 import type { Exchange } from '../http/observer.ts';
 import { type Checked, invalidJson, ok, type Problem, refuse } from '../http/problem.ts';
 import { type BodyLimits, readBody } from '../http/read-body.ts';
-import { type JsonValue, parseJsonBody } from './json-body.ts';
+import { inTurns } from '../steps.ts';
+import type { JsonValue } from './json-body.ts';
+import { shapeLimits } from './json-shape.ts';
+import { parseInSteps } from './large-json.ts';
 import { Parameters } from './parameters.ts';
+import type { FindWithdrawal } from './withdrawal.ts';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
@@ -28,6 +32,7 @@ export interface RoutedRequest {
   readonly form: Form;
   /** The request's ID and its time of arrival. */
   readonly exchange: Pick<Exchange, 'requestId' | 'startedAt' | 'isAudited'>;
+  readonly findWithdrawal?: FindWithdrawal;
 }
 
 /** The request that a handler gets. Its parameters and its body match the schemas of the route. */
@@ -35,6 +40,8 @@ export interface RouteRequest<Query = unknown, Headers = unknown, Body = unknown
   readonly query: Query;
   readonly headers: Headers;
   readonly body: Body;
+  /** A handler that has waited must call this right before it changes something. */
+  readonly findWithdrawal: FindWithdrawal;
 }
 
 /** Schemas of a body, by media type. */
@@ -58,6 +65,8 @@ export interface RouteDescription {
    */
   readonly checksPaths?: true;
   readonly body?: z.ZodType;
+  /** Maximum number of values in the body. Default: enough for the largest write. */
+  readonly maxBodyValues?: number;
   /** An empty body counts as `null`. */
   readonly isBodyOptional?: boolean;
   /** Answers by status. All other statuses are errors, in the format of the port. */
@@ -108,19 +117,33 @@ export function route<
     isBodyOptional,
     query,
     headers,
-    answer({ http, identity, path, search, form, exchange }, bodies) {
+    answer({ http, identity, path, search, form, exchange, findWithdrawal = () => null }, bodies) {
       const parameters = query.readQuery(search);
       if (parameters.type === 'problem') return parameters.problem;
       const fields = headers.readHeaders((name) => http.header(name));
       if (fields.type === 'problem') return fields.problem;
       const callHandler = (document: z.output<Body>) => {
         const [query, headers] = [parameters.value, fields.value];
-        return handle({ http, identity, path, search, form, exchange, query, headers, body: document });
+        return handle({
+          http,
+          identity,
+          path,
+          search,
+          form,
+          exchange,
+          findWithdrawal,
+          query,
+          headers,
+          body: document,
+        });
       };
       if (body === undefined) return callHandler(undefined as z.output<Body>);
-      return readBody(http, bodies).then((text) => {
-        const document = text.type === 'ok' ? readDocument(text.value, body, isBodyOptional) : text;
-        return document.type === 'ok' ? callHandler(document.value) : document.problem;
+      return readBody(http, bodies).then(async (text) => {
+        if (text.type === 'problem') return text.problem;
+        const sent = isBodyOptional && text.value.trim() === '' ? 'null' : text.value;
+        const json = await inTurns(parseInSteps(sent, shapeLimits(bodies, declared.maxBodyValues)));
+        const document = json.type === 'ok' ? checkDocument(json.value, body) : json;
+        return findWithdrawal() ?? (document.type === 'ok' ? callHandler(document.value) : document.problem);
       });
     },
   };
@@ -131,24 +154,16 @@ function needOf({ scope, orScope, checksPaths }: Omit<RouteDescription, 'body'>)
   return { scopes: orScope === undefined ? [scope] : [scope, orScope], path: checksPaths ? null : ROOT };
 }
 
-function readDocument<Body extends z.ZodType>(
-  text: string,
-  schema: Body,
-  isOptional: boolean,
-): Checked<z.output<Body>> {
-  const json = parseJsonBody(isOptional && text.trim() === '' ? 'null' : text);
-  return json.type === 'ok' ? checkDocument(json.value, schema) : json;
-}
-
-/** Checks a document against a schema. The problem describes the first error and its position. */
+/** Checks a document against a schema. The problem describes the first error and its position, below `at`. */
 export function checkDocument<Body extends z.ZodType>(
   document: JsonValue,
   schema: Body,
+  at: readonly PropertyKey[] = [],
 ): Checked<z.output<Body>> {
   const parsed = schema.safeParse(document);
   if (parsed.success) return ok(parsed.data);
   const [issue] = parsed.error.issues;
-  const position = describePosition(issue?.path ?? []);
+  const position = describePosition([...at, ...(issue?.path ?? [])]);
   return refuse(invalidJson(`${position}${issue?.message ?? 'expected another value'}`));
 }
 

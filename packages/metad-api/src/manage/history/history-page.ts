@@ -1,6 +1,7 @@
 import {
   type HistoryChange,
   type HistoryEntry,
+  isAtOrBelow,
   type StateView,
   type Version,
   version,
@@ -24,8 +25,11 @@ interface HistoryQuery {
   /** Only versions before this one are listed. Null for all. */
   readonly before: Version | null;
   readonly limit: number;
-  /** Leaves out the versions whose changes are unknown: the client may not know of changes elsewhere. */
-  readonly isLimited: boolean;
+  /**
+   * The branches of the data that a limited client asks for; null for a client that may read everything. A version with
+   * too many changes to list is left out unless it changed one of them: the client may not know of changes elsewhere.
+   */
+  readonly branches: readonly string[] | null;
 }
 
 /** A page ends with the version that makes it longer than this. */
@@ -39,9 +43,9 @@ const CHANGE_OVERHEAD_CHARACTERS = 64;
  */
 export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Checked<Document>> {
   const present = view.version();
-  const { before, scope, limit, isLimited } = query;
+  const { before, scope, limit, branches } = query;
   const newest = before === null ? present : version(Math.max(0, Math.min(present, before - 1)));
-  const page = new HistoryPage({ newest, scope, limit, isLimited });
+  const page = new HistoryPage({ newest, scope, limit, branches });
   const meter = new StepMeter();
   for (const entry of entriesWithUndoable(view)) {
     if (!page.add(entry)) break;
@@ -57,7 +61,7 @@ class HistoryPage {
   readonly #newest: Version;
   readonly #scope: HistoryScope;
   readonly #limit: number;
-  readonly #isLimited: boolean;
+  readonly #branches: HistoryQuery['branches'];
   readonly #entries: HistoryEntry[] = [];
   #characters = 0;
   #hasMore = false;
@@ -67,7 +71,7 @@ class HistoryPage {
   #unknownFrom = Number.POSITIVE_INFINITY;
 
   constructor(options: Omit<HistoryQuery, 'before'> & { readonly newest: Version }) {
-    this.#isLimited = options.isLimited;
+    this.#branches = options.branches;
     this.#newest = options.newest;
     this.#scope = options.scope;
     this.#limit = options.limit;
@@ -97,8 +101,8 @@ class HistoryPage {
     const after = new AfterValues((change) => this.#valueAfterPage(view, change));
     const changes: Document[] = [];
     for (const entry of this.#entries) {
-      const document = yield* entryDocument(entry, { after, view, meter });
-      if (document !== null && !(this.#isLimited && entry.changes === null)) changes.push(document);
+      const document = yield* entryDocument(entry, { after, view, meter, branches: this.#branches });
+      if (document !== null) changes.push(document);
     }
     const next = this.#hasMore ? (this.#entries.at(-1)?.version ?? null) : null;
     return record({ from: view.historyStart(), changes, next });
@@ -140,15 +144,22 @@ class AfterValues {
   }
 }
 
-/** Returns null if the version changed nothing in the end. */
+/** Returns null if the version changed nothing in the end, or nothing that the client may know. */
 function* entryDocument(
   { version, time, author, changes, isUndoable }: HistoryEntry,
-  { after: values, view, meter }: { after: AfterValues; view: StateView; meter: StepMeter },
+  {
+    after: values,
+    view,
+    meter,
+    branches,
+  }: { after: AfterValues; view: StateView; meter: StepMeter } & Pick<HistoryQuery, 'branches'>,
 ): Steps<Document | null> {
   const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable };
   if (changes === null) {
     values.cutOff();
-    const within = isUndoable ? view.branchesOf(version) : [];
+    const within = isUndoable ? changedBranches(view, version, branches) : [];
+    if (meter.isFullWith(LOOK_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (branches !== null && within.length === 0) return null;
     return record({
       ...head,
       changed: null,
@@ -165,4 +176,20 @@ function* entryDocument(
     if (meter.isFullWith(LOOK_LEAVES, charactersIn(change))) yield;
   }
   return changed.length === 0 ? null : record({ ...head, changed });
+}
+
+function changedBranches(
+  view: StateView,
+  version: Version,
+  asked: HistoryQuery['branches'],
+): ReturnType<StateView['branchesOf']> {
+  const all = view.branchesOf(version);
+  if (asked === null) return all;
+  const inside = all.filter(
+    ({ tree, path }) => tree === 'data' && asked.some((one) => isAtOrBelow(path, one)),
+  );
+  if (inside.length > 0) return inside;
+  return asked
+    .filter((path) => view.kept().hasAt(version, 'data', path))
+    .map((path) => ({ tree: 'data', path }));
 }

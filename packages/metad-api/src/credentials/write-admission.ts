@@ -1,0 +1,61 @@
+import { createHash } from 'node:crypto';
+import { isAtOrBelow, type Operations, parentOf, type StateView } from '@metad/kv-store';
+import { type Checked, ok, type Problem, refuse } from '../http/problem.ts';
+import { allows, type Identity } from './credential.ts';
+
+/**
+ * Judges the parts of a credential's write that depend on the state, and returns the idempotency key to propose. The view
+ * must be from after a read barrier.
+ */
+export function admitWrite(
+  view: StateView,
+  identity: Identity,
+  { operations, idempotencyKey }: { readonly operations: Operations; readonly idempotencyKey: string },
+): Checked<string> {
+  const hiding = findHiding(view, identity, operations);
+  return hiding === null ? ok(storedKeyOf(view, identity, idempotencyKey)) : refuse(hiding);
+}
+
+/**
+ * Returns the idempotency key as the state stores it. Each credential has its own keys, so that one can neither block nor
+ * replay the writes of another.
+ */
+function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
+  if (name === null || key === '' || !view.separatesKeys()) return key;
+  const own = `credential:${createHash('sha256').update(`${name} ${key}`).digest('base64url')}`;
+  // The first attempt may be from before the feature level rose. If in doubt it is, because a write must not happen twice.
+  const shared = view.request(key);
+  if (shared === undefined || view.request(own) !== undefined) return own;
+  return shared.author === null || shared.author.startsWith(`${name} (`) ? key : own;
+}
+
+/** Returns a problem if the write would hide a value that the identity may not change, by putting values below it. */
+function findHiding(view: StateView, identity: Identity, operations: Operations): Problem | null {
+  for (const allowed of identity.scopes.write ?? []) {
+    const above = foreignValueAbove(view, identity, allowed);
+    if (above === null || !operations.some((one) => mayAddAt(view, one, allowed))) continue;
+    const message = `this write would hide the value of ${above}, which the credential ${JSON.stringify(identity.name)} may not change`;
+    return { reason: 'forbidden', message };
+  }
+  return null;
+}
+
+function foreignValueAbove(view: StateView, identity: Identity, path: string): string | null {
+  for (let up = parentOf(path); up !== null; up = parentOf(up)) {
+    if (allows(identity, 'write', up) || view.value('data', up) === undefined) continue;
+    const [first] = view.leavesPage('data', up, { after: null, limit: 1 });
+    if (first?.[0] === up) return up;
+  }
+  return null;
+}
+
+function mayAddAt(view: StateView, operation: Operations[number], branch: string): boolean {
+  if (operation.type === 'undo') {
+    const [entry] = view.history({ before: operation.version, limit: 1 });
+    const changes = entry?.version === operation.version ? entry.changes : null;
+    if (changes === null) return view.kept().hasAt(operation.version, 'data', branch);
+    return changes.some(({ kind, path }) => kind === 'data' && isAtOrBelow(path, branch));
+  }
+  const leaves = 'leaves' in operation && operation.tree === 'data' ? operation.leaves : [];
+  return leaves.some(([path]) => isAtOrBelow(path, branch));
+}

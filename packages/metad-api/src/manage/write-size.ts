@@ -1,0 +1,37 @@
+import { type Problem, tooLarge } from '../http/problem.ts';
+import type { MetadSettings } from '../settings.ts';
+import { StepMeter } from '../steps.ts';
+
+/** A command can be larger than its request: many short names below a long path repeat that path. */
+const ENTRY_BYTES_PER_BODY_BYTE = 2;
+
+/** Measures a write while it is built, so that one that is too large is refused before it takes time and memory. */
+export class WriteSize {
+  readonly steps = new StepMeter();
+  readonly #maxLeaves: number;
+  readonly #maxCharacters: number;
+  #leaves = 0;
+  #characters = 0;
+
+  constructor({ maxLeaves, maxBodyBytes }: Pick<MetadSettings, 'maxLeaves' | 'maxBodyBytes'>) {
+    this.#maxLeaves = maxLeaves;
+    this.#maxCharacters = maxBodyBytes * ENTRY_BYTES_PER_BODY_BYTE;
+  }
+
+  /** Sets a leaf. Returns a problem if the write is too large with it. */
+  addLeaf(leaves: Map<string, string>, path: string, value: string): Problem | null {
+    const before = leaves.size;
+    this.#leaves += leaves.set(path, value).size - before;
+    if (this.#leaves <= this.#maxLeaves) return this.addName(path.length + value.length);
+    return tooLarge(`a write can have at most ${this.#maxLeaves} values; send several writes`);
+  }
+
+  /** Counts a path of this length. Returns a problem if the write is too large with it. */
+  addName(characters: number): Problem | null {
+    this.#characters += characters;
+    if (this.#characters <= this.#maxCharacters) return null;
+    return tooLarge(
+      `with its full paths the request needs more than ${this.#maxCharacters} bytes in the log; send several writes`,
+    );
+  }
+}

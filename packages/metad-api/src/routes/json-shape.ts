@@ -1,0 +1,79 @@
+import { badRequest, type Problem, tooLarge } from '../http/problem.ts';
+import { DEFAULT_METAD_SETTINGS } from '../settings.ts';
+import { MAX_STEP_CHARACTERS, type Steps } from '../steps.ts';
+
+/** Limits for a JSON document besides its size. Parsed, a body of brackets takes a hundred times its size. */
+export interface ShapeLimits {
+  /** An empty object or list counts as a value. */
+  readonly maxValues: number;
+  /** Objects and lists. */
+  readonly maxBranches: number;
+  /** Members of one object or list. Listing the keys of an object can't be split into steps. */
+  readonly maxMembers: number;
+}
+
+/** The limit for a body that holds no data, such as a credential or a list of nodes. */
+export const FEW_VALUES = 5000;
+
+/** Limits the recursion over a document. The limit for paths is much lower. */
+const MAX_DEPTH = 256;
+
+/** Limits that leave room for the largest write, and for rules and names to delete, which are no leaves. */
+export function shapeLimits(
+  { maxLeaves = 0 }: { readonly maxLeaves?: number | undefined },
+  maxValues?: number,
+): ShapeLimits {
+  const leaves = Math.max(maxLeaves, DEFAULT_METAD_SETTINGS.maxLeaves);
+  return { maxValues: maxValues ?? 7 * leaves, maxBranches: 7 * leaves, maxMembers: 2 * leaves };
+}
+
+/** Finds the first limit that a text exceeds, without parsing it. The text need not be valid JSON. */
+export function* findShapeExcess(
+  text: string,
+  { maxValues, maxBranches, maxMembers }: ShapeLimits,
+): Steps<Problem | null> {
+  const outerMembers: number[] = [];
+  let [values, branches, members] = [1, 0, 1];
+  for (let i = 0, stepEnd = MAX_STEP_CHARACTERS; i < text.length; i += 1) {
+    const character = text.charCodeAt(i);
+    if (character === QUOTE) i = endOfString(text, i + 1);
+    else if (character === COMMA) {
+      if (++values > maxValues) return tooMany(`the body has more than ${maxValues} values`);
+      if (++members > maxMembers) return tooMany(`an object or list has more than ${maxMembers} members`);
+    } else if (character === OPEN_BRACKET || character === OPEN_BRACE) {
+      if (++branches > maxBranches) return tooMany(`the body has more than ${maxBranches} objects and lists`);
+      if (outerMembers.push(members) > MAX_DEPTH)
+        return badRequest(`the body is nested deeper than ${MAX_DEPTH} levels`);
+      members = 1;
+    } else if (character === CLOSE_BRACKET || character === CLOSE_BRACE) members = outerMembers.pop() ?? 1;
+    if (i < stepEnd) continue;
+    stepEnd = i + MAX_STEP_CHARACTERS;
+    yield;
+  }
+  return null;
+}
+
+function tooMany(fault: string): Problem {
+  return tooLarge(`${fault}; send several requests`);
+}
+
+/** The position of the quote that ends a string, or the end of the text. `start` is behind the opening quote. */
+export function endOfString(text: string, start: number): number {
+  const first = text.indexOf('"', start);
+  if (first >= 0 && text.charCodeAt(first - 1) !== BACKSLASH) return first;
+  let i = start;
+  for (; i < text.length; i += 1) {
+    const character = text.charCodeAt(i);
+    if (character === QUOTE) break;
+    if (character === BACKSLASH) i += 1;
+  }
+  return i;
+}
+
+const QUOTE = 0x22;
+const COMMA = 0x2c;
+const BACKSLASH = 0x5c;
+const OPEN_BRACKET = 0x5b;
+const CLOSE_BRACKET = 0x5d;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
