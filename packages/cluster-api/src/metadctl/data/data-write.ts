@@ -6,7 +6,7 @@ import { readDocument } from '../command/document-file.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../command/write.ts';
 import { hiddenBy, merge, planChanges, planUnread, valuesAt } from './data-changes.ts';
-import { collectFilters, type Filter, select, type Values } from './selection.ts';
+import { collectFilters, type Filter, isForbidden, select, type Values } from './selection.ts';
 
 interface DataFlags extends WriteFlags {
   readonly where?: readonly Filter[];
@@ -76,10 +76,6 @@ async function valueAbove(client: MetadManageClient, path: string, signal: Abort
     if (!isForbidden(error)) throw error;
   }
   return new Map();
-}
-
-function isForbidden(error: unknown): boolean {
-  return error instanceof Error && 'status' in error && error.status === 403;
 }
 
 function documentOf(value: string | undefined, file: string | undefined): MetadataValue {

@@ -4,6 +4,7 @@ import { differenceOf, formatDifferences, placeOf, printable, reversed } from '.
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { isForbidden } from './selection.ts';
 
 /** Changes that `history` shows for one version. `diff` shows all. */
 const MAX_SHOWN = 6;
@@ -18,7 +19,8 @@ export function historyCommand(options: ProgramOptions): Command {
     .action((path: string, flags: Pick<HistoryOptions, 'tree' | 'before' | 'limit'>, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const { tree, before, limit } = flags;
-        const page = await client.history(path, { tree, before, limit, signal });
+        const partial = path === '/' && tree === undefined;
+        const page = await client.history(path, { tree, before, limit, partial, signal });
         show(page, {
           table: () => formatPage(page, path),
           value: () => page.changes.map(({ version }) => version).join('\n'),
@@ -70,13 +72,16 @@ export function undoCommand(options: ProgramOptions): Command {
     .action((version: number, flags: UndoFlags, command: Command) =>
       withClient(command, options, async ({ client, signal, output, print, show }) => {
         const entry = await findEntry(client, version, signal);
-        const preview = `${headOf(entry)}\nUndoing it changes:\n${undoneBy(entry)}`;
+        const preview =
+          entry === null
+            ? `This credential can read no change of version ${version}.`
+            : `${headOf(entry)}\nUndoing it changes:\n${undoneBy(entry)}`;
         if (flags.dry_run) return show(entry, { table: () => preview, value: () => String(version) });
         if (output === 'table') print(preview);
         if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
         const { overwrite = false, expose = false } = flags;
         const undone = await withAdvice(client.undo(version, { overwrite, expose, signal }));
-        const isReversible = entry.changed !== null;
+        const isReversible = entry !== null && entry.changed !== null;
         show(
           { version: undone.version },
           {
@@ -99,16 +104,23 @@ async function withAdvice<T>(undoing: Promise<T>): Promise<T> {
   }
 }
 
+/** Returns null if the credential may not read the changes. It may still be allowed to undo them. */
 async function findEntry(
   client: MetadManageClient,
   version: number,
   signal: AbortSignal,
-): Promise<HistoryEntry> {
-  const { changes } = await client.history('/', { before: version + 1, limit: 1, signal });
-  const [entry] = changes;
+): Promise<HistoryEntry | null> {
+  const read = (partial: boolean) =>
+    client.history('/', { before: version + 1, limit: 1, partial, signal }).catch((error: unknown) => {
+      if (isForbidden(error)) return null;
+      throw error;
+    });
+  const whole = await read(false);
+  const entry = (whole ?? (await read(true)))?.changes[0];
+  if (whole === null && entry?.version !== version) return null;
   if (entry?.version !== version)
     throw new CommandError(
-      `the history has no version ${version}; metadctl history lists them`,
+      `the history has no version ${version}; metadctl history lists them. Changes of credentials and session settings can't be undone`,
       EXIT.notFound,
     );
   if (entry.undo) return entry;

@@ -98,3 +98,7 @@ export function collectFilters(text: string, others: readonly Filter[] = []): Fi
   if (key !== undefined && value !== undefined) return [...others, [canonicalPath(key), value]];
   throw new InvalidArgumentError('Expected KEY=VALUE, such as role=db.');
 }
+
+export function isForbidden(error: unknown): boolean {
+  return error instanceof Error && 'status' in error && error.status === 403;
+}

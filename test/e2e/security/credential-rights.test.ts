@@ -1,0 +1,184 @@
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import http from 'node:http';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import { json, send, versionOf } from '../../harness/http.ts';
+import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+
+const OWN = '0f8fad5bd9cb469fa16570867728950e';
+const FLAGS = ['--manage_token', OWN, '--cluster_token', OWN];
+const cluster = useCluster();
+
+/** `line` is "METHOD PATH". Paths outside /v1 belong to the cluster port. */
+function requestOf(token: string, line: string, headers: object, id: number) {
+  const [method = '', path = ''] = line.split(' ');
+  const port = cluster.node(id).ports[path.startsWith('/v1') ? 'manage' : 'cluster'];
+  return {
+    port,
+    method,
+    path,
+    headers: { Accept: 'application/json', Authorization: `Bearer ${token}`, ...headers },
+  };
+}
+
+const ask = (token: string, line: string, body?: unknown, headers = {}, id = 1) =>
+  send({ ...requestOf(token, line, headers, id), body: JSON.stringify(body) });
+const open = (token: string, line: string, headers = {}, id = 1) =>
+  http.request({ ...requestOf(token, line, headers, id), host: '127.0.0.1', agent: false });
+const statusOf = async (...request: Parameters<typeof ask>) => (await ask(...request)).status;
+const revoke = (name: string) => ask(OWN, `DELETE /v1/credentials/${name}`);
+const values = (count: number, value: string) => Array.from({ length: count }, () => value);
+
+async function make(name: string, scopes: object) {
+  const { token } = json(await ask(OWN, `PUT /v1/credentials/${name}`, { scopes })) as { token: string };
+  for (const id of cluster.ids) await ask(OWN, 'GET /v1/credentials', undefined, {}, id);
+  return token;
+}
+
+beforeAll(() => cluster.form(3, ...FLAGS, '--max_feature_level', '2'));
+
+test('each credential has its own idempotency keys, and a retry across the upgrade is applied once', async () => {
+  const [ann, bob] = [await make('ann', { write: true }), await make('bob', { write: true })];
+  const put = async (token: string, key: string, value: string, line = 'PUT /v1/data/keyed') => {
+    const body = line.startsWith('PUT') ? value : { Put: { key: 'keyed', value } };
+    const { status, headers } = await ask(token, line, body, { 'Idempotency-Key': key });
+    return headers['idempotency-replayed'] ? 'replayed' : status;
+  };
+  expect([await put(ann, 'old', 'a'), await put(bob, 'old', 'b')]).toEqual([200, 422]);
+  await cluster.kill9(...cluster.ids);
+  await Promise.all(cluster.ids.map((id) => cluster.start(id, ...FLAGS)));
+  await waitUntil(async () => {
+    const { Ok } = json(await ask(OWN, 'GET /metrics')) as { Ok: Record<string, number> };
+    return Ok.feature_level === Ok.max_feature_level;
+  }, 'the highest feature level');
+  expect([await put(ann, 'old', 'a'), await put(bob, 'old', 'b')]).toEqual(['replayed', 200]);
+  for (const line of ['PUT /v1/data/keyed', 'POST /write']) {
+    const key = line.slice(0, 3);
+    for (const token of [OWN, ann, bob]) {
+      expect(await put(token, key, key, line)).toBe(200);
+      expect(await put(token, key, key, line)).toBe('replayed');
+      expect(await put(token, key, 'other', line)).toBe(422);
+    }
+  }
+});
+
+describe('a revocation', () => {
+  test.for([
+    ['PUT /v1/credentials/heir', { scopes: { admin: true } }, 2],
+    ['PUT /v1/data/late', 'x', 3],
+    ['POST /write', { Put: { key: 'late', value: 'x' } }, 2],
+    ['POST /read', 'keyed', 3],
+    ['POST /transfer-leader', null, 1],
+  ] as const)('refuses %s whose body comes after it', async ([line, body, id]) => {
+    const request = open(await make('thief', { admin: true }), line, { Expect: '100-continue' }, id);
+    await once(request, 'continue');
+    const revoked = await revoke('thief');
+    const [response] = await once(request.end(JSON.stringify(body)), 'response');
+    expect(response.resume().statusCode).toBe(401);
+    expect(versionOf(await ask(OWN, 'GET /v1/credentials'))).toBe(versionOf(revoked));
+  });
+
+  test.for([true, false])('ends an open wait (with a change: %s)', async (changes) => {
+    await ask(OWN, 'PUT /v1/data/watched', 'old');
+    const token = await make('thief', { read: true });
+    const { etag } = (await ask(token, 'GET /v1/data/watched')).headers;
+    const wait = statusOf(token, 'GET /v1/data/watched?wait=true', undefined, { 'If-None-Match': etag });
+    const metrics = { ...requestOf(OWN, 'GET /v1', {}, 1), path: '/metrics' };
+    await waitUntil(async () => /^metad_waiters 1$/m.test((await send(metrics)).text), 'the wait');
+    await revoke('thief');
+    if (changes) await ask(OWN, 'PUT /v1/data/watched', 'secret');
+    expect(await wait).toBe(401);
+  });
+
+  test('is confirmed to the credential that revokes itself, and cannot be undone', async () => {
+    const revoked = await ask(await make('leaver', { admin: true }), 'DELETE /v1/credentials/leaver');
+    expect(revoked.status).toBe(200);
+    const undone = await ask(OWN, 'POST /v1/undo', { version: versionOf(revoked) });
+    expect(json(undone)).toMatchObject({ code: 409, message: expect.stringContaining('credentials') });
+  });
+
+  test('cuts downloads', async () => {
+    // More than the buffers of a connection hold.
+    for (const part of [1, 2, 3, 4])
+      await ask(OWN, `PUT /v1/data/bulk/${part}`, values(70, 'x'.repeat(100_000)));
+    for (const line of ['GET /v1/cluster/backup', 'GET /backup', 'GET /read-all']) {
+      const [response] = await once(open(await make('thief', { admin: true }), line).end(), 'response');
+      expect(response.statusCode).toBe(200);
+      await revoke('thief');
+      await expect(text(response).then(({ length }) => length)).rejects.toThrow('aborted');
+    }
+    expect(cluster.process(1).log).not.toContain('"level":"error"');
+  });
+});
+
+describe('a credential for some paths', () => {
+  const paths = ['/ci', '/web'];
+
+  async function flagsOf(scopes: object) {
+    const file = join(cluster.scratch('token'), 'token');
+    writeFileSync(file, await make('ci', scopes), { mode: 0o600 });
+    return [...cluster.endpoints(1), '--token_file', file];
+  }
+
+  test('runs the undo that metadctl suggests, and sees nothing of other paths', async () => {
+    const flags = await flagsOf({ read: paths, write: paths });
+    const [, version = ''] = /undo (\d+)/.exec(await metadctlOk('put', '/ci/a', '1', ...flags)) ?? [];
+    expect(await metadctlOk('undo', version, '--yes', ...flags)).toContain('- /ci/a');
+    expect(await statusOf(OWN, 'GET /v1/data/ci/a')).toBe(404);
+    const mixed = versionOf(await ask(OWN, 'PUT /v1/data', { ci: { b: '1' }, payroll: '2' }));
+    const { output } = await metadctl('undo', String(mixed), '--yes', ...flags);
+    expect(output).toContain('changed more than the credential may write');
+    const history = await metadctlOk('history', ...flags);
+    expect(history).toContain('/ci/b');
+    expect(output + history).not.toMatch(/payroll|bulk/);
+  });
+
+  test('undoes without the right to read', async () => {
+    const version = versionOf(await ask(OWN, 'PUT /v1/data/ci/blind', '1'));
+    await metadctlOk('undo', String(version), '--yes', ...(await flagsOf({ write: paths })));
+    expect(await statusOf(OWN, 'GET /v1/data/ci/blind')).toBe(404);
+  });
+
+  test.for([
+    ['long values', values(2, 'x'.repeat(600_000))],
+    ['many values', values(11_000, 'x')],
+  ] as const)(
+    'finds and undoes its deletion of %s, but no deletion that reaches further',
+    async ([, content]) => {
+      const ci = await make('ci', { read: paths, write: paths });
+      const remove = async (...targets: string[]) => {
+        await ask(OWN, 'PUT /v1/data', { ci: 'hidden', 'ci/big': content, 'ci-b': '1', web: '1' });
+        await ask(OWN, 'PUT /v1/rule', { '10.0.0.1': [] });
+        const items = targets.map((one) =>
+          one === 'rule' ? { delete: '/v1/rule', hosts: ['10.0.0.1'] } : { delete: `/v1/data/${one}` },
+        );
+        return versionOf(await ask(OWN, 'POST /v1/batch', { do: items }));
+      };
+      expect(await statusOf(ci, 'POST /v1/undo', { version: await remove('ci', 'ci-b') })).toBe(403);
+      expect(await statusOf(ci, 'POST /v1/undo', { version: await remove('ci', 'rule') })).toBe(403);
+      const version = await remove('ci', 'web');
+      expect(json(await ask(ci, 'GET /v1/history/ci?limit=1'))).toMatchObject({
+        changes: [{ version, changed: null, within: [{ path: '/ci' }] }],
+      });
+      expect(await statusOf(ci, 'POST /v1/undo', { version })).toBe(200);
+      expect(await statusOf(ci, 'GET /v1/data/ci/big/1')).toBe(200);
+    },
+  );
+
+  test('cannot hide a value above them', async () => {
+    const ci = await make('ci', { write: ['/team/ci', '/other'] });
+    await ask(ci, 'PUT /v1/data/team/ci/a', '1');
+    const version = versionOf(await ask(ci, 'DELETE /v1/data/team/ci'));
+    await ask(OWN, 'PUT /v1/data/team', 'blue');
+    expect(await statusOf(ci, 'PUT /v1/data/team/ci/a', '1')).toBe(403);
+    expect(await statusOf(ci, 'POST /write', { Put: { key: 'team/ci', value: '1' } })).toBe(403);
+    expect(await statusOf(ci, 'POST /v1/undo', { version, overwrite: true })).toBe(403);
+    expect(await statusOf(ci, 'PUT /v1/data/other', '1')).toBe(200);
+    await ask(OWN, 'PUT /v1/data/team/web', '1');
+    expect(await statusOf(ci, 'PUT /v1/data/team/ci/a', '1')).toBe(200);
+  });
+});
