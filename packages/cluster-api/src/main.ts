@@ -4,6 +4,7 @@ import { formatAddress } from './config/address.ts';
 import { loadConfig } from './config/load-config.ts';
 import type { NodeConfig } from './config/node-config.ts';
 import { warnOfExpiryDaily } from './config/tls.ts';
+import { verifyStart } from './config/verify-start.ts';
 import { Daemon } from './daemon/daemon.ts';
 import type { BoundPorts } from './daemon/node-ports.ts';
 import { failRequest } from './http/request-scope.ts';
@@ -29,7 +30,7 @@ const EXPECTED_ERRORS = [StoreError, IdentityError, ListenError, PidFileError, Q
 
 /** The `metad` command: runs a node until SIGTERM, SIGINT or a fault. */
 async function main(args: readonly string[]): Promise<void> {
-  const outcome = loadConfig(args, process.env);
+  const outcome = await verifyStart(loadConfig(args, process.env));
   if (outcome.type === 'exit') {
     (outcome.code === 0 ? process.stdout : process.stderr).write(outcome.output);
     process.exitCode = outcome.code;

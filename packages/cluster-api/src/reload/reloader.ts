@@ -1,8 +1,12 @@
 import type { Logger } from 'pino';
 import type { NodeConfig } from '../config/node-config.ts';
+import { planReload, type ReloadPlan } from '../config/reload-plan.ts';
 import type { Daemon } from '../daemon/daemon.ts';
 import { reasonOf } from '../process/reason.ts';
 import { readConfig } from './read-config.ts';
+
+/** For a certificate that is not yet valid: its file won't change when it becomes valid. */
+const RETRY_MS = 60_000;
 
 export interface ReloaderOptions {
   readonly args: readonly string[];
@@ -12,13 +16,11 @@ export interface ReloaderOptions {
   readonly signal: AbortSignal;
 }
 
-/**
- * Reads the settings again and applies the log level, the tokens and the certificates. Invalid settings are logged and change
- * nothing.
- */
+/** Reads the settings again and applies the log level, the tokens and the certificates, as far as `planReload` allows. */
 export class Reloader {
   readonly #options: ReloaderOptions;
   #config: NodeConfig;
+  #retry: NodeJS.Timeout | undefined;
   #isRunning = false;
   #isWanted = false;
 
@@ -39,31 +41,33 @@ export class Reloader {
     this.#isRunning = true;
     while (this.#isWanted && !this.#options.signal.aborted) {
       this.#isWanted = false;
-      const config = await this.#read();
-      if (config !== null) this.#apply(config, daemon);
+      const plan = await this.#read();
+      if (plan !== null) this.#apply(plan, daemon);
     }
     this.#isRunning = false;
   }
 
-  async #read(): Promise<NodeConfig | null> {
+  async #read(): Promise<ReloadPlan | null> {
     const { args, logger, signal } = this.#options;
     try {
-      const outcome = await readConfig(args, signal);
-      if (outcome.type === 'exit') throw new Error(outcome.output.trim());
-      for (const warning of outcome.warnings) logger.warn(warning);
-      return outcome.config;
+      return await planReload(this.#config, await readConfig(args, signal));
     } catch (error) {
       if (!signal.aborted) logger.error(`cannot reload the settings: ${reasonOf(error)}`);
       return null;
     }
   }
 
-  #apply(config: NodeConfig, daemon: Daemon): void {
+  #apply({ config, warnings, error, isEarly }: ReloadPlan, daemon: Daemon): void {
     const { logger } = this.#options;
     const { logLevel, manageTokens, clusterTokens, tls } = config;
     this.#config = config;
+    for (const warning of warnings) logger.warn(warning);
     logger.level = logLevel;
     daemon.reload({ logLevel, manageTokens, clusterTokens, tls });
-    logger.info({ logLevel }, 'reloaded the tokens, the certificates and the log level');
+    clearTimeout(this.#retry);
+    if (isEarly) this.#retry = setTimeout(() => void this.reload(daemon), RETRY_MS).unref();
+    const report = () => logger.info({ logLevel }, 'reloaded the tokens, the certificates and the log level');
+    if (error === null) void daemon.linksRenewed().then(report);
+    else logger.error(`cannot reload the settings: ${error}`);
   }
 }
