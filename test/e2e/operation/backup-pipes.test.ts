@@ -4,7 +4,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, metadctlOk, type Ran } from '../../harness/metadctl.ts';
-import { ScriptProcess } from '../../harness/script-process.ts';
+import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 const VALUE = 'x'.repeat(60_000);
@@ -65,6 +65,16 @@ test('a node serves a backup that was restored from a pipe', async () => {
   });
   await cluster.start(2);
   expect(await cluster.read(2, 'k19')).toBe(VALUE);
+});
+
+test('metad --restore reads a gzipped backup from standard input', async () => {
+  await cluster.add(3);
+  writeFileSync(join(folder, 'b.gz'), gzipSync(whole));
+  const node = startShell(
+    `exec "${process.execPath}" "${METAD}" ${cluster.args(3).join(' ')} --restore - < <(cat b.gz)`,
+  );
+  await waitUntil(async () => node.exit ?? (await cluster.read(3, 'k19')) === VALUE, 'the restored data');
+  expect(await node.end('SIGTERM'), node.log).toMatchObject({ code: 0 });
 });
 
 test.each<[string, () => Buffer]>([

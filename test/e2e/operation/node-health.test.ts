@@ -49,3 +49,18 @@ test('check health warns of a port without a token until a credential closes it'
   await metadctlOk('token', 'create', 'reader', '--scope', 'read', ...flags);
   expect(await check()).not.toContain('WARNING');
 });
+
+test('a token that is added by a reload ends the warning', async () => {
+  const folder = cluster.scratch('reload');
+  const [config, tokenFile] = [join(folder, 'metad.yaml'), join(folder, 'token')];
+  writeFileSync(tokenFile, 'a-long-enough-shared-token', { mode: 0o600 });
+  writeFileSync(config, 'log_level: info');
+  await cluster.add(4, '--config', config, '--cluster_token_file', tokenFile);
+  await cluster.start(4);
+  const check = ['check', 'health', ...cluster.endpoints(4)];
+  expect(await metadctlOk(...check)).toMatch(/^WARNING +security: node 4: the manage port/m);
+  writeFileSync(config, `manage_token_file: ${tokenFile}`);
+  cluster.process(4).signal('SIGHUP');
+  await waitUntil(async () => (await cluster.manage(4, 'GET', '/v1/data')).status === 401, 'the reload');
+  expect(await metadctlOk(...check, '--token_file', tokenFile)).not.toContain('WARNING');
+});

@@ -2,6 +2,7 @@ import type { RequestListener } from 'node:http';
 import { isFull, StoreError } from '@metad/kv-store';
 import { type Result, Transfers } from '@metad/metad-api';
 import type { Logger } from 'pino';
+import { GUARDED_PORTS } from '../config/exposures.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { Connections } from '../http/connections.ts';
 import { httpBudgetText, RequestTally } from '../http/metrics.ts';
@@ -10,7 +11,10 @@ import type { ClusterParts } from './cluster-app.ts';
 import type { RunTask } from './operator-routes.ts';
 
 export interface ClusterApiParts
-  extends Omit<ClusterParts, 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'> {
+  extends Omit<
+    ClusterParts,
+    'currentConfig' | 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'
+  > {
   readonly config: NodeConfig;
   readonly logger: Logger;
   /** The state can't be read. The process must end with this reason. */
@@ -19,18 +23,33 @@ export interface ClusterApiParts
 
 /** The KV and cluster API of a running node. Loading its code takes a third of a start, so that happens later. */
 export class ClusterApi {
-  readonly #parts: ClusterApiParts;
+  readonly #parts: ClusterApiParts & Pick<ClusterParts, 'currentConfig'>;
   readonly #transfers: Transfers;
   readonly #requests = new RequestTally('metad_cluster_http');
   readonly #listener = new LazyListener(() => this.#open());
+  #config: NodeConfig;
 
   constructor(parts: ClusterApiParts) {
-    this.#parts = parts;
+    this.#config = parts.config;
+    this.#parts = { ...parts, currentConfig: () => this.#config };
     this.#transfers = new Transfers({ maxReceivedBytes: parts.config.limits.maxUncommittedBytes });
   }
 
   get handle(): RequestListener {
     return this.#listener.handle;
+  }
+
+  /** Keeps the exposures in the status true. A port that has started without TLS stays without. */
+  reload({
+    manageTokens,
+    clusterTokens,
+    tls,
+  }: Pick<NodeConfig, 'manageTokens' | 'clusterTokens' | 'tls'>): void {
+    const started = this.#parts.config;
+    const ports = { ...tls.ports };
+    for (const port of GUARDED_PORTS)
+      if (started.tls.ports[port].mode === 'off') ports[port] = started.tls.ports[port];
+    this.#config = { ...started, manageTokens, clusterTokens, tls: { ...tls, ports } };
   }
 
   /** Loads the code now. Otherwise the first request does. */

@@ -92,7 +92,9 @@ export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'sec
   readonly identity: () => NodeIdentity;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly snapshots: Pick<Snapshots, 'take'>;
-  readonly config: NodeConfig;
+  readonly config: Pick<NodeConfig, 'limits'>;
+  /** The settings in effect, after reloads. */
+  readonly currentConfig: () => NodeConfig;
   /** The highest feature level that this node allows. */
   readonly maxFeatureLevel: number;
   readonly disk: Pick<DiskReserve, 'room'>;
@@ -136,7 +138,7 @@ type StatusParts = Pick<
   | 'maxFeatureLevel'
   | 'disk'
   | 'diskReports'
-  | 'config'
+  | 'currentConfig'
   | 'state'
 >;
 
@@ -149,7 +151,7 @@ export function metricsOf({
   maxFeatureLevel,
   disk,
   diskReports,
-  config,
+  currentConfig,
   state: reader,
 }: StatusParts): BigJson {
   const { log, state, snapshots } = store;
@@ -173,7 +175,7 @@ export function metricsOf({
     version: node.version,
     stuckThreads: stuckThreads(),
     droppedLogLines: droppedLogLines(),
-    exposures: findExposures(config, {
+    exposures: findExposures(currentConfig(), {
       hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
     }),
   });

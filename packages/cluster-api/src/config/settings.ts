@@ -7,6 +7,7 @@ import {
   flag,
   hostNames,
   identifier,
+  inputPath,
   integer,
   listenAddress,
   members,
@@ -113,7 +114,7 @@ export const SETTINGS = z.object({
     'Allow a node with an empty data directory to start a new cluster. Needed if other machines can reach the cluster port',
   ),
   restore: cluster(
-    path().nullable(),
+    inputPath().nullable(),
     '<file>',
     null,
     'Start a new cluster of one node from this backup. The data directory must be empty',

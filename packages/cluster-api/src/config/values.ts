@@ -72,6 +72,14 @@ export function path() {
   return text((raw) => (raw === '' ? reject('expected a path') : resolve(raw)));
 }
 
+/** A path, or `-` for standard input. */
+export function inputPath() {
+  return text((raw) => {
+    if (raw === '') return reject('expected a path');
+    return raw === '-' ? raw : resolve(raw);
+  });
+}
+
 /** A secret for an HTTP header, so it may only contain characters that a header can carry. */
 export function token() {
   return text((raw) => (isToken(raw) ? raw : reject(`expected ${TOKEN_FORM}`)));

@@ -41,13 +41,13 @@ export class Daemon {
 
   /** Rejects when any part of the node can't start; then everything is closed again. */
   static async start(options: DaemonOptions): Promise<Daemon> {
-    const { config, logger, onFault } = options;
+    const { config, onFault } = options;
     refuseQuarantined(config.dataDir);
     const credentials = new ClusterCredentials(config);
     const ports = await NodePorts.open({ config, credentials, onFault });
     let daemon: Daemon | null = null;
     try {
-      restoreIfAsked(config, logger);
+      await restoreIfAsked(config, options);
       const create = () =>
         new Daemon({
           config,
@@ -128,6 +128,7 @@ export class Daemon {
 
   /** Applies the settings that can change while the node runs. */
   reload(settings: ReloadedConfig): void {
+    this.#parts.clusterApi.reload(settings);
     this.#credentials.set(settings);
     this.#parts.transport.reviewLinks();
     this.#ports.reload(settings, this.#credentials);

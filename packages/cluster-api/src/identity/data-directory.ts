@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
-import { type BackupInput, withBackupFile } from '../backup-streams/backup-input.ts';
+import { type BackupInput, inputName, withBackupFile } from '../backup-streams/backup-input.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { replaceAdvice } from '../peers/handshake/repair-advice.ts';
 import { writeDurably } from '../process/text-file.ts';
@@ -104,12 +104,15 @@ export function refuseExistingData(dataDir: string): void {
   throw new StoreError('io', `${dataDir} already contains the data of a node; ${advice}`);
 }
 
-/** Creates the data directory from a backup if the setting `restore` is given. Throws a StoreError. */
-export function restoreIfAsked({ restore, dataDir, id }: NodeConfig, logger: Logger): void {
+/** Creates the data directory from a backup if the setting `restore` is given. Rejects with a StoreError. */
+export async function restoreIfAsked(
+  { restore, dataDir, id }: NodeConfig,
+  { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
+): Promise<void> {
   if (restore === null) return;
   const { file, addr } = restore;
-  refuseExistingData(dataDir);
-  const { version, cluster, backup } = restoreCluster(file, { dataDir, node: id, addr });
-  logger.info({ cluster, version, backup: backup.version }, `restored ${file} to a new cluster`);
+  const input = { path: file, interruption: () => signal };
+  const { version, cluster, backup } = await restoreFrom(input, { dataDir, node: id, addr });
+  logger.info({ cluster, version, backup: backup.version }, `restored ${inputName(file)} to a new cluster`);
   logger.info(ONE_RESTORE_ADVICE.join(' '));
 }
