@@ -12,6 +12,7 @@ import {
   SAVE_POSITION,
 } from './apply/position.ts';
 import { DROP_MANIFEST, STATE_FORMAT } from './apply/state-schema.ts';
+import type { Setting } from './commands/command.ts';
 import { type Version, version } from './commands/version.ts';
 import { stateFileName } from './data-directory.ts';
 import { openForWriting } from './files/database.ts';
@@ -35,6 +36,8 @@ export interface RestorePlan {
   readonly membership: Membership;
   /** Must have a new cluster id, so that nodes and clients of the old cluster don't use this one. */
   readonly identity: NodeIdentity;
+  /** Makes the settings of the new cluster from those of the backup. Default: it has none. */
+  readonly settings?: (before: readonly Setting[]) => readonly Setting[];
 }
 
 /**
@@ -103,6 +106,7 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
   const db = openForWriting(part, STATE_FORMAT, RESTORE_CONNECTION);
   let position: Position;
   try {
+    namingFile(part, () => replaceSettings(db, plan));
     position = namingFile(part, () => resetPosition(db, plan));
   } finally {
     db.close();
@@ -116,13 +120,21 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
 /** A crash needs no rollback, as the file has no valid name before it is synced. */
 const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: ['journal_mode = OFF', 'synchronous = OFF'] };
 
+function replaceSettings(db: Database.Database, { settings = () => [] }: RestorePlan): void {
+  const before = db.prepare<[], Setting>('SELECT name, value FROM settings').raw().all();
+  const insert = db.prepare('INSERT INTO settings (name, value) VALUES (?, ?)');
+  db.transaction(() => {
+    // Whoever had access to the old cluster has none to the new one.
+    db.exec('DELETE FROM settings');
+    for (const setting of settings(before)) insert.run(...setting);
+  })();
+}
+
 /** The author of the first version in the history. */
 const RESTORED = 'restored from a backup';
 
 function resetPosition(db: Database.Database, { backup, membership, identity }: RestorePlan): Position {
   db.exec(DROP_MANIFEST);
-  // Whoever had access to the old cluster has none to the new one.
-  db.exec('DELETE FROM settings');
   const row = db.prepare<[], PositionRow>(READ_POSITION).raw().get();
   if (row === undefined) throw new StoreError('damaged', `${backup} is damaged: its position is missing`);
   const before = decoding(backup, () => decodePosition(row));

@@ -7,3 +7,4 @@
 
 export { admitWrite } from './credentials/write-admission.ts';
 export { FEW_VALUES } from './routes/json-shape.ts';
+export { restoredSessionSettings } from './sessions/policy.ts';

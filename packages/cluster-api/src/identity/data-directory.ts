@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
+import { restoredSessionSettings } from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../backup-streams/backup-input.ts';
@@ -93,7 +94,13 @@ export async function restoreFrom(
 function restoreCluster(backup: string, { dataDir, node, addr }: RestoredNode): Restored {
   const identity = { node, instance: randomUUID(), cluster: randomUUID() };
   const nodes = new Map([[node, { addr, instance: identity.instance }]]);
-  const restored = restoreBackup({ backup, dataDir, identity, membership: { configs: [[node]], nodes } });
+  const restored = restoreBackup({
+    backup,
+    dataDir,
+    identity,
+    membership: { configs: [[node]], nodes },
+    settings: restoredSessionSettings,
+  });
   return { ...restored, cluster: identity.cluster };
 }
 

@@ -57,7 +57,7 @@ const UNDO_TABLES = `
     ) STRICT, WITHOUT ROWID;
 `;
 
-/** Settings that all nodes share, such as credentials. A restored backup has none. */
+/** Settings that all nodes share, such as credentials. A restore replaces them. */
 const SETTINGS_TABLE = `
     CREATE TABLE settings (
       name  TEXT PRIMARY KEY,

@@ -65,3 +65,10 @@ export function settingsFor({ standard, clients, hasNewKey }: PolicyChange): Set
     ...clients.map(([client, mode]) => [`${CLIENT}${client}`, mode ?? ''] as const),
   ];
 }
+
+/** The settings of a restored cluster: the modes of the backup, and a new key, which makes all old tokens invalid. */
+export function restoredSessionSettings(before: readonly Setting[]): Setting[] {
+  if (!before.some(([name]) => name.startsWith(ALL))) return [];
+  const modes = before.filter(([name]) => name === STANDARD || name.startsWith(CLIENT));
+  return [...modes, ...settingsFor({ standard: undefined, clients: [], hasNewKey: true })];
+}
