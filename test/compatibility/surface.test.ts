@@ -101,7 +101,6 @@ describe.for(releases)('nothing of $name is missing', ({ surface }) => {
   });
 
   test('exports, types and their members', () => {
-    const gone = '@metad/kv-store StateMachine .checkpointBeyond';
-    expect(missing(flat(surface.exports), [...flat(today.exports), gone])).toEqual([]);
+    expect(missing(flat(surface.exports), flat(today.exports))).toEqual([]);
   });
 });

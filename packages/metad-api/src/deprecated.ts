@@ -1,11 +1,10 @@
 // What programs written for 0.1.0 need. Only index.ts imports this file.
 
-import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { type ApiRequest, type ClaimantOf, operatorOf, type ResponseWriter } from './http/api-request.ts';
 import { Budget, claimantAt } from './http/budget.ts';
-import { continueOnRead, nodeBody as currentNodeBody } from './http/node-request.ts';
-import { type Checked, invalidJson, ok, type Problem, refuse, STATUS_OF } from './http/problem.ts';
+import { continueOnRead, nodeBody as currentNodeBody, sendContinue } from './http/node-request.ts';
+import { type Checked, type Problem, STATUS_OF } from './http/problem.ts';
 import * as body from './http/read-body.ts';
 import * as apps from './metad-apps.ts';
 import { createGuard } from './routes/guard.ts';
@@ -63,29 +62,12 @@ export function endWith(outgoing: ServerResponse, content: string | Buffer): voi
 export const inviteOnRead = continueOnRead;
 
 /** @deprecated Use `createRouteApp`, which reads bodies itself. */
-export function inviteBody(incoming: IncomingMessage): void {
-  const source = currentNodeBody(incoming);
-  if (!source.awaitsContinue) return;
-  // Reading sends `100 Continue`. No chunk can arrive before the caller has added its own listeners.
-  source.read({ take: () => true, end: () => undefined });
-}
+export const inviteBody = sendContinue;
 
 /** @deprecated Use a `TextDecoder` with `fatal: true`. */
-export class BodyText {
-  /** One character for each byte. A list of tiny chunks would take a hundred times their size. */
-  #bytes = '';
-
-  add(chunk: Uint8Array): void {
-    this.#bytes += Buffer.from(chunk).toString('latin1');
-  }
-
-  end(): StatusChecked<string> {
-    const bytes = Buffer.from(this.#bytes, 'latin1');
-    return withStatus(
-      isUtf8(bytes)
-        ? ok(new TextDecoder().decode(bytes))
-        : refuse(invalidJson('the body is not valid UTF-8')),
-    );
+export class BodyText extends body.BodyText {
+  override end(): StatusChecked<string> {
+    return withStatus(super.end());
   }
 }
 

@@ -244,6 +244,11 @@ export class StateMachine {
     this.#checkpoints.startThread();
   }
 
+  /** @deprecated Use `moveLog`. This moves a shorter log too. */
+  checkpointBeyond(_pages: number): void {
+    this.moveLog();
+  }
+
   /** Moves the write-ahead log into the file, however short it is. Throws `full` if the file cannot grow. */
   moveLog(): void {
     // A worker that is writing would block this thread.

@@ -45,14 +45,19 @@ export function continueOnRead(server: Server): void {
   });
 }
 
+/** Sends `100 Continue` if the client still waits for it. */
+export function sendContinue(incoming: IncomingMessage): void {
+  pendingContinues.get(incoming)?.();
+  pendingContinues.delete(incoming);
+}
+
 /** The body of a Node.js request. A Web Request would cost more than many writes do. */
 export function nodeBody(incoming: IncomingMessage): BodySource {
   return {
     announced: Number(headerOf(incoming, 'content-length') ?? 0),
     awaitsContinue: pendingContinues.has(incoming),
     read(sink) {
-      pendingContinues.get(incoming)?.();
-      pendingContinues.delete(incoming);
+      sendContinue(incoming);
       let isOver = false;
       const end = (): void => {
         if (isOver) return;

@@ -119,7 +119,7 @@ const utf8 = new TextDecoder('utf-8', STRICT);
  * Decodes a body chunk by chunk. Most bodies have one chunk, which is decoded as a whole. Chunks of longer bodies are
  * decoded at once and not kept: a client may send single bytes, and each chunk takes about a hundred bytes of memory.
  */
-class BodyText {
+export class BodyText {
   #only: Uint8Array | null = null;
   #decoder: TextDecoder | null = null;
   #text = '';
