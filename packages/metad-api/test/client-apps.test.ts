@@ -74,6 +74,19 @@ describe('the metadata API', () => {
     });
   });
 
+  test('watches on while session tokens become required and their key changes', async () => {
+    const { node, client } = await start({}, { sessionTokens: true });
+    await node.write('PUT', '/v1/data/a', '1');
+    const since = await node.allow(here, '/');
+    const next = client.watch('/a', { since }).next();
+    for (const change of [{ default: 'required' }, { newKey: true }, { newKey: true }]) {
+      await vi.waitFor(() => expect(node.apps.waiters()).toBe(1), 30_000);
+      await node.write('PUT', '/v1/sessions', change);
+    }
+    await node.write('PUT', '/v1/data/a', '2');
+    expect((await next).value).toMatchObject({ value: '2' });
+  });
+
   test('watches /self through changes of data, mapping and rules', async () => {
     const { node, client, manage } = await start();
     const abort = new AbortController();

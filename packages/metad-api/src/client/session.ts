@@ -21,10 +21,14 @@ export class Session {
     const isDue = performance.now() >= this.#renewAtMs;
     const failure = isDue ? await this.#renew(outgoing, send) : null;
     if (failure !== null) return failure;
-    const answer = await send(this.#withToken(outgoing));
-    // The nodes may have a new key, or require tokens only now.
-    if (isDue || answer.type === 'failed' || answer.status !== 401) return answer;
-    return (await this.#renew(outgoing, send)) ?? send(this.#withToken(outgoing));
+    for (let isNew = isDue; ; isNew = true) {
+      const answer = await send(this.#withToken(outgoing));
+      if (answer.type === 'failed' || answer.status !== 401) return answer;
+      // The refusal of a new token is final, unless the node had accepted it: the key may change during any wait.
+      if (isNew && !answer.headers['www-authenticate']?.includes('stale=true')) return answer;
+      const failed = await this.#renew(outgoing, send);
+      if (failed !== null) return failed;
+    }
   }
 
   /** Returns the failure if the node can't answer at all. The client then needs another node. */
