@@ -57,6 +57,8 @@ export interface ReplicaStatus {
   readonly showsLastState?: boolean;
   /** Whether this node will stop soon. It still answers, but clients should go to another node. Default: false. */
   readonly isStopping?: boolean;
+  /** Whether the consensus thread does not answer. Local reads still work, but may be stale. Default: false. */
+  readonly isStuck?: boolean;
   /** Whether a leader is known. */
   readonly hasLeader: boolean;
   /** Why this node is no longer a member of its cluster, and what to do. Null or absent if it is a member. */

@@ -134,6 +134,23 @@ test('a reload that waits for a file stalls neither serving nor the stop', async
   expect(await cluster.stop(id)).toEqual({ code: 0, signal: null });
 });
 
+test('a stuck consensus thread fails /ready, while reads go on', async () => {
+  const [id, fifo] = [await addNode(), makeFifo()];
+  preload(id, `process.on('SIGUSR2', () => require('node:fs').readFileSync('${fifo}'));`);
+  await cluster.start(id);
+  await cluster.manage(id, 'PUT', '/v1/data/web', { name: 'one' });
+  await cluster.manage(id, 'PUT', '/v1/mapping/127.0.0.1', { node: '/web' });
+  cluster.process(id).signal('SIGUSR2');
+  await waitUntil(
+    async () => (await ask(id, 'manage', '/ready')).text.includes('thread is stuck'),
+    'the reason',
+  );
+  expect((await ask(id, 'metadata', '/self/node/name')).text).toBe('one');
+  writeFileSync(fifo, '');
+  await cluster.ready(id);
+  await cluster.stop(id);
+});
+
 test('a FIFO as the pid file is refused', async () => {
   const node = cluster.launch(await addNode('--pid_file', makeFifo()));
   expect(await waitUntil(() => node.exit, 'the exit', TIMEOUT_MS)).toEqual({ code: 1, signal: null });

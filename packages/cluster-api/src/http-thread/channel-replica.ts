@@ -157,7 +157,7 @@ export class ChannelReplica implements Replica {
   }
 
   status(): ReplicaStatus {
-    return this.#status;
+    return this.#watch.isStuck ? { ...this.#status, isStuck: true } : this.#status;
   }
 
   /** Tells the consensus thread whether this thread needs each change at once. */

@@ -65,9 +65,11 @@ export function healthRoute(): Route {
 }
 
 function reasonsAgainst(replica: Replica): string[] {
-  const { hasLeader, caughtUp, isStopping, quarantine, removal, waitsFor, lackOfRoom } = replica.status();
+  const { hasLeader, caughtUp, isStopping, isStuck, quarantine, removal, waitsFor, lackOfRoom } =
+    replica.status();
   return [
     ...(isStopping ? ['this node is stopping'] : []),
+    ...(isStuck ? ['the consensus thread is stuck'] : []),
     ...(quarantine ? [`this node is ${quarantine}`] : []),
     ...(removal ? [removal] : []),
     ...(waitsFor ? [waitsFor] : []),
