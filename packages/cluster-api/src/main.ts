@@ -16,7 +16,7 @@ import { exitNow } from './process/exit.ts';
 import { watchFiles } from './process/file-watch.ts';
 import { logStandardError, reportDroppedLines } from './process/log-output.ts';
 import { createLogger } from './process/logger.ts';
-import { PACKAGE_VERSION, saveCompiledCodeSoon } from './process/program.ts';
+import { PACKAGE_VERSION, saveCompiledCode } from './process/program.ts';
 import { reasonOf } from './process/reason.ts';
 import { PidFileError, writePidFile } from './process/text-file.ts';
 import { Reloader } from './reload/reloader.ts';
@@ -46,6 +46,7 @@ async function main(args: readonly string[]): Promise<void> {
   reportDroppedLines(logger);
   logger.info({ id: config.id, data: config.dataDir }, `starting metad ${PACKAGE_VERSION}`);
   for (const warning of warnings) logger.warn(warning);
+  saveCompiledCode();
   await run({ args, config, logger });
 }
 
@@ -106,7 +107,6 @@ async function run({ args, config, logger }: Run): Promise<void> {
       (warning) => logger.warn(warning),
     );
     announce(config, (await started).ports, logger);
-    saveCompiledCodeSoon();
   } catch (error) {
     dieUnlessAborted(error);
   }

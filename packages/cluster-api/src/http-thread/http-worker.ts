@@ -20,7 +20,7 @@ import type { ServerPort } from '../http/server-port.ts';
 import { UntrustedProxies } from '../http/untrusted-proxies.ts';
 import { auditLog } from '../process/audit-log.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
-import { saveCompiledCodeSoon } from '../process/program.ts';
+import { saveCompiledCode } from '../process/program.ts';
 import { reasonOf } from '../process/reason.ts';
 import { clientNameOf, type ServerTls } from '../tls/server.ts';
 import { AppliedVersion } from './applied-version.ts';
@@ -158,7 +158,6 @@ function serveNode(
   };
   acceptClients();
   post({ type: 'serving' });
-  saveCompiledCodeSoon();
   return {
     metadata: demand.noting(apps.metadataListener),
     manage: demand.noting(apps.manage.listener),
@@ -220,4 +219,5 @@ async function closeAll({ open }: Ports, channel: MessagePort): Promise<void> {
   channel.close();
 }
 
+saveCompiledCode();
 await run(workerData);
