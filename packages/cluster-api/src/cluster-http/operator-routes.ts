@@ -1,4 +1,5 @@
 import { CONSISTENCY, type Result, type Route, route } from '@metad/metad-api';
+import { FEW_VALUES } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { readNodeAddress } from '../config/address.ts';
@@ -80,6 +81,7 @@ export function operatorRoutes(run: RunTask): Route[] {
       summary: 'Tell this node new addresses of members. The leader records them, as soon as there is one',
       scope: 'membership',
       body: MOVED,
+      maxBodyValues: FEW_VALUES,
       answers: { 200: { description: 'Accepted', content: ACCEPTED } },
       handle: ({ body }) => run({ type: 'moved', addresses: body }),
     }),
@@ -164,6 +166,7 @@ function callRoute<Body extends z.ZodType>(
     summary,
     scope: 'membership',
     body,
+    maxBodyValues: FEW_VALUES,
     isBodyOptional: body.safeParse(null).success,
     answers: MEMBERSHIP_CHANGED,
     handle: (request) => run({ type: 'call', call: toCall(request.body) }),

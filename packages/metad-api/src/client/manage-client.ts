@@ -31,6 +31,8 @@ export interface HistoryOptions extends ManageReadOptions {
   readonly before?: number | undefined;
   /** Maximum number of versions: at most 1000, default 100. */
   readonly limit?: number | undefined;
+  /** Lists the changes that the credential may read, even if it may not read the whole path. */
+  readonly partial?: boolean | undefined;
 }
 
 export interface DiffQuery {
@@ -99,9 +101,18 @@ export class MetadManageClient {
    * Lists the changes at and below a path, newest first. For the tree `rule`, and for the first name in `mapping`, the
    * path names a client's address: `/10.0.0.1`.
    */
-  async history(path = '/', { tree, before, limit, ...rest }: HistoryOptions = {}): Promise<HistoryPage> {
+  async history(
+    path = '/',
+    { tree, before, limit, partial, ...rest }: HistoryOptions = {},
+  ): Promise<HistoryPage> {
     const { consistency, ...options } = rest;
-    const target = targetOf('/v1/history', path, { tree, before, limit, consistency });
+    const target = targetOf('/v1/history', path, {
+      tree,
+      before,
+      limit,
+      partial: partial ? 'true' : undefined,
+      consistency,
+    });
     const { document } = await this.#calls.read(target, options);
     return expectDocument(document, isHistoryPage, 'a page of the history');
   }
