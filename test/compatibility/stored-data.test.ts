@@ -11,7 +11,7 @@ import { manage, readAnswer, TOKEN_FLAGS } from './sample-state.ts';
 
 const HISTORY = 'manage /v1/history';
 
-describe.for(readReleases())('written by $name', ({ archive, state }) => {
+describe.for(readReleases())('written by $name', ({ name, archive, state }) => {
   const cluster = useCluster();
   const files = cluster.scratch('files');
   const { [HISTORY]: history, ...content } = state.answers;
@@ -22,8 +22,7 @@ describe.for(readReleases())('written by $name', ({ archive, state }) => {
 
   async function expectContent(node: Node): Promise<void> {
     for (const [question, answer] of Object.entries(content))
-      if (node.id === 1 || answer.status !== 401)
-        expect(await readAnswer(node, question), question).toEqual(answer);
+      expect(await readAnswer(node, question), question).toEqual(answer);
   }
 
   async function acceptsCredential({ ports }: Node): Promise<boolean> {
@@ -44,10 +43,15 @@ describe.for(readReleases())('written by $name', ({ archive, state }) => {
     await metadctlOk('verify', node.dataDir);
   });
 
+  test('a restore warns if it drops the need for session tokens', async () => {
+    const output = await metadctlOk('restore', join(files, 'backup'), '--data_dir', join(files, 'plain'));
+    expect(output.includes('WARNING: session tokens are no longer required')).toBe(name === '0.2.0');
+  });
+
   test('a backup is restored whole, without its credentials', async () => {
     const node = await cluster.add(2, ...TOKEN_FLAGS);
     const flags = ['--id', '2', '--data_dir', node.dataDir, '--advertise_cluster', node.addr];
-    await metadctlOk('restore', join(files, 'backup'), ...flags);
+    await metadctlOk('restore', join(files, 'backup'), '--keep_sessions', ...flags);
     await cluster.start(2);
     await expectContent(node);
     expect(await acceptsCredential(node)).toBe(false);

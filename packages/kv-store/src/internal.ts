@@ -5,4 +5,4 @@
  * @module
  */
 
-export {};
+export { KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';

@@ -37,7 +37,7 @@ export interface RestorePlan {
   /** Must have a new cluster id, so that nodes and clients of the old cluster don't use this one. */
   readonly identity: NodeIdentity;
   /** Makes the settings of the new cluster from those of the backup. Default: it has none. */
-  readonly settings?: (before: readonly Setting[]) => readonly Setting[];
+  readonly settings?: (before: readonly Setting[], featureLevel: number) => readonly Setting[];
 }
 
 /**
@@ -122,11 +122,12 @@ const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: ['journal_mode = OFF', '
 
 function replaceSettings(db: Database.Database, { settings = () => [] }: RestorePlan): void {
   const before = db.prepare<[], Setting>('SELECT name, value FROM settings').raw().all();
+  const level = db.prepare<[], number>('SELECT feature_level FROM state').pluck().get() ?? 0;
   const insert = db.prepare('INSERT INTO settings (name, value) VALUES (?, ?)');
   db.transaction(() => {
     // Whoever had access to the old cluster has none to the new one.
     db.exec('DELETE FROM settings');
-    for (const setting of settings(before)) insert.run(...setting);
+    for (const setting of settings(before, level)) insert.run(...setting);
   })();
 }
 

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
+import { KEPT_SESSIONS_LEVEL } from '@metad/kv-store/internal';
 import { restoredSessionSettings } from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -61,7 +62,12 @@ export interface Restored {
   /** The version of the new cluster. It is higher than any version of the old cluster. */
   readonly version: Version;
   readonly cluster: string;
+  readonly warning: string | null;
 }
+
+const SESSIONS_DROPPED =
+  `session tokens are no longer required, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
+  'to keep its session modes, restore it with metadctl restore --keep_sessions';
 
 export const ONE_RESTORE_ADVICE = [
   'Restore on this node only: each restore makes a separate cluster.',
@@ -73,6 +79,8 @@ interface RestoredNode {
   readonly node: NodeId;
   /** `HOST:PORT` at which other nodes will reach this node. */
   readonly addr: string;
+  /** Keeps the session modes of an older backup, too. */
+  readonly keepsSessions?: boolean | undefined;
 }
 
 /** Restores a backup from a file or a pipe. A refused backup leaves nothing behind. Rejects with a StoreError. */
@@ -91,7 +99,8 @@ export async function restoreFrom(
  * Creates the data directory of a new cluster with one node from a backup. The cluster and the node get new ids, so the
  * nodes of the old cluster refuse this node. Blocks the thread. Throws a StoreError.
  */
-function restoreCluster(backup: string, { dataDir, node, addr }: RestoredNode): Restored {
+function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: RestoredNode): Restored {
+  let warning: string | null = null;
   const identity = { node, instance: randomUUID(), cluster: randomUUID() };
   const nodes = new Map([[node, { addr, instance: identity.instance }]]);
   const restored = restoreBackup({
@@ -99,9 +108,14 @@ function restoreCluster(backup: string, { dataDir, node, addr }: RestoredNode): 
     dataDir,
     identity,
     membership: { configs: [[node]], nodes },
-    settings: restoredSessionSettings,
+    settings(before, level) {
+      const sessions = restoredSessionSettings(before);
+      if (keepsSessions || level >= KEPT_SESSIONS_LEVEL) return sessions;
+      if (sessions.some(([, mode]) => mode === 'required')) warning = SESSIONS_DROPPED;
+      return [];
+    },
   });
-  return { ...restored, cluster: identity.cluster };
+  return { ...restored, cluster: identity.cluster, warning };
 }
 
 /** Throws a StoreError if a backup can't be restored to this directory. */
@@ -119,7 +133,8 @@ export async function restoreIfAsked(
   if (restore === null) return;
   const { file, addr } = restore;
   const input = { path: file, interruption: () => signal };
-  const { version, cluster, backup } = await restoreFrom(input, { dataDir, node: id, addr });
+  const { version, cluster, backup, warning } = await restoreFrom(input, { dataDir, node: id, addr });
   logger.info({ cluster, version, backup: backup.version }, `restored ${inputName(file)} to a new cluster`);
   logger.info(ONE_RESTORE_ADVICE.join(' '));
+  if (warning !== null) logger.warn(warning);
 }

@@ -13,6 +13,9 @@ export const UNDO_LEVEL = 2;
  */
 export const OWN_KEYS_LEVEL = 3;
 
+/** A backup from this level on is restored with its session modes. Older ones are restored as their release promised. */
+export const KEPT_SESSIONS_LEVEL = 3;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 3;
 

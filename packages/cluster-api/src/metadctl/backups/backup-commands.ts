@@ -41,6 +41,7 @@ function restoreCommand(options: ProgramOptions): Command {
         .argParser(flagOf(SETTINGS.shape.advertise_cluster))
         .default(DEFAULT_ADDRESS, DEFAULT_ADDRESS),
     )
+    .option('--keep_sessions', 'Keep the session modes of a backup from 0.2.0, too')
     .action((file: string, flags: RestoreFlags) => restore(file, flags, options))
     .addHelpText('after', `${RESTORE_NOTES}\n${EXIT_CODES}`);
 }

@@ -7,20 +7,22 @@ export interface RestoreFlags {
   readonly data_dir: string;
   readonly id: NodeId;
   readonly advertise_cluster: string;
+  readonly keep_sessions?: true;
 }
 
 /** Creates a data directory from a backup and prints the next steps. Rejects with a StoreError. */
 export async function restore(
   path: string,
-  { data_dir, id, advertise_cluster }: RestoreFlags,
+  { data_dir, id, advertise_cluster, keep_sessions }: RestoreFlags,
   { print, interruption }: ProgramOptions,
 ): Promise<void> {
   const restored = await restoreFrom(
     { path, interruption },
-    { dataDir: data_dir, node: id, addr: advertise_cluster },
+    { dataDir: data_dir, node: id, addr: advertise_cluster, keepsSessions: keep_sessions },
   );
   print(`restored ${inputName(path)} (version ${restored.backup.version}) to ${data_dir}`);
   print(`  new cluster ${restored.cluster} with node ${id}, at version ${restored.version}`);
   print(`  to start it: metad --id ${id} --data_dir ${data_dir} --listen_cluster ${advertise_cluster}`);
   for (const line of ONE_RESTORE_ADVICE) print(line);
+  if (restored.warning !== null) print(`WARNING: ${restored.warning}`);
 }
