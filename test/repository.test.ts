@@ -211,7 +211,7 @@ describe('the sources', () => {
 
   test('exit only through exitNow, because process.exit can hang', () => {
     expect(hits(all, /\bprocess\.exit\b/g)).toEqual([
-      'packages/cluster-api/src/process/exit.ts: process.exit',
+      'packages/cluster-api/src/base/process/exit.ts: process.exit',
     ]);
   });
 

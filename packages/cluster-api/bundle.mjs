@@ -51,9 +51,9 @@ export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
     input: {
       metad: here('src/main.ts'),
       metadctl: here('src/metadctl/main.ts'),
-      'http-worker': here('src/http-thread/http-worker.ts'),
-      'log-worker': here('src/process/log-worker.ts'),
-      'config-reader': here('src/reload/config-reader.ts'),
+      'http-worker': here('src/api/worker/http-worker.ts'),
+      'log-worker': here('src/base/process/log-worker.ts'),
+      'config-reader': here('src/daemon/reload/config-reader.ts'),
       'checkpoint-worker': here('../kv-store/src/state/checkpoint-worker.ts'),
       'apply-worker': here('../kv-store/src/state/apply-worker.ts'),
       'snapshot-worker': here('../kv-store/src/snapshots/snapshot-worker.ts'),

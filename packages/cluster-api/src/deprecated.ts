@@ -5,23 +5,26 @@ import type { IncomingMessage } from 'node:http';
 import { createRequire } from 'node:module';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
-import { formatAddress, isLoopback, type ListenAddress, parseDialAddress } from './config/address.ts';
-import { configurationPage } from './config/configuration-page.ts';
-import { type ConfigOutcome as CurrentOutcome, loadConfig as loadCurrent } from './config/load-config.ts';
-import type { NodeConfig as CurrentConfig } from './config/node-config.ts';
-import { readTokenFile } from './config/secrets.ts';
+import { formatAddress, isLoopback, type ListenAddress, parseDialAddress } from './base/config/address.ts';
+import { configurationPage } from './base/config/configuration-page.ts';
+import {
+  type ConfigOutcome as CurrentOutcome,
+  loadConfig as loadCurrent,
+} from './base/config/load-config.ts';
+import type { NodeConfig as CurrentConfig } from './base/config/node-config.ts';
+import { readTokenFile } from './base/config/secrets.ts';
+import { createLogger as createCurrentLogger, type Logger, type LogOutput } from './base/process/logger.ts';
+import { reasonOf } from './base/process/reason.ts';
+import { SharedKeyError, type Ways } from './base/tls/connect.ts';
+import { sharedKeyOf } from './base/tls/shared-key.ts';
 import { Daemon as CurrentDaemon, type DaemonOptions as CurrentOptions } from './daemon/daemon.ts';
-import { readStart, sendRequest } from './http/client-request.ts';
 import { backUp } from './metadctl/backups/backup.ts';
 import { CommandError, EXIT } from './metadctl/command/command-error.ts';
 import { ContextFile } from './metadctl/command/context-file.ts';
 import { formatBytes } from './metadctl/command/describe.ts';
 import type { ProgramOptions } from './metadctl/command/manage-command.ts';
 import { formatTable } from './metadctl/command/output.ts';
-import { createLogger as createCurrentLogger, type Logger, type LogOutput } from './process/logger.ts';
-import { reasonOf } from './process/reason.ts';
-import { SharedKeyError, type Ways } from './tls/connect.ts';
-import { sharedKeyOf } from './tls/shared-key.ts';
+import { readStart, sendRequest } from './peers/client-request.ts';
 
 /** @deprecated Use `configurationPage`. */
 export function settingsMarkdown(): string {

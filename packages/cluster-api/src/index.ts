@@ -1,5 +1,5 @@
-export { configurationPage } from './config/configuration-page.ts';
-export type { LogLevel, NodeLimits, Start } from './config/node-config.ts';
+export { configurationPage } from './base/config/configuration-page.ts';
+export type { LogLevel, NodeLimits, Start } from './base/config/node-config.ts';
 export {
   type ConfigOutcome,
   createLogger,

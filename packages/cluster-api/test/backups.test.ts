@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Store, verifyBackup } from '@metad/kv-store';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type BackupOutcome, Backups, type OpenBackup } from '../src/cluster-http/backups.ts';
+import { type BackupOutcome, Backups, type OpenBackup } from '../src/api/routes/backups.ts';
 
 /** Free disk space beyond the reserve. */
 const SPARE_BYTES = 2 ** 30;

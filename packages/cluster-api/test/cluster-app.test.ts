@@ -18,10 +18,10 @@ import {
   settingOfToken,
   storedCredential,
 } from '../../metad-api/src/credentials/credential.ts';
-import type { BackupOutcome } from '../src/cluster-http/backups.ts';
-import { createClusterApp } from '../src/cluster-http/cluster-app.ts';
-import { loadConfig } from '../src/config/load-config.ts';
-import { WriteTrace } from '../src/metrics/write-trace.ts';
+import type { BackupOutcome } from '../src/api/routes/backups.ts';
+import { createClusterApp } from '../src/api/routes/cluster-app.ts';
+import { loadConfig } from '../src/base/config/load-config.ts';
+import { WriteTrace } from '../src/node/metrics/write-trace.ts';
 import { ClusterToken } from '../src/peers/handshake/cluster-token.ts';
 import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
 

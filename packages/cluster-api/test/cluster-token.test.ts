@@ -2,7 +2,7 @@ import { Duplex } from 'node:stream';
 import { nodeId } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { TlsConfig, TlsMode } from '../src/config/tls.ts';
+import type { TlsConfig, TlsMode } from '../src/base/config/tls.ts';
 import { ClusterCredentials } from '../src/peers/handshake/cluster-credentials.ts';
 import { ClusterToken, SignedRequest, TokenGate } from '../src/peers/handshake/cluster-token.ts';
 import { acceptedProof } from '../src/peers/handshake/link-proof.ts';

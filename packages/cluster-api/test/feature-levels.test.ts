@@ -1,7 +1,7 @@
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, expect, test, vi } from 'vitest';
-import { FeatureLevels } from '../src/calls/feature-levels.ts';
+import { FeatureLevels } from '../src/node/calls/feature-levels.ts';
 import { type SupportedLevels, supportedLevels } from '../src/peers/handshake/peer-identity.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
 

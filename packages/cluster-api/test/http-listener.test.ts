@@ -3,9 +3,9 @@ import { Agent, get, type Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Connections } from '../src/http/connections.ts';
-import { listen } from '../src/http/listener.ts';
-import { ListenError, type ServerPort } from '../src/http/server-port.ts';
+import { Connections } from '../src/api/server/connections.ts';
+import { listen } from '../src/api/server/listener.ts';
+import { ListenError, type ServerPort } from '../src/api/server/server-port.ts';
 
 const limits = { headerTimeoutMs: 9_000, requestTimeoutMs: 11_000 };
 const open: ServerPort[] = [];

@@ -1,8 +1,8 @@
 import { type Command, decodeCommand, encodeCommand, StateDatabase, writeOf } from '@metad/kv-store';
 import { type NodeId, nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { LeaderCalls } from '../src/calls/leader-calls.ts';
-import { StateQuota } from '../src/calls/state-quota.ts';
+import { LeaderCalls } from '../src/node/calls/leader-calls.ts';
+import { StateQuota } from '../src/node/calls/state-quota.ts';
 import type { IdentifyOutcome } from '../src/peers/transport.ts';
 import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';

@@ -2,8 +2,8 @@ import { type SpawnSyncOptionsWithStringEncoding, spawnSync } from 'node:child_p
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import type { LogLevel } from '../src/config/node-config.ts';
-import { coloured, createLogger } from '../src/process/logger.ts';
+import type { LogLevel } from '../src/base/config/node-config.ts';
+import { coloured, createLogger } from '../src/base/process/logger.ts';
 
 async function captureLines(options: { readonly pretty: boolean; readonly logLevel?: LogLevel }) {
   const lines: string[] = [];
@@ -63,7 +63,7 @@ const FULL = '/dev/full';
 
 test.skipIf(!existsSync(FULL))('a process continues when the disk of its log is full, and can exit', () => {
   const script = `
-    import { createLogger } from ${JSON.stringify(new URL('../src/process/logger.ts', import.meta.url).href)};
+    import { createLogger } from ${JSON.stringify(new URL('../src/base/process/logger.ts', import.meta.url).href)};
     const logger = createLogger({ id: 7, logLevel: 'info' });
     let lines = 0;
     const timer = setInterval(() => {

@@ -1,6 +1,6 @@
 import { logIndex, type NodeId, nodeId, type RaftPlace, type StoredMembership, term } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { PeerList } from '../src/consensus/members.ts';
+import { PeerList } from '../src/node/consensus/members.ts';
 
 function stored(index: number, addresses: readonly string[]): StoredMembership {
   const nodes = new Map(addresses.map((addr, i): [NodeId, { addr: string }] => [nodeId(i + 1), { addr }]));

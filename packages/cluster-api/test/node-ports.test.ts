@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadConfig } from '../src/config/load-config.ts';
-import type { NodeConfig } from '../src/config/node-config.ts';
+import { Connections } from '../src/api/server/connections.ts';
+import { listen } from '../src/api/server/listener.ts';
+import { ListenError } from '../src/api/server/server-port.ts';
+import { loadConfig } from '../src/base/config/load-config.ts';
+import type { NodeConfig } from '../src/base/config/node-config.ts';
 import { type BoundPorts, NodePorts } from '../src/daemon/node-ports.ts';
-import { Connections } from '../src/http/connections.ts';
-import { listen } from '../src/http/listener.ts';
-import { ListenError } from '../src/http/server-port.ts';
 import { ClusterCredentials } from '../src/peers/handshake/cluster-credentials.ts';
 
 /** A configuration with free ports, except for the given ones. */

@@ -1,6 +1,6 @@
 import { EMPTY_MEMBERSHIP, type LogId, logIndex, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { Removal } from '../src/consensus/node-state.ts';
+import { Removal } from '../src/node/consensus/node-state.ts';
 
 const at = (index: number): LogId => ({ term: term(1), leader: nodeId(1), index: logIndex(index) });
 const place = (committed: LogId, leader: number | null = null) => ({

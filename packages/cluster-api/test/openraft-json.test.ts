@@ -1,14 +1,14 @@
 import { logIndex, nodeId, type RaftStatus, term } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
-import { problemOf } from '../src/calls/problem.ts';
 import {
   type BigJson,
   callAnswer,
   clusterProblems,
   metricsAnswer,
   stringifyBigJson,
-} from '../src/cluster-http/openraft-json.ts';
-import { QuorumContact } from '../src/consensus/members.ts';
+} from '../src/api/routes/openraft-json.ts';
+import { problemOf } from '../src/node/calls/problem.ts';
+import { QuorumContact } from '../src/node/consensus/members.ts';
 
 const logId = { term: term(3), leader: nodeId(1), index: logIndex(9) };
 const membership = {

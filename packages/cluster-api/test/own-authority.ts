@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import * as x509 from '@peculiar/asn1-x509';
-import { type Credentials, extension, signCertificate } from '../src/certificates/sign.ts';
+import { type Credentials, extension, signCertificate } from '../src/base/certificates/sign.ts';
 
 // Certificates as a company's own CA issues them: with intermediates, and with mistakes.
 

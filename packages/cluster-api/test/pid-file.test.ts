@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { PidFileError, writePidFile } from '../src/process/text-file.ts';
+import { PidFileError, writePidFile } from '../src/base/process/text-file.ts';
 
 function scratch(): string {
   const directory = mkdtempSync(join(tmpdir(), 'metad-pid-'));

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import type { MetadSettings } from '@metad/metad-api';
 import { nodeId, type RaftConfig } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { issueAuthority, issueNode } from '../src/certificates/issue.ts';
-import { loadConfig } from '../src/config/load-config.ts';
-import { metadSettings, type NodeConfig, raftConfig } from '../src/config/node-config.ts';
-import type { SettingName } from '../src/config/settings.ts';
+import { issueAuthority, issueNode } from '../src/base/certificates/issue.ts';
+import { loadConfig } from '../src/base/config/load-config.ts';
+import { metadSettings, type NodeConfig, raftConfig } from '../src/base/config/node-config.ts';
+import type { SettingName } from '../src/base/config/settings.ts';
 
 // Checks that each setting reaches the configuration of the part that uses it. The effect on a running node is tested in
 // test/e2e/operation/settings*.test.ts.

@@ -1,7 +1,7 @@
 import { type Entry, type LogId, logIndex, nodeId, term } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { Distribution } from '../src/metrics/distribution.ts';
-import { WRITE_STAGES, WriteTrace } from '../src/metrics/write-trace.ts';
+import { Distribution } from '../src/node/metrics/distribution.ts';
+import { WRITE_STAGES, WriteTrace } from '../src/node/metrics/write-trace.ts';
 
 const command = (byte: number) => new Uint8Array([byte]);
 

@@ -3,7 +3,7 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { Duplex, PassThrough } from 'node:stream';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { sharedKeyOf } from '../../../packages/cluster-api/src/tls/shared-key.ts';
+import { sharedKeyOf } from '../../../packages/cluster-api/src/base/tls/shared-key.ts';
 import { authority, leaf } from '../../../packages/cluster-api/test/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';

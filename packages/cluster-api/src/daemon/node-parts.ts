@@ -2,30 +2,32 @@ import { randomUUID } from 'node:crypto';
 import { StateDatabase, type Store } from '@metad/kv-store';
 import { LostCommitError } from '@metad/raft-core';
 import type { Logger } from 'pino';
-import { CallRouter } from '../calls/call-router.ts';
-import { FeatureLevels } from '../calls/feature-levels.ts';
-import { LeaderCalls } from '../calls/leader-calls.ts';
-import { MovedMembers } from '../calls/moved-members.ts';
-import { StateQuota } from '../calls/state-quota.ts';
-import { ClockCheck } from '../checks/clock-check.ts';
-import { DigestCheck } from '../checks/digest-check.ts';
-import { RememberedDisks } from '../checks/remembered-disks.ts';
-import { Backups } from '../cluster-http/backups.ts';
-import { ClusterApi } from '../cluster-http/cluster-api.ts';
-import { type NodeConfig, raftConfig } from '../config/node-config.ts';
-import { entryBytesLimit, MAX_FRAME_BYTES } from '../config/wire-limits.ts';
-import { Node } from '../consensus/node.ts';
-import { DiskReserve } from '../disk/disk-reserve.ts';
-import { DiskReports, DiskWatch } from '../disk/disk-watch.ts';
-import { admitPeer } from '../identity/admission.ts';
+import { Backups } from '../api/routes/backups.ts';
+import { ClusterApi } from '../api/routes/cluster-api.ts';
+import { type NodeConfig, raftConfig } from '../base/config/node-config.ts';
+import { entryBytesLimit, MAX_FRAME_BYTES } from '../base/config/wire-limits.ts';
+import { PACKAGE_VERSION } from '../base/process/program.ts';
+import { CallRouter } from '../node/calls/call-router.ts';
+import { FeatureLevels } from '../node/calls/feature-levels.ts';
+import { LeaderCalls } from '../node/calls/leader-calls.ts';
+import { MovedMembers } from '../node/calls/moved-members.ts';
+import { StateQuota } from '../node/calls/state-quota.ts';
+import { ClockCheck } from '../node/checks/clock-check.ts';
+import { DigestCheck } from '../node/checks/digest-check.ts';
+import { RememberedDisks } from '../node/checks/remembered-disks.ts';
+import { Node } from '../node/consensus/node.ts';
+import { DiskReserve } from '../node/disk/disk-reserve.ts';
+import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
+import { admitPeer } from '../node/membership/admission.ts';
 import {
   lostCommitMessage,
   quarantineMessage,
   setBackMessage,
   writeQuarantine,
-} from '../identity/data-directory.ts';
-import { OwnIdentity } from '../identity/identity.ts';
-import { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+} from '../node/membership/data-directory.ts';
+import { OwnIdentity } from '../node/membership/identity.ts';
+import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
+import { Snapshots } from '../node/snapshots/snapshots.ts';
 import { type LinkDirection, PeerEventLog } from '../peers/events.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import {
@@ -36,8 +38,6 @@ import {
 } from '../peers/handshake/peer-identity.ts';
 import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
 import type { PeerHandlers } from '../peers/transport.ts';
-import { PACKAGE_VERSION } from '../process/program.ts';
-import { Snapshots } from '../snapshots/snapshots.ts';
 
 const IDENTIFY_TIMEOUT_MS = 3_000;
 const MEMBERSHIP_TIMEOUT_MS = 30_000;

@@ -1,11 +1,11 @@
 import type { RequestListener } from 'node:http';
-import type { NodeConfig } from '../config/node-config.ts';
-import { Connections } from '../http/connections.ts';
-import { listen } from '../http/listener.ts';
-import { answerStarting } from '../http/refusals.ts';
-import type { ServerPort } from '../http/server-port.ts';
-import { HttpThread } from '../http-thread/http-thread.ts';
-import type { HttpPorts, Reloaded } from '../http-thread/messages.ts';
+import { Connections } from '../api/server/connections.ts';
+import { listen } from '../api/server/listener.ts';
+import { answerStarting } from '../api/server/refusals.ts';
+import type { ServerPort } from '../api/server/server-port.ts';
+import { HttpThread } from '../api/worker/http-thread.ts';
+import type { HttpPorts, Reloaded } from '../api/worker/messages.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import type { TcpTransport } from '../peers/tcp-transport.ts';
 import { offersPeerProtocol } from '../peers/wire/protocol.ts';

@@ -1,7 +1,7 @@
 import { StoreError } from '@metad/kv-store';
 import { CommanderError } from 'commander';
-import { exitNow } from '../process/exit.ts';
-import { reasonOf } from '../process/reason.ts';
+import { exitNow } from '../base/process/exit.ts';
+import { reasonOf } from '../base/process/reason.ts';
 import { CommandError, EXIT } from './command/command-error.ts';
 import { buildProgram } from './program.ts';
 

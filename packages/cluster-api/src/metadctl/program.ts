@@ -1,6 +1,6 @@
 import { Command } from 'commander';
+import { PACKAGE_VERSION } from '../base/process/program.ts';
 import { addDeprecatedCommands } from '../deprecated.ts';
-import { PACKAGE_VERSION } from '../process/program.ts';
 import { backupCommands } from './backups/backup-commands.ts';
 import { foundCommand } from './cluster/found.ts';
 import { checkCommand } from './cluster/health.ts';

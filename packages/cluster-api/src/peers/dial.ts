@@ -5,8 +5,8 @@ import {
   type IncomingMessage,
 } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { parseDialAddress } from '../config/address.ts';
-import { type Connection, connect, type Ways } from '../tls/connect.ts';
+import { parseDialAddress } from '../base/config/address.ts';
+import { type Connection, connect, type Ways } from '../base/tls/connect.ts';
 import { ASK, CHALLENGE, SignedRequest } from './handshake/cluster-token.ts';
 import { printable, readWithout, TOKEN_ADVICE } from './handshake/handshake.ts';
 import { dialledProof, type LinkProof } from './handshake/link-proof.ts';

@@ -1,6 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
-import { LogLimit } from '../process/log-limit.ts';
+import { LogLimit } from '../base/process/log-limit.ts';
 
 /** The end that opened a connection: `dialled` by this node, `accepted` from the peer. */
 export type LinkDirection = 'dialled' | 'accepted';

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { bindingOf } from '../tls/connect.ts';
+import { bindingOf } from '../base/tls/connect.ts';
 import type { PeerEvent } from './events.ts';
 import type { LinkSecurity } from './handshake/cluster-credentials.ts';
 import { CHALLENGE, type ClusterToken } from './handshake/cluster-token.ts';

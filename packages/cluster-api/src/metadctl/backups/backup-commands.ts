@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { SETTINGS } from '../../config/settings.ts';
+import { SETTINGS } from '../../base/config/settings.ts';
 import { flagOf } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { backUp } from './backup.ts';

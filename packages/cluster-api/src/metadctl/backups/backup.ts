@@ -6,9 +6,9 @@ import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
 import type { ManagedCluster } from '@metad/metad-api/client';
-import { isStream, openOutput, writerOf } from '../../backup-streams/descriptors.ts';
-import { withTemporaryCopy } from '../../backup-streams/temporary-copy.ts';
-import { reasonOf } from '../../process/reason.ts';
+import { reasonOf } from '../../base/process/reason.ts';
+import { isStream, openOutput, writerOf } from '../../node/backup-streams/descriptors.ts';
+import { withTemporaryCopy } from '../../node/backup-streams/temporary-copy.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { backupLines, formatBytes } from '../command/describe.ts';
 

@@ -1,6 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
-import { inputName } from '../../backup-streams/backup-input.ts';
-import { ONE_RESTORE_ADVICE, restoreFrom } from '../../identity/data-directory.ts';
+import { inputName } from '../../node/backup-streams/backup-input.ts';
+import { ONE_RESTORE_ADVICE, restoreFrom } from '../../node/membership/data-directory.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
 
 export interface RestoreFlags {

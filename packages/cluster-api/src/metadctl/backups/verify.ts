@@ -1,8 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { type SnapshotManifest, StoreError, verifyBackup, verifyDataDirectory } from '@metad/kv-store';
 import type { InitialState } from '@metad/raft-core';
-import { inputName, withBackupFile } from '../../backup-streams/backup-input.ts';
-import { QuarantineError, refuseQuarantined } from '../../identity/data-directory.ts';
+import { inputName, withBackupFile } from '../../node/backup-streams/backup-input.ts';
+import { QuarantineError, refuseQuarantined } from '../../node/membership/data-directory.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import {
   backupLines,

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { members } from '../../config/values.ts';
-import { reasonOf } from '../../process/reason.ts';
+import { members } from '../../base/config/values.ts';
+import { reasonOf } from '../../base/process/reason.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import {
   type ManageSession,

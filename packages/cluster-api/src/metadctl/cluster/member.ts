@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { SETTINGS } from '../../config/settings.ts';
+import { SETTINGS } from '../../base/config/settings.ts';
 import { formatBytes } from '../command/describe.ts';
 import { flagOf } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';

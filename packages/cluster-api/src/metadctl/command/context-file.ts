@@ -3,8 +3,8 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Document, parseDocument } from 'yaml';
 import { z } from 'zod';
-import { reasonOf } from '../../process/reason.ts';
-import { writeDurably } from '../../process/text-file.ts';
+import { reasonOf } from '../../base/process/reason.ts';
+import { writeDurably } from '../../base/process/text-file.ts';
 import { CommandError, EXIT } from './command-error.ts';
 
 /** How to reach a cluster. The names are those of the options. Files have absolute paths. */

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import type { MetadataValue } from '@metad/metad-api/client';
 import { isScalar, parseDocument, visit } from 'yaml';
-import { reasonOf } from '../../process/reason.ts';
+import { reasonOf } from '../../base/process/reason.ts';
 import { CommandError } from './command-error.ts';
 
 /** Reads a JSON or YAML file. `-` is standard input. Throws a CommandError. */

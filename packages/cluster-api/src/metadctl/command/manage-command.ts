@@ -2,9 +2,9 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { ManageConnectionOptions, MetadError, MetadManageClient } from '@metad/metad-api/client';
 import { Command, Option } from 'commander';
-import { isLoopback, parseAddress } from '../../config/address.ts';
-import { readTokenFile } from '../../config/secrets.ts';
-import { reasonOf } from '../../process/reason.ts';
+import { isLoopback, parseAddress } from '../../base/config/address.ts';
+import { readTokenFile } from '../../base/config/secrets.ts';
+import { reasonOf } from '../../base/process/reason.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { canonicalPath } from '@metad/kv-store';
 import type { MetadataState, MetadataValue, WatchFailure } from '@metad/metad-api/client';
 import type { Command } from 'commander';
-import { reasonOf } from '../../process/reason.ts';
+import { reasonOf } from '../../base/process/reason.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError } from '../command/command-error.ts';
 import {

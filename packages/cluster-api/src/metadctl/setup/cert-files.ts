@@ -12,8 +12,8 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { Credentials } from '../../certificates/sign.ts';
-import { reasonOf } from '../../process/reason.ts';
+import type { Credentials } from '../../base/certificates/sign.ts';
+import { reasonOf } from '../../base/process/reason.ts';
 import { CommandError } from '../command/command-error.ts';
 
 /** Where a certificate and its key are, as absolute paths. */

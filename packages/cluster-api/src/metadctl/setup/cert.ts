@@ -1,8 +1,8 @@
 import { isIPv6 } from 'node:net';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CLIENT_NAME_FORM, isClientName } from '../../certificates/names.ts';
-import { isHostName, isWildcard } from '../../config/address.ts';
-import { identifier, integer, path } from '../../config/values.ts';
+import { CLIENT_NAME_FORM, isClientName } from '../../base/certificates/names.ts';
+import { isHostName, isWildcard } from '../../base/config/address.ts';
+import { identifier, integer, path } from '../../base/config/values.ts';
 import { flagOf } from '../command/flag.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
 import type { AuthorityFlags, ClientFlags, NodeFlags } from './make-cert.ts';

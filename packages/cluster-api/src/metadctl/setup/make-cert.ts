@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { NodeId } from '@metad/raft-core';
-import { issueAuthority, issueClient, issueNode } from '../../certificates/issue.ts';
-import type { Credentials } from '../../certificates/sign.ts';
+import { issueAuthority, issueClient, issueNode } from '../../base/certificates/issue.ts';
+import type { Credentials } from '../../base/certificates/sign.ts';
 import { type CredentialFiles, filesOf, readAuthority, writeCredentials } from './cert-files.ts';
 
 interface CommonFlags {

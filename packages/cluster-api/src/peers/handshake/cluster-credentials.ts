@@ -1,9 +1,9 @@
 import type { NodeId } from '@metad/raft-core';
-import { judgeNodeNames } from '../../certificates/names.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import type { TlsConfig } from '../../config/tls.ts';
-import type { ClientTls, Ways } from '../../tls/connect.ts';
-import type { ServerTls } from '../../tls/server.ts';
+import { judgeNodeNames } from '../../base/certificates/names.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import type { TlsConfig } from '../../base/config/tls.ts';
+import type { ClientTls, Ways } from '../../base/tls/connect.ts';
+import type { ServerTls } from '../../base/tls/server.ts';
 import { ClusterToken } from './cluster-token.ts';
 import type { LinkProof } from './link-proof.ts';
 

@@ -1,5 +1,5 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import { type SharedKey, sharedKeyOf } from '../../tls/shared-key.ts';
+import { type SharedKey, sharedKeyOf } from '../../base/tls/shared-key.ts';
 
 // Both ends of a peer connection prove that they know the cluster token, without sending it. The same holds for a
 // request to join. Each end signs a random number from the other end, together with its own identity. A node without

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { handshakeOf } from '../../tls/admitted.ts';
-import type { ClientTls } from '../../tls/connect.ts';
-import { type ShownCertificate, ShownCertificates } from '../../tls/shown-certificate.ts';
+import { handshakeOf } from '../../base/tls/admitted.ts';
+import type { ClientTls } from '../../base/tls/connect.ts';
+import { type ShownCertificate, ShownCertificates } from '../../base/tls/shown-certificate.ts';
 
 /** The credentials with which a link was opened. It may stay open only as long as they are trusted. */
 export interface LinkProof {

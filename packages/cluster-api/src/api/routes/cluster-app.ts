@@ -1,0 +1,182 @@
+import type { NodeIdentity, Store } from '@metad/kv-store';
+import {
+  type AuditEntry,
+  createGuard,
+  createRouteApp,
+  Observer,
+  type RequestReport,
+  type RouteApp,
+  storedCredentials,
+  type Transfers,
+} from '@metad/metad-api';
+import { findExposures } from '../../base/config/exposures.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
+import { clientNameOf } from '../../base/tls/server.ts';
+import { faultTolerance, linksOf } from '../../node/consensus/members.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
+import type { DiskReports } from '../../node/disk/disk-watch.ts';
+import type { Snapshots } from '../../node/snapshots/snapshots.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
+import { clusterHealthRoute } from './health-route.ts';
+import { type JoinDeps, joinRoute } from './join-route.ts';
+import { type KvDeps, kvRoutes } from './kv-routes.ts';
+import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
+import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
+import { type BigJson, clusterProblems, metricsAnswer } from './openraft-json.ts';
+import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
+
+export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>, NodeTaskDeps {
+  readonly node: KvDeps['node'];
+  readonly transfers: Transfers;
+  readonly addressOf: (node: number) => string | null;
+  /** Whether a host name in a request is one of this node. */
+  readonly isOwnName: (name: string) => boolean;
+  /** Called for each answered request. */
+  readonly onRequest: (report: RequestReport) => void;
+  /** Called for each refused request, and for each one that changes the cluster or takes a backup. */
+  readonly onAudit?: (entry: AuditEntry) => void;
+  /** Called when a request fails because of a bug or a fault. The client only gets "Internal error". */
+  readonly onError: (error: unknown, requestId: string) => void;
+}
+
+/** The KV and cluster API, on the cluster port. */
+export function createClusterApp(deps: ClusterAppDeps): RouteApp {
+  const credentials = storedCredentials({ state: deps.state });
+  const { hasCredentials } = credentials;
+  const run: RunTask = (task, signal) => runNodeTask(task, deps, signal);
+  return createRouteApp({
+    name: 'cluster',
+    observer: new Observer(deps),
+    limits: deps.limits,
+    transfers: deps.transfers,
+    problems: clusterProblems(deps.addressOf),
+    guard: createGuard({
+      port: 'cluster',
+      tokens: () => deps.clusterToken.accepted,
+      ...credentials,
+      certificateOf: ({ socket }) => clientNameOf(socket),
+      isOwnName: deps.isOwnName,
+    }),
+    routes: [
+      clusterHealthRoute(),
+      ...kvRoutes(deps),
+      joinRoute({ ...deps, hasCredentials }),
+      statusRoute('/metrics', run),
+      ...operatorRoutes(run),
+    ],
+  });
+}
+
+type PassedDeps = Pick<
+  ClusterAppDeps,
+  | 'transfers'
+  | 'router'
+  | 'trace'
+  | 'state'
+  | 'backups'
+  | 'clusterToken'
+  | 'moved'
+  | 'allowFounding'
+  | 'isOwnName'
+  | 'onRequest'
+  | 'onAudit'
+  | 'onError'
+>;
+
+/** The parts of a running node that the API needs. */
+export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'security'> {
+  readonly node: Node;
+  readonly store: Store;
+  readonly identity: () => NodeIdentity;
+  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly snapshots: Pick<Snapshots, 'take'>;
+  readonly config: Pick<NodeConfig, 'limits'>;
+  /** The settings in effect, after reloads. */
+  readonly currentConfig: () => NodeConfig;
+  /** The highest feature level that this node allows. */
+  readonly maxFeatureLevel: number;
+  readonly disk: Pick<DiskReserve, 'room'>;
+  readonly diskReports: Pick<DiskReports, 'writableBytes'>;
+}
+
+/** Creates the app for a running node. */
+export function clusterAppOf(parts: ClusterParts): RouteApp {
+  const { node, config } = parts;
+  return createClusterApp({
+    ...parts,
+    ...nodeTaskDepsOf(parts),
+    limits: config.limits,
+    addressOf: (id) => addressOf(node, id),
+  });
+}
+
+type TaskParts = Omit<ClusterParts, 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'>;
+
+/** Returns what a running node needs to carry out the tasks of operators. */
+export function nodeTaskDepsOf(parts: TaskParts): NodeTaskDeps {
+  return {
+    ...parts,
+    metrics: () => metricsOf(parts),
+    memberStatuses: (own) => readMemberStatuses(parts, own),
+    takeSnapshot: () => parts.snapshots.take(),
+  };
+}
+
+function addressOf(node: Node, id: number): string | null {
+  const { nodes } = node.status().membership.membership;
+  return [...nodes].find(([other]) => other === id)?.[1].addr ?? null;
+}
+
+type StatusParts = Pick<
+  ClusterParts,
+  | 'node'
+  | 'store'
+  | 'identity'
+  | 'transport'
+  | 'maxFeatureLevel'
+  | 'disk'
+  | 'diskReports'
+  | 'currentConfig'
+  | 'state'
+>;
+
+/** The answer to `GET /metrics`. */
+export function metricsOf({
+  node,
+  store,
+  identity,
+  transport,
+  maxFeatureLevel,
+  disk,
+  diskReports,
+  currentConfig,
+  state: reader,
+}: StatusParts): BigJson {
+  const { log, state, snapshots } = store;
+  const status = node.status();
+  const links = linksOf(status, transport);
+  return metricsAnswer({
+    status,
+    links,
+    faultTolerance: faultTolerance(status, links),
+    identity: identity(),
+    applied: state.applied,
+    snapshot: snapshots.newest?.last ?? null,
+    logIdOf: (index) => (index === log.compacted.index ? log.compacted : log.logId(index)),
+    contact: node.contact,
+    isRemoved: node.state.isRemoved,
+    waitsFor: node.state.waitsFor,
+    isQuarantined: node.state.quarantine !== null,
+    featureLevel: { present: state.featureLevel, max: maxFeatureLevel },
+    disk: disk.room,
+    writableBytes: diskReports.writableBytes,
+    version: node.version,
+    stuckThreads: stuckThreads(),
+    droppedLogLines: droppedLogLines(),
+    exposures: findExposures(currentConfig(), {
+      hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
+    }),
+  });
+}

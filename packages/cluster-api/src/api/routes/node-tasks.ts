@@ -1,0 +1,112 @@
+import { type SnapshotManifest, StoreError } from '@metad/kv-store';
+import { type Result, unavailable } from '@metad/metad-api';
+import { type NodeId, unreachable } from '@metad/raft-core';
+import type { CallRouter } from '../../node/calls/call-router.ts';
+import type { MovedMembers } from '../../node/calls/moved-members.ts';
+import { problemOf } from '../../node/calls/problem.ts';
+import type { Call } from '../../peers/wire/call.ts';
+import type { Backups } from './backups.ts';
+import { findStaleness, type KvDeps } from './kv-routes.ts';
+import { okOf } from './member-statuses.ts';
+import { type BigJson, callAnswer, jsonAnswer, snapshotAnswer } from './openraft-json.ts';
+import { BACKUP_TYPE, type NodeTask } from './operator-routes.ts';
+
+/** Sends calls to the leader. */
+export type CallExecutor = Pick<CallRouter, 'execute'>;
+
+export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
+  readonly router: CallExecutor;
+  readonly metrics: () => BigJson;
+  /** Returns the status of each other member that answers. `own` is the status of this node. */
+  readonly memberStatuses: (own: BigJson) => Promise<readonly BigJson[]>;
+  readonly backups: Pick<Backups, 'open'>;
+  /** Rejects with a StoreError when none can be taken. */
+  readonly takeSnapshot: () => Promise<SnapshotManifest>;
+  readonly moved: Pick<MovedMembers, 'accept'>;
+  /** Allows this node to found a cluster without some members. Returns null, or why that is not possible. */
+  readonly allowFounding: (without: readonly NodeId[]) => string | null;
+}
+
+/** Carries out a task of an operator, whichever port it came from. */
+export async function runNodeTask(
+  task: NodeTask,
+  deps: NodeTaskDeps,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<Result> {
+  switch (task.type) {
+    case 'status':
+      return jsonAnswer(deps.metrics());
+    case 'members': {
+      const own = okOf(deps.metrics());
+      return jsonAnswer({ Ok: [own, ...(await deps.memberStatuses(own))] });
+    }
+    case 'call':
+      return execute(deps.router, task.call);
+    case 'moved': {
+      const unknown = deps.moved.accept(new Map(task.addresses));
+      if (unknown === null) return jsonAnswer({ Ok: null });
+      return { reason: 'learnerNotFound', message: `node ${unknown} is not a member` };
+    }
+    case 'found': {
+      const message = deps.allowFounding(task.without);
+      return message === null ? jsonAnswer({ Ok: null }) : { reason: 'conflict', message };
+    }
+    case 'snapshot':
+      return snapshot(deps);
+    case 'backup':
+      // A local backup saves what this node has, even if that is old.
+      return (
+        (task.consistency === 'local' ? null : await findStaleness(task, deps.node)) ?? backup(deps, signal)
+      );
+    default:
+      return unreachable(task);
+  }
+}
+
+/** Carries out a call and answers in the form of openraft. */
+export async function execute(router: CallExecutor, call: Call): Promise<Result> {
+  const outcome = await router.execute(call);
+  return outcome.type === 'done' ? callAnswer(outcome) : problemOf(outcome);
+}
+
+async function snapshot({ node, takeSnapshot }: NodeTaskDeps): Promise<Result> {
+  const { quarantine } = node.state;
+  if (quarantine !== null) return unavailable(`this node is ${quarantine}`);
+  try {
+    return snapshotAnswer(await takeSnapshot());
+  } catch (error) {
+    // Only the snapshot failed, for example on a full disk. The node continues.
+    if (!(error instanceof StoreError)) throw error;
+    return { reason: 'noRoom', message: error.message };
+  }
+}
+
+async function backup({ backups }: NodeTaskDeps, signal: AbortSignal): Promise<Result> {
+  const outcome = await backups.open(signal);
+  switch (outcome.type) {
+    case 'open': {
+      const { manifest, body } = outcome.backup;
+      const headers = {
+        'Content-Type': BACKUP_TYPE,
+        'Content-Length': String(manifest.bytes),
+        'Content-Disposition': `attachment; filename="metad-${manifest.version}.backup"`,
+        'X-Metad-Version': String(manifest.version),
+      };
+      return { headers, stream: body };
+    }
+    case 'busy':
+      return unavailable('another backup of this node is in progress: try again later');
+    case 'empty':
+      return unavailable(
+        'this node has nothing to back up: it waits to be added to a cluster, or for its first data',
+      );
+    case 'aborted':
+      return unavailable(outcome.message);
+    case 'noRoom':
+      return { reason: 'noRoom', message: outcome.message };
+    case 'failed':
+      return { reason: 'internal', message: outcome.message };
+    default:
+      return unreachable(outcome);
+  }
+}

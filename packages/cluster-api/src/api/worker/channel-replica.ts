@@ -1,0 +1,246 @@
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
+import {
+  type AppliedBatch,
+  encodeCommand,
+  type StateCursor,
+  type StateDatabase,
+  type StateSource,
+  type StateView,
+  type Version,
+  version,
+  type WriteCommand,
+} from '@metad/kv-store';
+import type { BarrierOutcome, ProposeOutcome, Replica, ReplicaStatus, Result } from '@metad/metad-api';
+import { ThreadWatch } from '../../base/process/vitals.ts';
+import type { NodeTask } from '../routes/operator-routes.ts';
+import type { AppliedVersion } from './applied-version.ts';
+import type { PackedOutcomes, Reloaded, ToConsensus, ToHttp } from './messages.ts';
+import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
+
+/** The replica in the HTTP thread. It reads the state itself, and sends everything else to the consensus thread. */
+export class ChannelReplica implements Replica {
+  readonly state: StateSource = {
+    read: (look) => this.#read(look),
+    openCursor: () => this.#openCursor(),
+  };
+  readonly #database: StateDatabase;
+  readonly #channel: MessagePort;
+  readonly #maxEntryBytes: number;
+  readonly #appliedVersion: AppliedVersion;
+  readonly #onStop: () => void;
+  readonly #onReload: (settings: Reloaded) => void;
+  readonly #listeners = new Set<(batch: AppliedBatch) => void>();
+  readonly #proposals = new Map<number, (outcome: ProposeOutcome) => void>();
+  readonly #barriers = new Map<number, (outcome: BarrierOutcome) => void>();
+  readonly #metrics = new Map<number, (text: string) => void>();
+  readonly #tasks = new Map<number, (result: Result | Error) => void>();
+  readonly #watch = new ThreadWatch('consensus', () => this.#post({ type: 'ping' }));
+  #openBarrier: Promise<BarrierOutcome> | null = null;
+  /** The commands of this turn of the event loop. `#lastProposal` is the id of the last one. */
+  #commands: Uint8Array[] = [];
+  #lastProposal = 0;
+  #status: ReplicaStatus;
+  #isStopping = false;
+  #lastId = 0;
+  /** How often this thread has opened a replaced file. */
+  #replacements = 0n;
+  #isTakingReplacement = false;
+
+  constructor(options: {
+    channel: MessagePort;
+    state: StateDatabase;
+    status: ReplicaStatus;
+    appliedVersion: AppliedVersion;
+    maxEntryBytes: number;
+    onStop: () => void;
+    onReload: (settings: Reloaded) => void;
+  }) {
+    this.#database = options.state;
+    this.#channel = options.channel;
+    this.#status = options.status;
+    this.#maxEntryBytes = options.maxEntryBytes;
+    this.#appliedVersion = options.appliedVersion;
+    this.#onStop = options.onStop;
+    this.#onReload = options.onReload;
+  }
+
+  /** Handles a message of the consensus thread. */
+  receive(message: ToHttp): void {
+    switch (message.type) {
+      case 'ping':
+        this.#post({ type: 'pong' });
+        return;
+      case 'pong':
+        this.#watch.noteAnswer();
+        return;
+      case 'stop':
+        this.#watch.stop();
+        this.#onStop();
+        return;
+      case 'applied':
+        this.#takeBatch(message.batch);
+        return;
+      case 'status':
+        this.#status = { ...message.status, isStopping: this.#isStopping };
+        return;
+      case 'drain':
+        this.#isStopping = true;
+        this.#status = { ...this.#status, isStopping: true };
+        return;
+      case 'reload':
+        this.#onReload(message);
+        return;
+      case 'outcomes':
+        if (message.batch !== null) this.#takeBatch(message.batch);
+        this.#takeOutcomes(message);
+        return;
+      case 'barrier':
+        settle(this.#barriers, message.id, message.outcome);
+        return;
+      case 'metrics':
+        settle(this.#metrics, message.id, message.text);
+        return;
+      case 'taskDone':
+        settle(this.#tasks, message.id, message.result);
+        return;
+    }
+  }
+
+  /** Sends all writes of one turn of the event loop in one message. */
+  propose(write: WriteCommand): Promise<ProposeOutcome> {
+    const bytes = encodeCommand(write);
+    if (bytes.byteLength > this.#maxEntryBytes) {
+      const message = `the request needs ${bytes.byteLength} bytes in the log; the maximum is ${this.#maxEntryBytes}`;
+      return Promise.resolve({ type: 'refused', reason: 'tooLarge', message });
+    }
+    return new Promise((resolve) => {
+      this.#lastProposal += 1;
+      this.#proposals.set(this.#lastProposal, resolve);
+      this.#commands.push(bytes);
+      if (this.#commands.length === 1) setImmediate(() => this.#flush());
+    });
+  }
+
+  version(): Version {
+    return this.#appliedVersion.get();
+  }
+
+  /** All calls of one turn of the event loop share one barrier, which begins after the last of them. */
+  readBarrier(): Promise<BarrierOutcome> {
+    this.#openBarrier ??= new Promise((resolve) => {
+      setImmediate(() => {
+        this.#openBarrier = null;
+        resolve(this.#ask(this.#barriers, (id) => ({ type: 'barrier', id })));
+      });
+    });
+    return this.#openBarrier;
+  }
+
+  /** Returns the metrics of the consensus thread, in the text format of Prometheus. */
+  consensusMetrics(): Promise<string> {
+    return this.#ask(this.#metrics, (id) => ({ type: 'metrics', id }));
+  }
+
+  /** Lets the consensus thread carry out a task. Rejects when it fails because of a bug or a fault. */
+  async runTask(task: NodeTask, signal?: AbortSignal): Promise<Result> {
+    const result = await this.#ask(this.#tasks, (id) => {
+      signal?.addEventListener('abort', () => this.#post({ type: 'abortTask', id }));
+      return { type: 'task', id, task };
+    });
+    if (result instanceof Error) throw result;
+    return result;
+  }
+
+  subscribe(listener: (batch: AppliedBatch) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  status(): ReplicaStatus {
+    return this.#watch.isStuck ? { ...this.#status, isStuck: true } : this.#status;
+  }
+
+  /** Tells the consensus thread whether this thread needs each change at once. */
+  setWatched(isWatched: boolean): void {
+    this.#appliedVersion.setWatched(isWatched);
+    if (isWatched) this.#post({ type: 'watching' });
+  }
+
+  #read<T>(look: (view: StateView) => T): T {
+    if (this.#replacements !== this.#appliedVersion.replacements) this.#takeReplacement();
+    return this.#database.readInTurn(this.version(), look);
+  }
+
+  #openCursor(): StateCursor {
+    if (this.#replacements !== this.#appliedVersion.replacements) this.#takeReplacement();
+    return this.#database.openCursor();
+  }
+
+  /**
+   * Opens a replaced state file before the next read: the other thread may already have confirmed a write that only the new
+   * file has. The batch with its name is still in the channel, so this handles all messages before it.
+   */
+  #takeReplacement(): void {
+    // A listener of a batch may read as well. It gets the state of that batch, and is called again for the next one.
+    if (this.#isTakingReplacement) return;
+    this.#isTakingReplacement = true;
+    try {
+      while (this.#replacements !== this.#appliedVersion.replacements) {
+        const next: { message: ToHttp } | undefined = receiveMessageOnPort(this.#channel);
+        if (next === undefined) return;
+        this.receive(next.message);
+      }
+    } finally {
+      this.#isTakingReplacement = false;
+    }
+  }
+
+  #takeBatch(packed: PackedBatch): void {
+    if (packed.stateFile !== undefined) this.#reopen(packed.stateFile);
+    const batch = unpackBatch(packed);
+    for (const listener of this.#listeners) listener(batch);
+  }
+
+  #takeOutcomes({ applied, others }: PackedOutcomes): void {
+    for (let i = 0; i + 1 < applied.length; i += 2) {
+      const outcome = { type: 'applied', version: version(applied[i + 1] ?? 0), repeated: false } as const;
+      settle(this.#proposals, applied[i] ?? 0, outcome);
+    }
+    for (const { id, outcome } of others) settle(this.#proposals, id, outcome);
+  }
+
+  #reopen(file: string): void {
+    this.#database.reopen(file);
+    this.#replacements += 1n;
+    this.#post({ type: 'reopened' });
+  }
+
+  #flush(): void {
+    const proposals = packProposals(this.#lastProposal - this.#commands.length + 1, this.#commands);
+    this.#commands = [];
+    this.#post({ type: 'propose', proposals, postedAt: performance.timeOrigin + performance.now() });
+  }
+
+  #ask<T>(waiting: Map<number, (answer: T) => void>, message: (id: number) => ToConsensus): Promise<T> {
+    return new Promise((resolve) => {
+      const id = this.#nextId();
+      waiting.set(id, resolve);
+      this.#post(message(id));
+    });
+  }
+
+  #post(message: ToConsensus): void {
+    this.#channel.postMessage(message);
+  }
+
+  #nextId(): number {
+    this.#lastId += 1;
+    return this.#lastId;
+  }
+}
+
+function settle<T>(waiting: Map<number, (answer: T) => void>, id: number, answer: T): void {
+  const resolve = waiting.get(id);
+  waiting.delete(id);
+  resolve?.(answer);
+}

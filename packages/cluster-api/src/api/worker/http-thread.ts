@@ -1,0 +1,275 @@
+import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
+import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
+import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
+import { assert, unreachable } from '@metad/raft-core';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { startLogThread } from '../../base/process/log-output.ts';
+import { droppedLogLines, ThreadWatch } from '../../base/process/vitals.ts';
+import type { CallRouter } from '../../node/calls/call-router.ts';
+import { problemOf } from '../../node/calls/problem.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import { removalMessage } from '../../node/consensus/node-state.ts';
+import type { WriteTrace } from '../../node/metrics/write-trace.ts';
+import type { CallOutcome } from '../../peers/wire/call.ts';
+import type { ClusterApi } from '../routes/cluster-api.ts';
+import type { NodeTask } from '../routes/operator-routes.ts';
+import { ListenError } from '../server/server-port.ts';
+import { AppliedVersion } from './applied-version.ts';
+import type { HttpPorts, HttpThreadData, Reloaded, Serve, ToConsensus } from './messages.ts';
+import { Outbox } from './outbox.ts';
+import { unpackProposals } from './packing.ts';
+
+export interface HttpThreadOptions {
+  readonly config: NodeConfig;
+  /** The thread has ended, or reports a fault. The process must end with this reason. */
+  readonly onFault: (error: unknown) => void;
+}
+
+/** The parts of a node that the thread needs to serve clients. */
+export interface ServedNode {
+  readonly node: Node;
+  readonly stateFile: string;
+  readonly router: CallRouter;
+  readonly metrics: () => Promise<string>;
+  readonly clusterApi: Pick<ClusterApi, 'runTask'>;
+  readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
+  /** A snapshot has replaced the state file, but the HTTP thread still reads the old one. */
+  readonly onBehind: () => void;
+  /** The HTTP thread has opened the new state file. */
+  readonly onReopened: () => void;
+}
+
+/**
+ * Starts the HTTP thread and represents it in the consensus thread. Sends it all applied batches, and executes its proposals
+ * and read barriers.
+ */
+export class HttpThread {
+  readonly #options: HttpThreadOptions;
+  readonly #worker: Worker;
+  readonly #channel: MessagePort;
+  readonly #appliedVersion = new AppliedVersion();
+  readonly #outbox: Outbox;
+  readonly #tasks = new Map<number, AbortController>();
+  #served: ServedNode | null = null;
+  #watch: ThreadWatch | null = null;
+  #opened: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
+  #onServing = (): void => undefined;
+  #stopping = false;
+  readonly #exited: Promise<void>;
+
+  /** Starts the thread, which opens its ports at once. */
+  constructor(options: HttpThreadOptions) {
+    this.#options = options;
+    const { port1, port2 } = new MessageChannel();
+    this.#channel = port1;
+    this.#outbox = new Outbox(port1, this.#appliedVersion);
+    this.#channel.on('message', (message: ToConsensus) => this.#receive(message));
+    const data: HttpThreadData = { config: options.config, appliedVersion: this.#appliedVersion.buffer };
+    // Otherwise the HTTP thread might start the log thread, which must outlive it.
+    startLogThread();
+    this.#worker = startWorker(import.meta.url, 'http-worker', {
+      workerData: { ...data, channel: port2 },
+      transferList: [port2],
+    });
+    this.#worker.on('error', (error) => this.#fail(error));
+    this.#exited = new Promise((resolve) => {
+      this.#worker.on('exit', (code) => {
+        this.#watch?.stop();
+        if (!this.#stopping) this.#fail(new Error(`the HTTP thread ended with code ${code}`));
+        resolve();
+      });
+    });
+  }
+
+  /** Resolves when both ports are open. Rejects with a ListenError when one can't be opened. */
+  listening(): Promise<HttpPorts> {
+    return new Promise((resolve, reject) => {
+      this.#opened = { done: resolve, failed: reject };
+    });
+  }
+
+  /** Starts to serve this node on both ports. Resolves when they answer requests. */
+  serve(served: ServedNode): Promise<void> {
+    const { node, stateFile } = served;
+    this.#served = served;
+    this.#appliedVersion.set(node.version);
+    const serve: Serve = { type: 'serve', stateFile, status: replicaStatus(node) };
+    this.#channel.postMessage(serve);
+    this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));
+    node.onApplied((batch) => this.#postBatch(batch));
+    const postStatus = () => this.#outbox.post({ type: 'status', status: replicaStatus(node) });
+    node.onMembership(postStatus);
+    node.onState((state, last) => {
+      postStatus();
+      // A removed node gets no more changes. This makes every waiting request read again, and fail.
+      if (state.isRemoved && !last.isRemoved) this.#outbox.postBatch(node.resetBatch());
+    });
+    return new Promise((resolve) => {
+      this.#onServing = resolve;
+    });
+  }
+
+  /** Goes on serving, but closes each connection after its next answer. */
+  drain(): void {
+    this.#outbox.post({ type: 'drain' });
+  }
+
+  reload({ logLevel, manageTokens, tls }: Reloaded): void {
+    this.#outbox.post({ type: 'reload', logLevel, manageTokens, tls });
+  }
+
+  /** Answers all open requests, waits included, and closes the ports. Resolves when the thread has ended. */
+  async stop(): Promise<void> {
+    this.#stopping = true;
+    this.#outbox.post({ type: 'stop' });
+    await this.#exited;
+    this.#channel.close();
+  }
+
+  get #service(): ServedNode {
+    assert(this.#served !== null, 'the HTTP thread sends no requests before it serves a node');
+    return this.#served;
+  }
+
+  #postBatch(batch: AppliedBatch): void {
+    if (batch.stateFile === undefined) this.#appliedVersion.set(batch.version);
+    this.#outbox.postBatch(batch);
+    if (batch.stateFile !== undefined) this.#noteReplacement(batch.version);
+  }
+
+  #noteReplacement(version: Version): void {
+    this.#service.onBehind();
+    // Set the version last: a thread that sees it must also see the replacement.
+    this.#appliedVersion.noteReplacement();
+    this.#appliedVersion.set(version);
+  }
+
+  #receive(message: ToConsensus): void {
+    switch (message.type) {
+      case 'propose':
+        unpackProposals(message.proposals, (id, command) => this.#propose(id, command, message.postedAt));
+        return;
+      case 'ping':
+        this.#channel.postMessage({ type: 'pong' });
+        return;
+      case 'pong':
+        this.#watch?.noteAnswer();
+        return;
+      case 'watching':
+        this.#outbox.flush();
+        return;
+      case 'barrier':
+        void this.#service.node
+          .readBarrier()
+          .then((outcome) => this.#outbox.post({ type: 'barrier', id: message.id, outcome }));
+        return;
+      case 'metrics':
+        this.#service.metrics().then(
+          (text) => this.#outbox.post({ type: 'metrics', id: message.id, text: text + droppedLinesText() }),
+          (error: unknown) => this.#fail(error),
+        );
+        return;
+      case 'reopened':
+        this.#service.onReopened();
+        return;
+      case 'listening':
+        this.#opened?.done(message.ports);
+        this.#opened = null;
+        return;
+      case 'task':
+        void this.#runTask(message.id, message.task);
+        return;
+      case 'abortTask':
+        this.#tasks.get(message.id)?.abort();
+        return;
+      case 'serving':
+        this.#onServing();
+        return;
+      case 'notListening':
+        this.#refuseToListen(new ListenError(message.message));
+        return;
+      case 'fault':
+        this.#fail(new StoreError('damaged', message.message));
+        return;
+      default:
+        unreachable(message);
+    }
+  }
+
+  async #runTask(id: number, task: NodeTask): Promise<void> {
+    const client = new AbortController();
+    this.#tasks.set(id, client);
+    const result = await this.#service.clusterApi
+      .runTask(task, client.signal)
+      .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))));
+    this.#tasks.delete(id);
+    this.#outbox.post({ type: 'taskDone', id, result }, 'stream' in result ? [result.stream] : []);
+  }
+
+  #propose(id: number, command: Uint8Array, postedAt: number): void {
+    const { trace, router } = this.#service;
+    trace.begin(command, { stage: 'hop', since: postedAt - performance.timeOrigin });
+    void router.execute({ type: 'propose', command }).then((outcome) => {
+      trace.answered(command);
+      this.#outbox.postOutcome(id, proposeOutcome(outcome));
+    });
+  }
+
+  /** A port can't be opened, either at the start or after it refused clients for a while. */
+  #refuseToListen(error: ListenError): void {
+    if (this.#opened === null) {
+      this.#fail(error);
+      return;
+    }
+    this.#stopping = true;
+    this.#opened.failed(error);
+  }
+
+  #fail(error: unknown): void {
+    if (this.#stopping) return;
+    this.#stopping = true;
+    this.#options.onFault(error);
+  }
+}
+
+function droppedLinesText(): string {
+  const name = 'metad_log_lines_dropped_total';
+  const help = 'Log lines that were dropped because standard output did not accept them.';
+  return `# HELP ${name} ${help}\n# TYPE ${name} counter\n${name} ${droppedLogLines()}\n`;
+}
+
+function replicaStatus(node: Node): ReplicaStatus {
+  const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfRoom, quarantine } = node.state;
+  const removal = isRemoved ? removalMessage(node.id) : null;
+  const memberHosts = [...node.memberHosts];
+  const hasLeader = leader !== null;
+  return { caughtUp, showsLastState, hasLeader, removal, waitsFor, lackOfRoom, quarantine, memberHosts };
+}
+
+function proposeOutcome(outcome: CallOutcome): ProposeOutcome {
+  switch (outcome.type) {
+    case 'done':
+      return resultOutcome(outcome.result);
+    case 'unknown':
+      return outcome;
+    case 'refused':
+      return { type: 'refused', ...problemOf(outcome) };
+    default:
+      return unreachable(outcome);
+  }
+}
+
+function resultOutcome(result: WriteResult): ProposeOutcome {
+  switch (result.type) {
+    case 'applied':
+      return { ...result, repeated: false };
+    case 'repeated':
+      return { type: 'applied', version: result.version, repeated: true };
+    case 'preconditionFailed':
+    case 'keyReused':
+    case 'undoRefused':
+      return result;
+    default:
+      return unreachable(result);
+  }
+}

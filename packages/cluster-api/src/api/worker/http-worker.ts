@@ -1,0 +1,223 @@
+import type { RequestListener } from 'node:http';
+import { type MessagePort, workerData } from 'node:worker_threads';
+import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
+import {
+  type Claimants,
+  claimantAt,
+  createMetadApps,
+  findServingProblem,
+  type MetadApps,
+} from '@metad/metad-api';
+import { metadSettings, type NodeConfig } from '../../base/config/node-config.ts';
+import type { TlsConfig } from '../../base/config/tls.ts';
+import { entryBytesLimit } from '../../base/config/wire-limits.ts';
+import { auditLog } from '../../base/process/audit-log.ts';
+import { createLogger, type Logger } from '../../base/process/logger.ts';
+import { saveCompiledCode } from '../../base/process/program.ts';
+import { reasonOf } from '../../base/process/reason.ts';
+import { clientNameOf, type ServerTls } from '../../base/tls/server.ts';
+import { Connections } from '../server/connections.ts';
+import { listen, type PortOptions } from '../server/listener.ts';
+import { HttpMetrics, sessionText } from '../server/metrics.ts';
+import { answerStarting, resetWhileStarting } from '../server/refusals.ts';
+import { failRequest } from '../server/request-scope.ts';
+import type { ServerPort } from '../server/server-port.ts';
+import { UntrustedProxies } from '../server/untrusted-proxies.ts';
+import { AppliedVersion } from './applied-version.ts';
+import { ChangeDemand } from './change-demand.ts';
+import { ChannelReplica } from './channel-replica.ts';
+import { clusterRoutes } from './cluster-routes.ts';
+import type { HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
+
+/** How long open requests may take to end when the node stops. */
+const STOP_GRACE_MS = 5_000;
+
+interface WorkerData extends HttpThreadData {
+  /** Connects this thread with the consensus thread. */
+  readonly channel: MessagePort;
+}
+
+/** The metadata port and the manage port. */
+interface Ports {
+  /** Open ports, the metadata port first. */
+  readonly open: ServerPort[];
+  readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
+}
+
+/** Serves the node on both ports. Exists from the message `serve` on. */
+interface Service {
+  readonly metadata: RequestListener;
+  readonly manage: RequestListener;
+  readonly claimants: Claimants;
+  readonly receive: (message: ToHttp) => void;
+}
+
+/** The HTTP thread. It serves the metadata and the manage port, and reads the node's state through its own connection. */
+async function run(data: WorkerData): Promise<void> {
+  const { config, channel } = data;
+  const logger = createLogger(config).child({ thread: 'http' });
+  const post = (message: ToConsensus) => channel.postMessage(message);
+  let service: Service | null = null;
+  const { metadata, manage } = config.limits.connections;
+  const claimantOf = (address: string) => service?.claimants.ofConnection(address) ?? claimantAt(address);
+  const ports: Ports = {
+    open: [],
+    connections: { metadata: new Connections(metadata, claimantOf), manage: new Connections(manage) },
+  };
+  channel.on('message', (message: Serve | ToHttp) => {
+    if (message.type === 'serve') service = serveNode(data, message, { ports, logger });
+    else if (service !== null) service.receive(message);
+    else if (message.type === 'stop') void closeAll(ports, channel);
+  });
+  // An exception in the code of a request fails only this request. Any other exception ends the process.
+  const handleException = (error: unknown): void => {
+    if (failRequest(error)) logger.error({ err: error }, 'a request failed');
+    else {
+      const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      post({ type: 'fault', message });
+    }
+  };
+  process.on('uncaughtException', handleException);
+  process.on('unhandledRejection', handleException);
+  const open = async (options: Omit<PortOptions, 'limits'>): Promise<number> => {
+    const port = await listen({ ...options, limits: config.limits });
+    ports.open.push(port);
+    return port.number;
+  };
+  try {
+    const numbers = {
+      metadata: await open({
+        setting: 'listen',
+        address: config.listen,
+        connections: ports.connections.metadata,
+        handler: (request, response) => (service?.metadata ?? resetWhileStarting)(request, response),
+        tls: serverTls(config.tls, 'metadata'),
+      }),
+      manage: await open({
+        setting: 'listen_manage',
+        address: config.listenManage,
+        connections: ports.connections.manage,
+        handler: (request, response) => (service?.manage ?? answerStarting)(request, response),
+        tls: serverTls(config.tls, 'manage'),
+      }),
+    };
+    // Now it is certain that the address is free. The port refuses clients until this node can answer them.
+    await ports.open[0]?.accept(false);
+    post({ type: 'listening', ports: numbers });
+  } catch (error) {
+    post({ type: 'notListening', message: reasonOf(error) });
+  }
+}
+
+/** Clients of the manage port may show a certificate. Those of the metadata port have none. */
+function serverTls({ ports, ca }: TlsConfig, port: 'metadata' | 'manage'): ServerTls {
+  return { ...ports[port], ca: port === 'manage' ? ca : null, sharedKeys: [] };
+}
+
+interface ServiceOptions {
+  readonly ports: Ports;
+  readonly logger: Logger;
+}
+
+function serveNode(
+  { config, channel, ...data }: WorkerData,
+  { stateFile, status }: Serve,
+  { ports, logger }: ServiceOptions,
+): Service {
+  const post = (message: ToConsensus) => channel.postMessage(message);
+  const state = StateDatabase.open(stateFile);
+  const replica = new ChannelReplica({
+    channel,
+    state,
+    status,
+    appliedVersion: new AppliedVersion(data.appliedVersion),
+    maxEntryBytes: entryBytesLimit(config),
+    onStop: () => {
+      demand.stop();
+      apps.stop();
+      void closeAll(ports, channel).then(() => state.close());
+    },
+    onReload: ({ logLevel, manageTokens, tls }) => {
+      logger.level = logLevel;
+      ports.open[0]?.reload(serverTls(tls, 'metadata'));
+      ports.open[1]?.reload(serverTls(tls, 'manage'));
+      apps.manage.setTokens(manageTokens);
+    },
+  });
+  const apps = createApps(replica, { config, ports, logger, post });
+  const demand = new ChangeDemand({
+    waiting: () => apps.waiters(),
+    onChange: (isWatched) => replica.setWatched(isWatched),
+  });
+  /** Clients may take any answer of the metadata port for data. So it refuses connections while the node can't serve. */
+  const acceptClients = (): void => {
+    const isServing = findServingProblem(replica.status()) === null;
+    ports.open[0]
+      ?.accept(isServing)
+      .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
+  };
+  acceptClients();
+  post({ type: 'serving' });
+  return {
+    metadata: demand.noting(apps.metadataListener),
+    manage: demand.noting(apps.manage.listener),
+    claimants: apps.claimants,
+    receive: (message) => {
+      if (message.type === 'drain') for (const port of ports.open) port.drain();
+      replica.receive(message);
+      if (message.type === 'status') acceptClients();
+      // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
+      if (replica.status().quarantine) apps.stop();
+    },
+  };
+}
+
+/** Creates the metadata API and the manage API, with their metrics. */
+function createApps(
+  replica: ChannelReplica,
+  {
+    config,
+    ports,
+    logger,
+    post,
+  }: ServiceOptions & {
+    readonly config: NodeConfig;
+    readonly post: (message: ToConsensus) => void;
+  },
+): MetadApps {
+  const metrics = new HttpMetrics();
+  const untrusted = new UntrustedProxies(logger);
+  const apps: MetadApps = createMetadApps({
+    replica,
+    settings: metadSettings(config),
+    metrics: async () => {
+      const own =
+        metrics.text(apps.budgets(), ports.connections) +
+        sessionText(apps.readsWithoutToken()) +
+        untrusted.metricText();
+      return { contentType: metrics.contentType, body: `${await replica.consensusMetrics()}${own}` };
+    },
+    certificateOf: ({ socket }) => clientNameOf(socket),
+    routes: clusterRoutes((task, signal) => replica.runTask(task, signal)),
+    onRequest: (request) => {
+      metrics.observe(request);
+      logger.debug(request, 'request');
+    },
+    onUntrustedProxy: (peer) => untrusted.note(peer),
+    onAudit: auditLog(logger),
+    onError: (err, requestId) => {
+      if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });
+      else logger.error({ err, requestId }, 'a request failed');
+    },
+  });
+  return apps;
+}
+
+/** Answers all open requests and closes the ports. Then nothing keeps the thread running. */
+async function closeAll({ open }: Ports, channel: MessagePort): Promise<void> {
+  await Promise.all(open.map((port) => port.close(STOP_GRACE_MS)));
+  channel.close();
+}
+
+saveCompiledCode();
+await run(workerData);

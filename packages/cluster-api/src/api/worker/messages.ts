@@ -1,0 +1,83 @@
+import type { BarrierOutcome, ProposeOutcome, ReplicaStatus, Result } from '@metad/metad-api';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import type { NodeTask } from '../routes/operator-routes.ts';
+import type { PackedBatch, PackedProposals } from './packing.ts';
+
+/** The HTTP thread starts with this. It can open its ports, but not serve yet. */
+export interface HttpThreadData {
+  readonly config: NodeConfig;
+  /** See AppliedVersion. */
+  readonly appliedVersion: SharedArrayBuffer;
+}
+
+/** Consensus thread → HTTP thread: begin to serve. This is the first message, except for a possible `stop`. */
+export interface Serve {
+  readonly type: 'serve';
+  /** The database of the state. The HTTP thread opens its own connection. */
+  readonly stateFile: string;
+  readonly status: ReplicaStatus;
+}
+
+/** Each thread answers a `ping` of the other with a `pong`. See ThreadWatch. */
+type Liveness = { readonly type: 'ping' } | { readonly type: 'pong' };
+
+/** HTTP thread → consensus thread. The answer to a request has the same `id`. */
+export type ToConsensus =
+  | Liveness
+  | {
+      readonly type: 'propose';
+      readonly proposals: PackedProposals;
+      /** Milliseconds since 1970. */
+      readonly postedAt: number;
+    }
+  | { readonly type: 'barrier'; readonly id: number }
+  | { readonly type: 'metrics'; readonly id: number }
+  | { readonly type: 'task'; readonly id: number; readonly task: NodeTask }
+  /** The client of the task has disconnected. */
+  | { readonly type: 'abortTask'; readonly id: number }
+  /** A client needs changes: send the held batches. */
+  | { readonly type: 'watching' }
+  /** The HTTP thread now reads the file of the last snapshot. */
+  | { readonly type: 'reopened' }
+  /** Both ports are open. They refuse clients until the thread serves. */
+  | { readonly type: 'listening'; readonly ports: HttpPorts }
+  /** Both ports answer requests. */
+  | { readonly type: 'serving' }
+  /** A port can't be opened. The process must end with this message. */
+  | { readonly type: 'notListening'; readonly message: string }
+  /** A bug, or an error of the database. The process must end with this message. */
+  | { readonly type: 'fault'; readonly message: string };
+
+/** The port numbers in use. They differ from the settings where a setting has port 0. */
+export interface HttpPorts {
+  readonly metadata: number;
+  readonly manage: number;
+}
+
+/**
+ * Consensus thread → HTTP thread. Messages arrive in order, so a batch arrives before the outcomes and barriers that depend on
+ * it.
+ */
+export type ToHttp =
+  | Liveness
+  | { readonly type: 'applied'; readonly batch: PackedBatch }
+  | { readonly type: 'status'; readonly status: ReplicaStatus }
+  /** Outcomes of proposals. `batch` has the changes that were applied before. */
+  | ({ readonly type: 'outcomes'; readonly batch: PackedBatch | null } & PackedOutcomes)
+  | { readonly type: 'barrier'; readonly id: number; readonly outcome: BarrierOutcome }
+  | { readonly type: 'metrics'; readonly id: number; readonly text: string }
+  /** An error means that the task failed because of a bug or a fault. */
+  | { readonly type: 'taskDone'; readonly id: number; readonly result: Result | Error }
+  /** The node will stop soon: close each connection after its next answer. */
+  | { readonly type: 'drain' }
+  | ({ readonly type: 'reload' } & Reloaded)
+  | { readonly type: 'stop' };
+
+/** The settings that can change while a node runs. */
+export type Reloaded = Pick<NodeConfig, 'logLevel' | 'manageTokens' | 'tls'>;
+
+export interface PackedOutcomes {
+  /** Pairs of id and version, in a flat list: writes that were applied for the first time. These are nearly all writes. */
+  readonly applied: readonly number[];
+  readonly others: readonly { readonly id: number; readonly outcome: ProposeOutcome }[];
+}

@@ -1,0 +1,99 @@
+import type { NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { ClockReading } from '../../peers/transport.ts';
+import { ClusterClock } from './cluster-clock.ts';
+
+export interface ClockCheckOptions {
+  readonly self: NodeId;
+  readonly voters: () => readonly NodeId[];
+  /** The time of the last write in the state. 0 = there is none. */
+  readonly lastStamp: () => number;
+  /** Reports how far this node's clock is ahead of the cluster's time. */
+  readonly onSkew: (seconds: number) => void;
+  readonly logger: Logger;
+}
+
+/** The same interval as the pings, which read the peers' clocks. */
+const INTERVAL_MS = 2_000;
+const WRONG_SECONDS = 1;
+/** Well below WRONG_SECONDS, so that a clock near the limit is not reported again and again. */
+const RIGHT_SECONDS = 0.5;
+
+/**
+ * Keeps the cluster's time on this node. Warns once of each clock that differs from it, until that clock agrees
+ * again.
+ */
+export class ClockCheck {
+  readonly #options: ClockCheckOptions;
+  readonly #clock: ClusterClock;
+  readonly #wrong = new Set<NodeId>();
+  #isAhead = false;
+  #ticker: NodeJS.Timeout | null = null;
+
+  constructor(options: ClockCheckOptions) {
+    this.#options = options;
+    this.#clock = new ClusterClock({ ...options, monotonic: () => performance.now() });
+    this.#readOwn();
+  }
+
+  start(): void {
+    this.#ticker = setInterval(() => this.#check(), INTERVAL_MS);
+  }
+
+  stop(): void {
+    if (this.#ticker) clearInterval(this.#ticker);
+    this.#ticker = null;
+  }
+
+  receive(reading: ClockReading, from: NodeId): void {
+    this.#clock.observe(from, reading);
+  }
+
+  /** See {@link ClusterClock.now}. */
+  now(): number | null {
+    return this.#clock.now();
+  }
+
+  #readOwn(): void {
+    const now = performance.now();
+    this.#clock.observe(this.#options.self, { time: Date.now(), askedAt: now, answeredAt: now });
+  }
+
+  #check(): void {
+    const { self, onSkew } = this.#options;
+    this.#readOwn();
+    for (const [node, skewMs] of this.#clock.skews()) {
+      const skewSeconds = Math.round(skewMs) / 1000;
+      if (node === self) onSkew(skewSeconds);
+      this.#judge(node, skewSeconds);
+    }
+    this.#checkTime();
+  }
+
+  #judge(node: NodeId, skewSeconds: number): void {
+    const { logger } = this.#options;
+    const fields = { clockOf: node, skewSeconds };
+    if (!this.#wrong.has(node) && Math.abs(skewSeconds) > WRONG_SECONDS) {
+      this.#wrong.add(node);
+      const message = `the clock of node ${node} is ${describe(skewSeconds)} the cluster's time: check NTP there`;
+      logger.warn(fields, message);
+    } else if (this.#wrong.has(node) && Math.abs(skewSeconds) < RIGHT_SECONDS) {
+      this.#wrong.delete(node);
+      logger.info(fields, `the clock of node ${node} agrees with the cluster's time again`);
+    }
+  }
+
+  #checkTime(): void {
+    const aheadSeconds = Math.round(this.#clock.ahead) / 1000;
+    const isAhead = aheadSeconds > WRONG_SECONDS;
+    if (isAhead && !this.#isAhead) {
+      const message = `the cluster's time is ${describe(aheadSeconds)} the voters' clocks: it runs at half speed until they agree`;
+      this.#options.logger.warn({ aheadSeconds }, message);
+    }
+    this.#isAhead = isAhead;
+  }
+}
+
+function describe(skewSeconds: number): string {
+  return `${Math.abs(skewSeconds).toFixed(1)} seconds ${skewSeconds > 0 ? 'ahead of' : 'behind'}`;
+}

@@ -1,0 +1,142 @@
+import type { NodeId } from '@metad/raft-core';
+import type { ClockReading } from '../../peers/transport.ts';
+
+export interface ClusterClockOptions {
+  readonly voters: () => readonly NodeId[];
+  /** The time of the last write in the state. 0 = there is none. */
+  readonly lastStamp: () => number;
+  /** A clock that never goes back, in milliseconds since any moment. */
+  readonly monotonic: () => number;
+}
+
+/**
+ * How far a wall clock is ahead of this node's monotonic clock, in milliseconds. The exact value lies between the
+ * bounds.
+ */
+interface Offset {
+  readonly least: number;
+  readonly most: number;
+}
+
+const UNKNOWN: Offset = { least: Number.NEGATIVE_INFINITY, most: Number.POSITIVE_INFINITY };
+
+/** After a clock was changed, both its old and its new time count for this long. */
+const SETTLING_MS = 10_000;
+/**
+ * After this time without a reading, a clock may show any time. Must be well below SETTLING_MS. Otherwise, when one
+ * clock is corrected and another one becomes wrong, the last reading of the first would still support the second.
+ */
+const MAX_SILENCE_MS = 5_000;
+
+/**
+ * The cluster's time, which the leader writes into each command. It advances with this node's monotonic clock. It is
+ * corrected only if it can't be the median of the voters' wall clocks. A voter that does not answer could show any
+ * time. So while few voters answer, the median may lie anywhere in a wide range, and a time within it is not
+ * corrected. One wrong clock of three changes nothing.
+ *
+ * If the time is behind the range, it jumps forward. If it is ahead, it runs at half speed, because it must never go
+ * back.
+ */
+export class ClusterClock {
+  readonly #options: ClusterClockOptions;
+  /** The recent readings of each node's clock, oldest first. */
+  readonly #readings = new Map<NodeId, readonly ClockReading[]>();
+  /** The range that contains the median of the voters' clocks. */
+  #median = UNKNOWN;
+  /** The cluster's time at `#timeAt`. null: not known yet. */
+  #time: number | null = null;
+  /** A moment of the monotonic clock. */
+  #timeAt = 0;
+
+  constructor(options: ClusterClockOptions) {
+    this.#options = options;
+  }
+
+  /** Takes a reading of a node's clock, including this node's own. There should be one every two seconds. */
+  observe(node: NodeId, reading: ClockReading): void {
+    const isRecent = ({ answeredAt }: ClockReading) => answeredAt > reading.answeredAt - SETTLING_MS;
+    this.#readings.set(node, [...(this.#readings.get(node) ?? []).filter(isRecent), reading]);
+    // Up to now the old median applies.
+    this.now();
+    this.#median = this.#findMedian();
+  }
+
+  /**
+   * The cluster's time in whole milliseconds since 1970. null until the clocks of a majority of the voters have been
+   * read.
+   */
+  now(): number | null {
+    const { monotonic, lastStamp } = this.#options;
+    const at = monotonic();
+    // The list of voters may have arrived after their readings.
+    if (this.#time === null) this.#median = this.#findMedian();
+    const { least, most } = this.#median;
+    if (this.#time === null && least === UNKNOWN.least) return null;
+    const last = this.#time ?? UNKNOWN.least;
+    const elapsed = at - this.#timeAt;
+    const slowed = Math.max(last + elapsed / 2, Math.min(last + elapsed, at + most));
+    this.#time = Math.max(slowed, at + least, lastStamp());
+    this.#timeAt = at;
+    return Math.floor(this.#time);
+  }
+
+  /** How far the time is ahead of the range of the median, in milliseconds. It was set by a wrong clock then. */
+  get ahead(): number {
+    const now = this.now();
+    return now === null ? 0 : Math.max(now - this.#options.monotonic() - this.#median.most, 0);
+  }
+
+  /**
+   * How far each node's clock is ahead of the cluster's time, in milliseconds; negative if it is behind. While the
+   * cluster's time is ahead of the range of the median, clocks are compared with the median instead: they are not
+   * wrong.
+   */
+  skews(): ReadonlyMap<NodeId, number> {
+    const skews = new Map<NodeId, number>();
+    const now = this.now();
+    if (now === null) return skews;
+    const at = this.#options.monotonic();
+    const right = Math.min(now - at, this.#median.most);
+    for (const node of this.#readings.keys()) {
+      const reading = this.#lastReading(node, at);
+      if (reading === null) continue;
+      const { least, most } = offsetOf(reading);
+      skews.set(node, least > right ? least - right : Math.min(most - right, 0));
+    }
+    return skews;
+  }
+
+  #lastReading(node: NodeId, now: number): ClockReading | null {
+    const last = this.#readings.get(node)?.at(-1);
+    return last === undefined || last.answeredAt < now - MAX_SILENCE_MS ? null : last;
+  }
+
+  /**
+   * Returns the range from the median of the lower bounds to the median of the upper bounds. An even number of voters
+   * has two values in the middle, and the range covers both.
+   */
+  #findMedian(): Offset {
+    const now = this.#options.monotonic();
+    const offsets = this.#options.voters().map((node) => this.#boundsOf(node, now));
+    const middle = (offsets.length - 1) / 2;
+    const least = Float64Array.from(offsets, (offset) => offset.least).sort();
+    const most = Float64Array.from(offsets, (offset) => offset.most).sort();
+    return {
+      least: least[Math.floor(middle)] ?? UNKNOWN.least,
+      most: most[Math.ceil(middle)] ?? UNKNOWN.most,
+    };
+  }
+
+  #boundsOf(node: NodeId, now: number): Offset {
+    if (this.#lastReading(node, now) === null) return UNKNOWN;
+    const offsets = (this.#readings.get(node) ?? []).map(offsetOf);
+    return {
+      least: Math.min(...offsets.map(({ least }) => least)),
+      most: Math.max(...offsets.map(({ most }) => most)),
+    };
+  }
+}
+
+function offsetOf({ time, askedAt, answeredAt }: ClockReading): Offset {
+  return { least: time - answeredAt, most: time - askedAt };
+}

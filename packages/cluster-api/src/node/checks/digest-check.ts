@@ -1,0 +1,158 @@
+import type { AppliedBatch } from '@metad/kv-store';
+import type { LogIndex, Membership, NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { DigestMark } from '../../peers/wire/frame.ts';
+
+/** Batches end at each multiple of this index, so that every node has a digest there. */
+export const MARK_INTERVAL_ENTRIES = 4096;
+/** How often nodes report their digests. This finds differences while nobody writes. */
+const REPORT_INTERVAL_MS = 2_000;
+/** Maximum number of indexes whose digests are kept, for this node and its peers. */
+const MAX_REMEMBERED_INDEXES = 256;
+
+export interface DigestCheckOptions {
+  readonly self: NodeId;
+  readonly membership: () => Membership;
+  /** The last applied index and its digest. */
+  readonly current: () => DigestMark;
+  /** Sends digests to every peer. They may be lost. */
+  readonly send: (marks: readonly DigestMark[]) => void;
+  /** Called when a peer has another digest than this node at the same index. */
+  readonly onMismatch: (peer: NodeId) => void;
+  /** Called once, when this node differs from a quorum. It must stop taking part. */
+  readonly onCondemned: (reason: string) => void;
+  readonly logger: Logger;
+}
+
+/**
+ * Finds nodes that have applied different entries, which must never happen. Nodes report their digests at the same
+ * indexes, and each node judges only itself. A node that differs from a digest on which a quorum of the voters agrees
+ * condemns itself, even if it is the leader. Without such a quorum nobody knows which node is right. Then each node
+ * logs the difference, and an operator must decide.
+ */
+export class DigestCheck {
+  readonly #options: DigestCheckOptions;
+  readonly #own = new Map<LogIndex, string>();
+  readonly #reported = new Map<LogIndex, Map<NodeId, string>>();
+  /** The peers that differ, and the index where that was last found. */
+  readonly #differing = new Map<NodeId, LogIndex>();
+  #lastMark: DigestMark | null = null;
+  #ticker: NodeJS.Timeout | null = null;
+  #isCondemned = false;
+
+  constructor(options: DigestCheckOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#ticker = setInterval(() => this.report(), REPORT_INTERVAL_MS);
+  }
+
+  stop(): void {
+    if (this.#ticker) clearInterval(this.#ticker);
+    this.#ticker = null;
+  }
+
+  /**
+   * Sends the digest at the last mark, for peers that were away, and the newest digest, for a cluster without writes.
+   */
+  report(): void {
+    const now = this.#options.current();
+    if (now.index === 0) return;
+    this.#note(now);
+    this.#options.send(this.#lastMark === null ? [now] : [this.#lastMark, now]);
+    this.#judge(now.index);
+  }
+
+  /** Called after each applied batch. */
+  applied({ applied: { index }, stateFile }: Pick<AppliedBatch, 'applied' | 'stateFile'>): void {
+    // A snapshot has replaced the state, so the earlier digests don't apply any more.
+    if (stateFile !== undefined) {
+      this.#own.clear();
+      this.#lastMark = null;
+    }
+    const isMark = index % MARK_INTERVAL_ENTRIES === 0;
+    if (!isMark && !this.#reported.has(index)) return;
+    const now = this.#options.current();
+    this.#note(now);
+    if (isMark) {
+      this.#lastMark = now;
+      this.#options.send([now]);
+    }
+    this.#judge(index);
+  }
+
+  receive(marks: readonly DigestMark[], from: NodeId): void {
+    for (const { index, digest } of marks) {
+      const reports = this.#reported.get(index) ?? new Map<NodeId, string>();
+      reports.set(from, digest);
+      remember(this.#reported, index, reports);
+      this.#judge(index);
+    }
+  }
+
+  #note({ index, digest }: DigestMark): void {
+    remember(this.#own, index, digest);
+  }
+
+  #judge(index: LogIndex): void {
+    const own = this.#own.get(index);
+    const reports = this.#reported.get(index);
+    if (own === undefined || reports === undefined || this.#isCondemned) return;
+    for (const [peer, digest] of reports) {
+      if (digest === own) this.#differing.delete(peer);
+      else this.#reportDifference(peer, { index, own, digest });
+    }
+    const theirs = [...new Set(reports.values())].find(
+      (digest) => digest !== own && this.#isHeldByQuorum(digest, reports),
+    );
+    if (theirs === undefined) return;
+    this.#isCondemned = true;
+    const holders = [...reports].filter(([, digest]) => digest === theirs).map(([peer]) => peer);
+    this.#options.onCondemned(
+      `this node has applied other entries up to index ${index} than ${holders.map((peer) => `node ${peer}`).join(' and ')}: ` +
+        `its digest is ${own}, and theirs is ${theirs}`,
+    );
+  }
+
+  /** Logs a difference once while it lasts, and counts it once for each index. */
+  #reportDifference(peer: NodeId, found: { index: LogIndex; own: string; digest: string }): void {
+    const { index, own, digest: theirs } = found;
+    const last = this.#differing.get(peer);
+    if (last === index) return;
+    this.#differing.set(peer, index);
+    this.#options.onMismatch(peer);
+    if (last !== undefined) return;
+    const message = `node ${peer} has applied other entries than this node: a node that differs from a quorum stops by itself; if none does, compare both with a backup, and replace the wrong node`;
+    this.#options.logger.error({ peer, index, own, theirs }, message);
+  }
+
+  /** Whether a majority of each config has reported the digest. Learners don't count. */
+  #isHeldByQuorum(digest: string, reports: ReadonlyMap<NodeId, string>): boolean {
+    const { self, membership } = this.#options;
+    const { configs } = membership();
+    const holds = (node: NodeId) => node !== self && reports.get(node) === digest;
+    return configs.length > 0 && configs.every((config) => 2 * config.filter(holds).length > config.length);
+  }
+}
+
+/** Adds a value as the newest, and removes the oldest one beyond the limit. */
+function remember<T>(map: Map<LogIndex, T>, index: LogIndex, value: T): void {
+  map.delete(index);
+  map.set(index, value);
+  const [oldest] = map.keys();
+  if (map.size > MAX_REMEMBERED_INDEXES && oldest !== undefined) map.delete(oldest);
+}
+
+/** Splits entries so that each part but the last ends at a mark. */
+export function* partsUpToMarks<T extends { readonly index: LogIndex }>(
+  entries: readonly T[],
+): Generator<readonly T[], void> {
+  let start = 0;
+  while (start < entries.length) {
+    const first = entries[start]?.index ?? 0;
+    const length = MARK_INTERVAL_ENTRIES - ((first - 1) % MARK_INTERVAL_ENTRIES);
+    yield entries.slice(start, start + length);
+    start += length;
+  }
+}

@@ -1,0 +1,142 @@
+import { type LogStore, type PeerDisk, unlessFull } from '@metad/kv-store';
+import {
+  type DiskMark,
+  hasForgotten,
+  type Membership,
+  type Message,
+  markCommitted,
+  markDisk,
+  markMessage,
+  NO_MARK,
+  type NodeId,
+} from '@metad/raft-core';
+import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
+import type { DigestMark } from '../../peers/wire/frame.ts';
+
+/** A killed process loses at most this much. A power failure also loses everything since the last sync of the log. */
+const SAVE_INTERVAL_MS = 100;
+
+type Peer = Pick<PeerIdentity, 'node' | 'instance'>;
+type Outgoing = Pick<PeerTransport, 'setPeers' | 'send' | 'sendDigests'>;
+
+export interface RememberedDisksOptions {
+  /** The log as it was found at the start of this process. */
+  readonly log: Pick<LogStore, 'hardState' | 'lastLog' | 'peerDisks' | 'savePeerDisks'>;
+  /** The committed membership. */
+  readonly membership: () => Membership;
+  /** Called when the log can't be written. */
+  readonly onFault: (error: unknown) => void;
+}
+
+/**
+ * Remembers how much each peer has had on its disk, and tells the peer when they connect. This is how a node learns
+ * that its own disk was set back in time. A node judges only itself.
+ */
+export class RememberedDisks {
+  readonly #options: RememberedDisksOptions;
+  readonly #disks: Map<NodeId, PeerDisk>;
+  readonly #found: DiskMark;
+  /**
+   * What this node must have on its disk: what it found there at its start, and what it has reported to others since.
+   */
+  #own: DiskMark;
+  #isSaved = true;
+  #ticker: NodeJS.Timeout | null = null;
+
+  constructor(options: RememberedDisksOptions) {
+    this.#options = options;
+    this.#disks = new Map(options.log.peerDisks());
+    this.#found = markDisk(options.log);
+    this.#own = this.#found;
+  }
+
+  start(): void {
+    this.#ticker = setInterval(() => {
+      try {
+        this.#save();
+      } catch (error) {
+        this.#options.onFault(error);
+      }
+    }, SAVE_INTERVAL_MS);
+  }
+
+  /** Saves the last changes. Throws a StoreError if that fails. */
+  stop(): void {
+    if (this.#ticker) clearInterval(this.#ticker);
+    this.#ticker = null;
+    this.#save();
+  }
+
+  /** What this node remembers of a peer's disk. */
+  of(node: NodeId): PeerDisk | undefined {
+    return this.#disks.get(node);
+  }
+
+  /** Returns a transport that also notes what this node reports about its disk. */
+  wrapTransport(transport: Outgoing): Outgoing {
+    return {
+      setPeers: (...peers) => transport.setPeers(...peers),
+      send: (messages) => {
+        this.#own = messages.reduce(markMessage, this.#own);
+        transport.send(messages);
+      },
+      sendDigests: (marks) => {
+        this.#own = marks.reduce(markApplied, this.#own);
+        transport.sendDigests(marks);
+      },
+    };
+  }
+
+  /** Notes what a peer's messages say about its disk. */
+  receive(messages: readonly Message[], from: Peer): void {
+    this.#remember(from, (mark) => messages.reduce(markMessage, mark));
+  }
+
+  receiveDigests(marks: readonly DigestMark[], from: Peer): void {
+    this.#remember(from, (mark) => marks.reduce(markApplied, mark));
+  }
+
+  /**
+   * Compares this node's disk with what a peer remembers of it. Returns a description of what is missing, or null.
+   */
+  describeLoss(
+    { node, remembers }: Pick<PeerIdentity, 'node' | 'remembers'>,
+    instance: string,
+  ): string | null {
+    if (remembers?.instance !== instance) return null;
+    const { mark } = remembers;
+    if (!hasForgotten(this.#own, mark)) return null;
+    return (
+      'its disk was set back in time, as by an old snapshot or copy: when it started it had entry ' +
+      `${this.#found.matched} and was in term ${this.#found.term}, and node ${node} remembers entry ` +
+      `${Math.max(mark.matched, mark.committed)} and term ${mark.term}`
+    );
+  }
+
+  #remember({ node, instance }: Peer, add: (mark: DiskMark) => DiskMark): void {
+    const known = this.#disks.get(node);
+    const before = known?.instance === instance ? known.mark : NO_MARK;
+    const mark = add(before);
+    if (mark === before) return;
+    this.#disks.set(node, { instance, mark });
+    this.#isSaved = false;
+  }
+
+  /** Keeps only members. A node that is added again starts with the leader's data. */
+  #save(): void {
+    if (this.#isSaved) return;
+    const { nodes } = this.#options.membership();
+    for (const node of this.#disks.keys()) if (!nodes.has(node)) this.#disks.delete(node);
+    // If the disk is full, the next interval tries again.
+    unlessFull(() => {
+      this.#options.log.savePeerDisks(this.#disks);
+      this.#isSaved = true;
+    }, undefined);
+  }
+}
+
+/** Applied entries are committed and on disk. */
+function markApplied(mark: DiskMark, { index }: DigestMark): DiskMark {
+  return markCommitted(mark, index);
+}

@@ -1,0 +1,273 @@
+import { isFull, type Store, type StoreError, type WriteResult } from '@metad/kv-store';
+import {
+  assert,
+  type Entry,
+  type InstallSnapshot,
+  onDiskBefore,
+  type Raft,
+  type Ready,
+} from '@metad/raft-core';
+import type { PeerTransport } from '../../peers/transport.ts';
+import { partsUpToMarks } from '../checks/digest-check.ts';
+import type { WriteTrace } from '../metrics/write-trace.ts';
+import { CommitNotices } from './commit-notices.ts';
+import type { Proposals } from './proposals.ts';
+import type { ReadBarriers } from './read-barriers.ts';
+import type { Storage } from './storage.ts';
+
+export interface DriverOptions {
+  readonly raft: Raft;
+  readonly store: Store;
+  readonly storage: Storage;
+  readonly transport: Pick<PeerTransport, 'send'>;
+  readonly sendSnapshot: (message: InstallSnapshot) => void;
+  readonly proposals: Proposals;
+  readonly barriers: ReadBarriers;
+  readonly trace: WriteTrace;
+  /** Runs `finish` and then a turn of the loop, unless the node has stopped. */
+  readonly resume: (finish: () => void) => void;
+  readonly fail: (error: unknown) => void;
+}
+
+/** The Ready that is being carried out. */
+interface Turn {
+  readonly ready: Ready;
+  /** Whether its entries are on disk and its messages are sent. */
+  isOnDisk: boolean;
+  /** How many of its committed entries are applied. */
+  applied: number;
+  /** Whether a thread applies the next entry. The core hands out the entries after it again. */
+  isHeldUp: boolean;
+}
+
+/** A step that waits for room on the disk. */
+interface Blocked {
+  readonly step: () => void;
+  readonly reason: string;
+}
+
+/**
+ * Carries out each Ready: sends, writes, applies, answers and advances the core, in the order that `Ready` demands.
+ * It does not wait for a sync: messages that arrive meanwhile are stepped and belong to the next Ready. A full disk
+ * is treated like a slow disk: the step that found no room is retried until it succeeds.
+ */
+export class Driver {
+  readonly #options: DriverOptions;
+  readonly #outgoing: CommitNotices;
+  #turn: Turn | null = null;
+  /** The step of the turn that found the disk full. */
+  #blocked: Blocked | null = null;
+  readonly #whenIdle: (() => void)[] = [];
+  /** The state to which a thread applies a large entry. */
+  #largeState: Store['state'] | null = null;
+  /** The large entry that found the disk full. */
+  #blockedLarge: Blocked | null = null;
+
+  constructor(options: DriverOptions) {
+    this.#options = options;
+    this.#outgoing = new CommitNotices((messages) => options.transport.send(messages));
+  }
+
+  /** Whether a large entry is being applied. Later committed entries wait for it. */
+  get isApplyingLarge(): boolean {
+    return this.#largeState === this.#options.store.state;
+  }
+
+  /** Starts to carry out `ready`. The core is advanced when all of it is done, which may be later. */
+  carryOut(ready: Ready): void {
+    this.#sendEarly(ready);
+    this.#options.trace.writing(ready.entries);
+    this.#turn = { ready, isOnDisk: false, applied: 0, isHeldUp: false };
+    this.#persist(this.#turn);
+  }
+
+  /** Why the disk has no room for the next step. null: nothing waits for room. */
+  get lackOfRoom(): string | null {
+    return (this.#blocked ?? this.#blockedLarge)?.reason ?? null;
+  }
+
+  /** Retries the steps that found the disk full. */
+  retry(): void {
+    const blocked = [this.#blocked, this.#blockedLarge];
+    this.#blocked = null;
+    this.#blockedLarge = null;
+    for (const one of blocked) one?.step();
+  }
+
+  #persist(turn: Turn): void {
+    const { storage, resume, fail } = this.#options;
+    const { ready } = turn;
+    const full = this.#attempt(() => this.#write(ready));
+    if (full !== null) {
+      // Half of the snapshot may be installed. Only a restart can find out what is there.
+      if (ready.snapshot !== null) throw full;
+      this.#blocked = { step: () => this.#persist(turn), reason: full.message };
+      return;
+    }
+    const isSyncing = ready.mustSync && ready.snapshot === null;
+    if (isSyncing) {
+      storage.sync().then(
+        () => resume(() => this.#finish(turn)),
+        (error: unknown) => fail(error),
+      );
+    }
+    this.#apply(turn, onDiskBefore(ready).length);
+    this.#noteReads(ready);
+    if (!isSyncing) this.#finish(turn);
+  }
+
+  /**
+   * Calls `action` when the core has no Ready out: now, or before the next Ready is taken. Also calls it when the
+   * driver stops.
+   */
+  whenIdle(action: () => void): void {
+    if (this.#turn === null) action();
+    else this.#whenIdle.push(action);
+  }
+
+  /**
+   * Finishes the current turn and blocks the thread until the disk has synced. Returns false if a full disk prevents
+   * that.
+   */
+  complete(): boolean {
+    this.retry();
+    if (this.#turn !== null && this.#blocked === null) {
+      this.#options.store.log.syncNow();
+      this.#finish(this.#turn);
+    }
+    return this.#turn === null;
+  }
+
+  /** Sends the commit index to the peers now, because a client of one of them waits for it. */
+  sendCommitIndex(): void {
+    this.#outgoing.flush();
+  }
+
+  stop(): void {
+    this.#outgoing.stop();
+    this.#turn = null;
+    this.#blocked = null;
+    this.#blockedLarge = null;
+    this.#runIdle();
+  }
+
+  #sendEarly({ early }: Ready): void {
+    const snapshots = early.filter((message) => message.type === 'installSnapshot');
+    for (const message of snapshots) this.#options.sendSnapshot(message);
+    const others = snapshots.length === 0 ? early : early.filter(({ type }) => type !== 'installSnapshot');
+    this.#outgoing.send(others);
+  }
+
+  /** Does what had to wait for the disk. Does nothing if that is done already. */
+  #finish(turn: Turn): void {
+    if (this.#turn !== turn || turn.isOnDisk) return;
+    turn.isOnDisk = true;
+    this.#options.trace.written(turn.ready.entries);
+    this.#outgoing.send(turn.ready.messages);
+    this.#advance(turn);
+  }
+
+  #advance(turn: Turn): void {
+    const { ready } = turn;
+    const full = this.#apply(turn, ready.committed.length);
+    if (full !== null) {
+      this.#blocked = { step: () => this.#advance(turn), reason: full.message };
+      return;
+    }
+    this.#turn = null;
+    this.#options.raft.advance(ready, ready.committed[turn.applied - 1]?.index ?? null);
+    this.#runIdle();
+  }
+
+  /** Returns the error if the disk is full, with nothing done. Returns null if `action` has succeeded. */
+  #attempt(action: () => void): StoreError | null {
+    try {
+      action();
+      return null;
+    } catch (error) {
+      if (isFull(error)) return error;
+      throw error;
+    }
+  }
+
+  #runIdle(): void {
+    for (const action of this.#whenIdle.splice(0)) action();
+  }
+
+  #noteReads({ reads, droppedReads }: Ready): void {
+    const { store, barriers } = this.#options;
+    for (const { id, index } of reads) barriers.confirm(id, index, store.state.applied.index);
+    for (const id of droppedReads) barriers.drop(id);
+  }
+
+  #write(ready: Ready): void {
+    const { storage, proposals, barriers } = this.#options;
+    const installed = storage.write(ready);
+    if (installed === null) return;
+    proposals.skip(installed.applied.index);
+    barriers.applied(installed.applied.index);
+  }
+
+  /**
+   * Applies the first `count` committed entries of the turn. It uses several transactions, so that one ends at each
+   * index where nodes compare their digests. It stops before a large entry, which a thread applies. Returns the error
+   * if the disk is full, else null.
+   */
+  #apply(turn: Turn, count: number): StoreError | null {
+    for (const part of partsUpToMarks(turn.ready.committed.slice(turn.applied, count))) {
+      if (turn.isHeldUp) return null;
+      const full = this.#attempt(() => this.#applyPart(turn, part));
+      if (full !== null) return full;
+    }
+    return null;
+  }
+
+  #applyPart(turn: Turn, entries: readonly Entry[]): void {
+    const { storage, trace } = this.#options;
+    trace.applying(entries);
+    const results = storage.apply(entries);
+    const applied = entries.slice(0, results.length);
+    trace.applied(applied);
+    this.#settle(applied, results);
+    turn.applied += applied.length;
+    const large = entries[results.length];
+    if (large === undefined) return;
+    turn.isHeldUp = true;
+    this.#applyLarge(large);
+  }
+
+  /** Meanwhile the node can lead, append and commit, but it applies nothing else. */
+  #applyLarge(entry: Entry): void {
+    const { raft, store, storage, trace, resume, fail } = this.#options;
+    const { state } = store;
+    this.#largeState = state;
+    const finish = (results: readonly WriteResult[]) => {
+      // A snapshot has replaced the state meanwhile, and contains the entry.
+      if (store.state !== state) return;
+      this.#largeState = null;
+      trace.applied([entry]);
+      this.#settle([entry], results);
+      raft.finishApplying(entry.index);
+    };
+    storage.applyLarge(entry).then(
+      (results) => this.whenIdle(() => resume(() => finish(results))),
+      (error: unknown) => {
+        if (store.state !== state) return;
+        if (isFull(error))
+          this.#blockedLarge = { step: () => this.#applyLarge(entry), reason: error.message };
+        else fail(error);
+      },
+    );
+  }
+
+  #settle(entries: readonly Entry[], results: readonly WriteResult[]): void {
+    const { store, proposals, barriers } = this.#options;
+    const { membership, applied } = store.state;
+    entries.forEach((entry, i) => {
+      const result = results[i];
+      assert(result !== undefined, 'every entry has a result');
+      proposals.settle(entry, result, membership.membership);
+    });
+    barriers.applied(applied.index);
+  }
+}

@@ -1,0 +1,197 @@
+import type { BarrierOutcome } from '@metad/metad-api';
+import {
+  compareLogId,
+  type LogId,
+  type NodeId,
+  type RaftPlace,
+  type RaftStatus,
+  ZERO_LOG_ID,
+} from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { addAgainAdvice } from '../../peers/handshake/repair-advice.ts';
+
+/** The state of a node, as the other parts of its process see it. */
+export interface NodeState {
+  readonly role: RaftStatus['role'];
+  readonly term: number;
+  readonly leader: NodeId | null;
+  /** Whether this node has passed a read barrier since its start. Before that it may lack committed entries. */
+  readonly caughtUp: boolean;
+  /**
+   * Whether this node serves the state that it had when it stopped, because it has found no leader since its start.
+   * Machines must be able to boot without a quorum.
+   */
+  readonly showsLastState: boolean;
+  /** Whether this node knows that it was removed from its cluster. It still listens, so that it can be added again. */
+  readonly isRemoved: boolean;
+  /** Why this empty node has no cluster yet, and what to do. null: it has one, or waits to be added. */
+  readonly waitsFor: string | null;
+  /** Why the disk has no room for the entries of the leader. null: it has room. */
+  readonly lackOfRoom: string | null;
+  /** Why this node takes no part in the cluster any more. null: it takes part. */
+  readonly quarantine: string | null;
+}
+
+export type StateListener = (state: NodeState, last: NodeState) => void;
+
+export interface StateTrackerOptions {
+  readonly initial: Pick<RaftPlace, 'role' | 'term' | 'leader'>;
+  /** Resolves once this node has applied everything that was committed before the call. */
+  readonly readBarrier: () => Promise<BarrierOutcome>;
+  /** How long a node that has started looks for a leader before it shows its last state, in ticks. 0 = no limit. */
+  readonly lastStateTicks: number;
+  /** Whether this node has any state to show. */
+  readonly hasState: () => boolean;
+  readonly logger: Logger;
+}
+
+/** Decides whether this node may serve reads, and reports each change of its state. */
+export class StateTracker {
+  readonly #options: StateTrackerOptions;
+  readonly #listeners = new Set<StateListener>();
+  readonly #removal = new Removal();
+  #current: NodeState;
+  /** Ticks without a leader, while this node has not caught up. */
+  #leaderlessTicks = 0;
+  #stopped = false;
+
+  constructor(options: StateTrackerOptions) {
+    const { role, term, leader } = options.initial;
+    this.#options = options;
+    this.#current = {
+      role,
+      term,
+      leader,
+      caughtUp: false,
+      showsLastState: false,
+      isRemoved: false,
+      waitsFor: null,
+      lackOfRoom: null,
+      quarantine: null,
+    };
+  }
+
+  get current(): NodeState {
+    return this.#current;
+  }
+
+  /** Calls `listener` after each change. */
+  listen(listener: StateListener): void {
+    this.#listeners.add(listener);
+  }
+
+  start(): void {
+    void this.#catchUp();
+  }
+
+  /** Keeps the last state readable, except that this node leads no more. Listeners are not called. */
+  stop(): void {
+    this.#stopped = true;
+    if (this.#current.role === 'leader') this.#current = { ...this.#current, role: 'follower', leader: null };
+  }
+
+  tick(): void {
+    const { lastStateTicks, hasState } = this.#options;
+    const { caughtUp, leader } = this.#current;
+    if (caughtUp) return;
+    this.#leaderlessTicks = leader === null ? this.#leaderlessTicks + 1 : 0;
+    const isTooLong = lastStateTicks > 0 && this.#leaderlessTicks === lastStateTicks;
+    if (isTooLong && hasState()) this.#change({ showsLastState: true });
+  }
+
+  /** Called after each turn of the loop. */
+  update(place: RaftPlace, lackOfRoom: string | null): void {
+    const { role, term, leader } = place;
+    const isRemoved = this.#removal.isIn(place);
+    const caughtUp = this.#current.caughtUp && !isRemoved;
+    this.#change({ role, term, leader, isRemoved, lackOfRoom, caughtUp });
+  }
+
+  /** See {@link Removal.learn}. */
+  learnRemoval(without: LogId): void {
+    this.#removal.learn(without);
+  }
+
+  /** See {@link NodeState.waitsFor}. */
+  waitFor(reason: string | null): void {
+    this.#change({ waitsFor: reason });
+  }
+
+  quarantine(reason: string): void {
+    this.#change({ leader: null, caughtUp: false, showsLastState: false, quarantine: reason });
+  }
+
+  #change(change: Partial<NodeState>): void {
+    const last = this.#current;
+    const next = { ...last, ...change };
+    if (isSameState(last, next)) return;
+    this.#current = next;
+    this.#log(next, last);
+    for (const listener of this.#listeners) listener(next, last);
+    // A node that is added again has missed entries in between.
+    if (last.caughtUp && !next.caughtUp) void this.#catchUp();
+  }
+
+  #log(next: NodeState, last: NodeState): void {
+    const { role, term, leader, caughtUp } = next;
+    const level = next.lackOfRoom !== null && last.lackOfRoom === null ? 'warn' : 'info';
+    this.#options.logger[level]({ role, term, leader, caughtUp }, describeChange(last, next));
+  }
+
+  /** This node can't know what it lacks until a read barrier has succeeded. */
+  async #catchUp(): Promise<void> {
+    while (!this.#stopped && !this.#current.caughtUp) {
+      const barrier = await this.#options.readBarrier();
+      if (barrier.type === 'ready' && !this.#stopped) this.#change({ caughtUp: true, showsLastState: false });
+    }
+  }
+}
+
+function isSameState(one: NodeState, other: NodeState): boolean {
+  return (Object.keys(one) as (keyof NodeState)[]).every((key) => one[key] === other[key]);
+}
+
+/** The log line for a change. */
+function describeChange(last: NodeState, next: NodeState): string {
+  if (next.quarantine !== null) return 'takes no part in the cluster any more';
+  if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node has a cluster now';
+  if (next.lackOfRoom !== null && last.lackOfRoom === null) return `falls behind: ${next.lackOfRoom}`;
+  if (next.lackOfRoom === null && last.lackOfRoom !== null) return 'the disk has room again';
+  if (last.isRemoved !== next.isRemoved)
+    return next.isRemoved ? 'removed from the cluster' : 'a member again';
+  if (last.leader !== next.leader) return next.leader === null ? 'no leader' : `node ${next.leader} leads`;
+  if (last.caughtUp !== next.caughtUp) return 'caught up: serving reads';
+  if (next.showsLastState && !last.showsLastState) return 'no leader since the start: serving the last state';
+  return `${next.role} in term ${next.term}`;
+}
+
+/** The message for clients of a removed node. */
+export const REMOVED = 'this node was removed from its cluster: ask another one';
+
+/** The message for the operator of a removed node. */
+export function removalMessage(node: NodeId): string {
+  return (
+    'this node was removed from its cluster, or its id was given to another data directory: stop it; or, ' +
+    addAgainAdvice(node)
+  );
+}
+
+/**
+ * Finds out whether this node was removed from its cluster. Its own log can't tell: it may lack the entry that removed
+ * the node, and a new node reads old memberships without itself. So a member must have refused this node, by a
+ * committed membership that is not older than the one that this node knows. A leader that sends messages has added the
+ * node again. Silence never means a removal: the node may be behind a partition.
+ */
+export class Removal {
+  #without: LogId = ZERO_LOG_ID;
+
+  /** A member has refused this node, by the committed membership at `without`, which does not contain it. */
+  learn(without: LogId): void {
+    if (compareLogId(without, this.#without) > 0) this.#without = without;
+  }
+
+  isIn({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
+    if (this.#without.index === 0 || leader !== null) return false;
+    return compareLogId(this.#without, committedMembership.logId) >= 0;
+  }
+}

@@ -1,0 +1,420 @@
+import { type AppliedBatch, FIRST_COMMANDS, type Store, type Version } from '@metad/kv-store';
+import type { BarrierOutcome } from '@metad/metad-api';
+import {
+  FirstElection,
+  type InstallSnapshot,
+  type LogId,
+  type LogIndex,
+  type Membership,
+  type MembershipChange,
+  type MembershipResult,
+  type Message,
+  type NodeId,
+  type ProposeResult,
+  Raft,
+  type RaftConfig,
+  type RaftStatus,
+  voters,
+} from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { PeerTransport } from '../../peers/transport.ts';
+import type { CallOutcome } from '../../peers/wire/call.ts';
+import type { DiskAccess } from '../disk/disk-watch.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import { Driver } from './driver.ts';
+import { PeerList, QuorumContact } from './members.ts';
+import { type NodeState, REMOVED, type StateListener, StateTracker } from './node-state.ts';
+import { Proposals, refusalOf } from './proposals.ts';
+import { ReadBarriers } from './read-barriers.ts';
+import { StatusWatches } from './status-watches.ts';
+import { Storage } from './storage.ts';
+import { TurnLoop } from './turn-loop.ts';
+
+export interface NodeOptions {
+  readonly store: Store;
+  readonly raft: RaftConfig;
+  readonly transport: Pick<PeerTransport, 'send' | 'setPeers'>;
+  /** Starts to send a snapshot to a peer. `reportSnapshot` must be called once with the result, later. */
+  readonly sendSnapshot: (message: InstallSnapshot) => void;
+  readonly metrics: ConsensusMetrics;
+  readonly logger: Logger;
+  /** Length of one tick. Ticks that a stalled event loop misses are not made up for. */
+  readonly tickMs: number;
+  /** How long a write or a read may wait for a quorum, in ticks. */
+  readonly patienceTicks: number;
+  /** See {@link StateTrackerOptions.lastStateTicks}. */
+  readonly lastStateTicks: number;
+  /** More calls than this are refused as `overloaded`. */
+  readonly maxInflightProposals: number;
+  /** Called after a broken invariant or a disk failure. The node has stopped, and the process must end. */
+  readonly onFault: (error: unknown) => void;
+  readonly disk: DiskAccess;
+}
+
+/** A long backlog takes several turns, so that the thread can do its other work in between. */
+const MAX_TURN_MS = 20;
+
+/**
+ * The consensus loop. Ticks, messages, proposals and reads go into one `Raft`. Each turn carries out what it makes
+ * ready: persist, send, apply, answer, advance. Inputs that arrive while the disk syncs are handled together in the
+ * next turn: that is the group commit.
+ */
+export class Node {
+  readonly contact = new QuorumContact();
+  readonly #options: NodeOptions;
+  readonly #raft: Raft;
+  readonly #proposals = new Proposals();
+  readonly #barriers: ReadBarriers;
+  readonly #storage: Storage;
+  readonly #watches = new StatusWatches();
+  #firstElection: FirstElection;
+  readonly #state: StateTracker;
+  readonly #peers: PeerList;
+  readonly #membershipListeners = new Set<() => void>();
+  readonly #driver: Driver;
+  readonly #loop = new TurnLoop(
+    () => this.#runTurn(),
+    (error) => this.fail(error),
+  );
+  #tick = 0;
+  #ticker: NodeJS.Timeout | null = null;
+
+  constructor(options: NodeOptions) {
+    this.#options = options;
+    this.#raft = new Raft(options.raft, options.store.initialState(), options.store.log);
+    this.#firstElection = new FirstElection(options.raft.id, options.raft.electionTimeoutTicks);
+    this.#peers = new PeerList(options.transport);
+    this.#storage = new Storage(options.store, options.metrics, options.disk);
+    this.#barriers = new ReadBarriers((id) => this.#raft.readIndex(id));
+    this.#driver = new Driver({
+      ...options,
+      raft: this.#raft,
+      storage: this.#storage,
+      proposals: this.#proposals,
+      barriers: this.#barriers,
+      trace: options.metrics.writeTrace,
+      resume: (finish) => this.#loop.enterAndRun(finish),
+      fail: (error) => this.fail(error),
+    });
+    this.#state = new StateTracker({
+      initial: this.#raft.place(),
+      readBarrier: () => this.#barrier(),
+      lastStateTicks: options.lastStateTicks,
+      hasState: () => this.version > 0,
+      logger: options.logger,
+    });
+    this.#state.listen(({ leader }, last) => {
+      if (leader !== last.leader) this.#leaderChanged(leader);
+    });
+  }
+
+  get id(): NodeId {
+    return this.#options.raft.id;
+  }
+
+  get state(): NodeState {
+    return this.#state.current;
+  }
+
+  /** Whether the node has ended, by a request or a fault. */
+  get isStopped(): boolean {
+    return this.#loop.isStopped;
+  }
+
+  /** Number of calls that wait for their entries to be applied. */
+  get inFlight(): number {
+    return this.#proposals.size;
+  }
+
+  /** The version of the state that this node has applied. */
+  get version(): Version {
+    return this.#options.store.state.version;
+  }
+
+  /** See `StateMachine.hasRequest` of kv-store. */
+  hasRequest(idempotencyKey: string, now: number): boolean {
+    return this.#options.store.state.hasRequest(idempotencyKey, now);
+  }
+
+  /** A batch that makes every waiter read again. */
+  resetBatch(): AppliedBatch {
+    const { applied, version } = this.#options.store.state;
+    return { applied, version, changes: [{ type: 'reset', version }] };
+  }
+
+  status(): RaftStatus {
+    return this.#raft.status();
+  }
+
+  /** The host names in the members' addresses, in lower case. */
+  get memberHosts(): ReadonlySet<string> {
+    return this.#peers.hosts;
+  }
+
+  start(): void {
+    this.#ticker = setInterval(() => this.#onTick(), this.#options.tickMs);
+    this.#loop.schedule();
+    this.#campaignIfAlone();
+    this.#state.start();
+  }
+
+  /**
+   * Writes the first entries of a new cluster, as all its other voters do. Does nothing if a leader has already sent
+   * entries.
+   */
+  bootstrap(membership: Membership): void {
+    this.#loop.enter(() => {
+      if (this.#raft.status().lastLog.index === 0) this.#raft.bootstrap(membership, FIRST_COMMANDS);
+    });
+    const { id, electionTimeoutTicks } = this.#options.raft;
+    this.#firstElection = new FirstElection(id, electionTimeoutTicks);
+    this.#campaignIfAlone();
+  }
+
+  /** See {@link NodeState.waitsFor}. */
+  waitFor(reason: string | null): void {
+    this.#state.waitFor(reason);
+  }
+
+  /** A lone voter need not wait for an election timeout. */
+  #campaignIfAlone(): void {
+    const isAlone = voters(this.#raft.place().membership.membership).size === 1;
+    if (isAlone) this.#loop.enter(() => this.#raft.campaign());
+  }
+
+  /** Ends the loop. Open calls are answered as unknown. The store stays open, and its owner closes it. */
+  stop(): void {
+    if (this.isStopped) return;
+    this.#loop.stop();
+    if (this.#ticker) clearInterval(this.#ticker);
+    this.#driver.stop();
+    this.#state.stop();
+    this.#proposals.abandon();
+    this.#barriers.abandon();
+    this.#watches.abandon();
+  }
+
+  /**
+   * Ends the loop and refuses all reads, because this node's state can't be trusted. `reason` completes "this node is
+   * …".
+   */
+  quarantine(reason: string): void {
+    this.stop();
+    this.#state.quarantine(reason);
+  }
+
+  /** Calls `listener` with each applied batch, in log order, once reads see it. */
+  onApplied(listener: (batch: AppliedBatch) => void): void {
+    this.#storage.onApplied(listener);
+  }
+
+  /** Calls `listener` after each change of the node's state. */
+  onState(listener: StateListener): void {
+    this.#state.listen(listener);
+  }
+
+  /** Calls `listener` after each change of the membership. */
+  onMembership(listener: () => void): void {
+    this.#membershipListeners.add(listener);
+  }
+
+  /** Steps messages, up to the first one that no correct node can have sent. Returns what is wrong with it, or null. */
+  receive(messages: readonly Message[]): string | null {
+    let problem: string | null = null;
+    this.#loop.enter(() => {
+      for (const message of messages) {
+        problem = this.#raft.findImpossible(message);
+        if (problem !== null) return;
+        this.#take(message);
+      }
+    });
+    return problem;
+  }
+
+  /**
+   * Steps the message of a snapshot that was received completely. On return the snapshot is installed, or never will
+   * be.
+   */
+  installSnapshot(message: InstallSnapshot): void {
+    this.#loop.enterAndRun(() => {
+      if (this.#driver.complete() && this.#raft.findImpossible(message) === null) this.#take(message);
+    });
+  }
+
+  /** Reports how sending a snapshot ended: `sent` once the peer has stepped its message. */
+  reportSnapshot(peer: NodeId, result: 'sent' | 'failed'): void {
+    this.#loop.enter(() => this.#raft.reportSnapshot(peer, result));
+  }
+
+  /**
+   * Removes the log's entries up to `upTo`, but only those whose effects are on disk in the state. Resolves when that
+   * is done, or the node has stopped. It waits for the write that is under way, so that a disk that hangs does not
+   * block the thread.
+   */
+  compactLog(upTo: LogIndex): Promise<void> {
+    return new Promise((resolve) => {
+      this.#driver.whenIdle(() => {
+        this.#loop.enter(() => this.#raft.compacted(this.#options.store.compact(upTo)));
+        resolve();
+      });
+    });
+  }
+
+  #take(message: Message): void {
+    this.contact.observe(message);
+    this.#raft.step(message);
+  }
+
+  /** A member has refused this node, because the committed membership at `without` does not contain it. */
+  reportNotMember(without: LogId): void {
+    this.#loop.enter(() => this.#state.learnRemoval(without));
+  }
+
+  reportUnreachable(peer: NodeId): void {
+    this.#loop.enter(() => this.#raft.reportUnreachable(peer));
+  }
+
+  /** Appends a command, if this node is the leader. The outcome is `done` when the command is applied here. */
+  propose(command: Uint8Array): Promise<CallOutcome> {
+    const { metrics, patienceTicks } = this.#options;
+    const started = performance.now();
+    const append = () => {
+      const result = this.#raft.propose(command);
+      if (result.type === 'appended') metrics.writeTrace.proposed(command, result.logId);
+      return result;
+    };
+    const outcome = this.#append(append, 'entry', patienceTicks);
+    void outcome.then(({ type }) => {
+      if (type === 'done') metrics.commitSeconds.observe((performance.now() - started) / 1000);
+    });
+    return outcome;
+  }
+
+  /** Sends the commit index to the other nodes now, because a client of one of them waits for it. */
+  sendCommitIndex(): void {
+    this.#driver.sendCommitIndex();
+  }
+
+  /**
+   * Starts a membership change, if this node is the leader. The outcome is `done` when its last entry is applied
+   * here.
+   */
+  changeMembership(change: MembershipChange, patienceTicks: number): Promise<CallOutcome> {
+    return this.#append(() => this.#raft.proposeMembership(change), 'uniformMembership', patienceTicks);
+  }
+
+  /**
+   * Transfers the leadership to `to`, or to the most up-to-date voter (null). `transferred` once another node leads.
+   */
+  async transferLeadership(
+    to: NodeId | null,
+  ): Promise<'transferred' | 'notLeader' | 'noTarget' | 'timedOut' | 'stopping'> {
+    const result = this.#loop.enter(() => this.#raft.transferLeadership(to));
+    if (result === undefined) return 'stopping';
+    if (result.type !== 'started') return result.type;
+    // The core gives up after this time.
+    const { electionTimeoutTicks } = this.#options.raft;
+    const moved = await this.until(
+      ({ leader }) => leader !== null && leader !== this.id,
+      electionTimeoutTicks,
+    );
+    return moved ? 'transferred' : 'timedOut';
+  }
+
+  /** Resolves to `ready` once this node has applied everything that was committed on any node before the call. */
+  readBarrier(): Promise<BarrierOutcome> {
+    if (this.isStopped) return unavailable(`this node is ${this.state.quarantine ?? 'stopping'}`);
+    return this.state.isRemoved ? unavailable(REMOVED) : this.#barrier();
+  }
+
+  #barrier(): Promise<BarrierOutcome> {
+    const barrier = this.#barriers.request(this.#tick + this.#options.patienceTicks);
+    this.#loop.schedule();
+    return barrier;
+  }
+
+  /**
+   * Resolves to true after the first turn at whose end `holds` returns true. Resolves to false after `ticks`, or when
+   * the node stops. Never resolves before the next turn, so that a caller in a loop can't block the event loop.
+   */
+  until(holds: (status: RaftStatus) => boolean, ticks: number): Promise<boolean> {
+    if (this.isStopped) return Promise.resolve(false);
+    const held = this.#watches.until(holds, this.#tick + ticks);
+    this.#loop.schedule();
+    return held;
+  }
+
+  /** Resolves to true once the entry at `index` is applied on this node, or to false after `patienceTicks`. */
+  appliedHere(index: LogIndex): Promise<boolean> {
+    return this.until((status) => status.applied >= index, this.#options.patienceTicks);
+  }
+
+  #append(
+    append: () => ProposeResult | MembershipResult,
+    awaits: 'entry' | 'uniformMembership',
+    patienceTicks: number,
+  ): Promise<CallOutcome> {
+    if (this.isStopped) return Promise.resolve({ type: 'refused', error: { type: 'stopping' } });
+    if (this.#proposals.size >= this.#options.maxInflightProposals) {
+      return Promise.resolve({ type: 'refused', error: { type: 'overloaded' } });
+    }
+    const result = this.#loop.enter(append);
+    if (result === undefined) return Promise.resolve({ type: 'unknown', message: 'this node has failed' });
+    if (result.type !== 'appended') return Promise.resolve({ type: 'refused', error: refusalOf(result) });
+    return this.#proposals.track({ logId: result.logId, awaits, deadlineTick: this.#tick + patienceTicks });
+  }
+
+  #onTick(): void {
+    this.#tick += 1;
+    this.#loop.enter(() => {
+      this.#driver.retry();
+      this.#raft.tick();
+      if (this.#firstElection.isDue(this.#raft.place())) this.#raft.campaign();
+      // While a large entry is being applied, calls wait for this node and not for a quorum. They don't expire.
+      if (!this.#driver.isApplyingLarge) {
+        this.#proposals.expire(this.#tick);
+        this.#barriers.tick(this.#tick);
+      }
+      this.#state.tick();
+    });
+  }
+
+  #runTurn(): void {
+    this.#barriers.flush();
+    const started = performance.now();
+    while (this.#raft.hasReady()) {
+      this.#driver.carryOut(this.#raft.ready());
+      if (performance.now() - started < MAX_TURN_MS) continue;
+      this.#loop.schedule();
+      break;
+    }
+    this.#observe();
+  }
+
+  /** Reports what the last turn has changed. */
+  #observe(): void {
+    const place = this.#raft.place();
+    if (this.#peers.follow(place)) for (const listener of this.#membershipListeners) listener();
+    this.#state.update(place, this.#driver.lackOfRoom);
+    if (this.#watches.size > 0) this.#watches.check(this.#raft.status(), this.#tick);
+  }
+
+  #leaderChanged(leader: NodeId | null): void {
+    this.contact.clear();
+    if (leader === null) return;
+    this.#options.metrics.leaderChanges.inc();
+    // Reads that found no leader ask again now.
+    this.#loop.enter(() => this.#barriers.tick(this.#tick));
+  }
+
+  /** Stops the node and reports the fault. */
+  fail(error: unknown): void {
+    if (this.isStopped) return;
+    this.stop();
+    this.#options.onFault(error);
+  }
+}
+
+function unavailable(message: string): Promise<BarrierOutcome> {
+  return Promise.resolve({ type: 'unavailable', message });
+}

@@ -1,0 +1,166 @@
+import type { WriteResult } from '@metad/kv-store';
+import {
+  assert,
+  type Entry,
+  type LogId,
+  type LogIndex,
+  type Membership,
+  type MembershipResult,
+  type NodeId,
+  type ProposeResult,
+  unreachable,
+} from '@metad/raft-core';
+import type { CallError, CallOutcome } from '../../peers/wire/call.ts';
+
+interface Pending {
+  /**
+   * The entry that was appended for the call. If another term's entry is applied at its index, this one never will
+   * be.
+   */
+  readonly logId: LogId;
+  /** A membership change is done when the first config that is not joint is applied, at or after `logId`. */
+  readonly awaits: 'entry' | 'uniformMembership';
+  readonly deadlineTick: number;
+  readonly resolve: (outcome: CallOutcome) => void;
+}
+
+/**
+ * The calls whose entries are in the log but not applied yet. Each call ends exactly once: `done`, definitely
+ * refused, or `unknown` after a timeout or when the node stops.
+ */
+export class Proposals {
+  readonly #entries = new Map<number, Pending>();
+  readonly #changes: Pending[] = [];
+
+  get size(): number {
+    return this.#entries.size + this.#changes.length;
+  }
+
+  /** Resolves when the entry is applied here. For a membership change: when the whole change is applied. */
+  track(options: Omit<Pending, 'resolve'>): Promise<CallOutcome> {
+    return new Promise((resolve) => {
+      const pending = { ...options, resolve };
+      if (options.awaits === 'uniformMembership') {
+        this.#changes.push(pending);
+        return;
+      }
+      const replaced = this.#entries.get(options.logId.index);
+      if (replaced) {
+        // The entry is overwritten in this log, but another node may still have it and commit it.
+        replaced.resolve(unknown('this node lost the leadership before a quorum confirmed the entry'));
+        // Inserted again, so that the map stays ordered by deadline.
+        this.#entries.delete(options.logId.index);
+      }
+      this.#entries.set(options.logId.index, pending);
+    });
+  }
+
+  /** Called for each entry in order, after the state machine has applied it. */
+  settle(entry: Entry, result: WriteResult, membership: Membership): void {
+    const pending = this.#entries.get(entry.index);
+    if (pending) {
+      this.#entries.delete(entry.index);
+      pending.resolve(pending.logId.term === entry.term ? done(entry, result, membership) : superseded());
+    }
+    if (this.#changes.length > 0) this.#settleChanges(entry, result);
+  }
+
+  #settleChanges(entry: Entry, result: WriteResult): void {
+    for (const pending of [...this.#changes]) {
+      if (entry.index < pending.logId.index) continue;
+      if (entry.index === pending.logId.index && entry.term !== pending.logId.term) {
+        this.#endChange(pending, superseded());
+      } else if (entry.payload.type === 'membership' && entry.payload.membership.configs.length === 1) {
+        this.#endChange(pending, done(entry, result, entry.payload.membership));
+      }
+    }
+  }
+
+  #endChange(pending: Pending, outcome: CallOutcome): void {
+    const at = this.#changes.indexOf(pending);
+    assert(at >= 0, 'a membership change ends once');
+    this.#changes.splice(at, 1);
+    pending.resolve(outcome);
+  }
+
+  /** Called when a snapshot has replaced the log up to `upTo`. The results of those entries are not known here. */
+  skip(upTo: LogIndex): void {
+    for (const [index, pending] of this.#entries) {
+      if (index > upTo) continue;
+      this.#entries.delete(index);
+      pending.resolve(unknown('this node received a snapshot instead of the log entry'));
+    }
+    for (const pending of [...this.#changes]) {
+      if (pending.logId.index <= upTo)
+        this.#endChange(pending, unknown('this node received a snapshot instead of the log entry'));
+    }
+  }
+
+  /** Ends the calls whose deadline has passed. Their entries may still be committed later. */
+  expire(tick: number): void {
+    for (const [index, pending] of this.#entries) {
+      if (pending.deadlineTick > tick) break; // the map is ordered by deadline
+      this.#entries.delete(index);
+      pending.resolve(unknown('no quorum confirmed the entry in time'));
+    }
+    for (const pending of [...this.#changes]) {
+      if (pending.deadlineTick <= tick)
+        this.#endChange(pending, unknown('no quorum confirmed the entry in time'));
+    }
+  }
+
+  /** Ends all open calls, because the node stops. */
+  abandon(): void {
+    for (const pending of [...this.#entries.values(), ...this.#changes]) {
+      pending.resolve(unknown('this node stopped before a quorum confirmed the entry'));
+    }
+    this.#entries.clear();
+    this.#changes.length = 0;
+  }
+}
+
+function done(entry: Entry, result: WriteResult, membership: Membership): CallOutcome {
+  const { term, leader, index } = entry;
+  return { type: 'done', logId: { term, leader, index }, result, membership };
+}
+
+/** Another term's entry was committed at this index, so the call definitely has no effect. */
+function superseded(): CallOutcome {
+  return { type: 'refused', error: { type: 'forwardToLeader', leader: null } };
+}
+
+function unknown(message: string): CallOutcome {
+  return { type: 'unknown', message };
+}
+
+/** Converts a refusal of the core to the error of a call. */
+export function refusalOf(
+  result: Exclude<ProposeResult | MembershipResult, { type: 'appended' }>,
+): CallError {
+  switch (result.type) {
+    case 'notLeader':
+      return { type: 'forwardToLeader', leader: result.leader };
+    // The leadership is about to move. A retry finds the new leader.
+    case 'transferring':
+      return { type: 'forwardToLeader', leader: null };
+    case 'learnerBehind':
+      return { type: 'unreachable', message: `node ${result.node} does not catch up with the log` };
+    case 'votersSilent':
+      return { type: 'unreachable', message: silentVoters(result.nodes) };
+    case 'overloaded':
+    case 'inProgress':
+    case 'emptyMembership':
+    case 'learnerNotFound':
+    case 'conflict':
+      return result;
+    default:
+      return unreachable(result);
+  }
+}
+
+/** The message for a new set of voters that needs nodes which don't answer. */
+function silentVoters(nodes: readonly NodeId[]): string {
+  const [verb, them] = nodes.length === 1 ? ['does', 'it'] : ['do', 'them'];
+  const names = nodes.map((node) => `node ${node}`).join(', ');
+  return `${names} ${verb} not answer the leader, and the new voters have no majority without ${them}: start ${them} first, or choose other voters`;
+}

@@ -1,0 +1,123 @@
+import { setTimeout } from 'node:timers/promises';
+import type { FoundingProposal, NodeIdentity } from '@metad/kv-store';
+import type { NodeId } from '@metad/raft-core';
+import type { FoundingView } from '../../peers/handshake/founding-view.ts';
+import type { IdentifyOutcome } from '../../peers/transport.ts';
+import { Founding, type Sight } from './founding.ts';
+
+const IDENTIFY_TIMEOUT_MS = 2_000;
+/** Pause between two looks at the members. Each look without news adds this much, up to the maximum. */
+const PAUSE_MS = 25;
+const MAX_PAUSE_MS = 1_000;
+/** Missing members are reported only after this time, because all members may be starting at the same moment. */
+const SILENT_START_MS = 2_000;
+
+export interface FoundingLoopOptions {
+  readonly identity: NodeIdentity;
+  /** `HOST:PORT` by node id, including this node. */
+  readonly members: ReadonlyMap<NodeId, string>;
+  /** Whether a new cluster may be founded without another confirmation by the operator. */
+  readonly isAllowed: boolean;
+  readonly newClusterId: () => string;
+  readonly identify: (addr: string, timeoutMs: number) => Promise<IdentifyOutcome>;
+  /** Whether this node still has no cluster. A member may have added it meanwhile. */
+  readonly isEmpty: () => boolean;
+  /** Saves the proposal on disk. */
+  readonly agree: (proposal: FoundingProposal) => void;
+  readonly found: (proposal: FoundingProposal) => void;
+  /** Reports what this node waits for, for the log and `/ready`. null: nothing any more. */
+  readonly onWait: (reason: string | null) => void;
+}
+
+/**
+ * Founds a cluster with the other members of `--initial_cluster`, unless one of them already has a cluster. The rules
+ * are in {@link Founding}.
+ */
+export class FoundingLoop {
+  readonly #options: FoundingLoopOptions;
+  readonly #founding: Founding;
+  readonly #abort = new AbortController();
+  #reason: string | null = null;
+  #looksWithoutNews = 0;
+
+  constructor(options: FoundingLoopOptions) {
+    const { identity, members, isAllowed, newClusterId } = options;
+    const { node, instance, proposal = null } = identity;
+    this.#options = options;
+    this.#founding = new Founding({ node, instance, members, isAllowed, proposal, newClusterId });
+  }
+
+  /** What the other members see of this node. */
+  get view(): FoundingView {
+    return this.#founding.view;
+  }
+
+  start(): void {
+    void this.#run();
+  }
+
+  stop(): void {
+    this.#abort.abort();
+  }
+
+  /** See {@link Founding.allow}. */
+  allow(without: readonly NodeId[]): string | null {
+    this.#looksWithoutNews = 0;
+    return this.#founding.allow(without);
+  }
+
+  async #run(): Promise<void> {
+    const { isEmpty, onWait } = this.#options;
+    const began = performance.now();
+    while (isEmpty()) {
+      const sights = await this.#look();
+      if (this.#abort.signal.aborted) return;
+      // A member may have added this node meanwhile.
+      if (!isEmpty()) break;
+      const reason = this.#takeStep(sights);
+      if (reason === null) continue;
+      if (performance.now() - began > SILENT_START_MS) onWait(reason);
+      await this.#pause(reason);
+    }
+    onWait(null);
+  }
+
+  /** Carries out the next step. Returns null, or the reason why the node must wait. */
+  #takeStep(sights: ReadonlyMap<NodeId, Sight>): string | null {
+    const step = this.#founding.decide(sights);
+    if (step.type === 'wait') return step.reason;
+    if (step.type === 'found') {
+      this.#options.found(step.proposal);
+      return null;
+    }
+    this.#options.agree(step.proposal);
+    this.#founding.agreed(step.proposal);
+    this.#looksWithoutNews = 0;
+    return null;
+  }
+
+  async #look(): Promise<ReadonlyMap<NodeId, Sight>> {
+    const { members, identity, identify } = this.#options;
+    const others = [...members].filter(([node]) => node !== identity.node);
+    const look = async ([node, addr]: readonly [NodeId, string]) =>
+      [node, sightOf(await identify(addr, IDENTIFY_TIMEOUT_MS))] as const;
+    return new Map(await Promise.all(others.map(look)));
+  }
+
+  /** Ends early if the loop is stopped. */
+  async #pause(reason: string): Promise<void> {
+    this.#looksWithoutNews = reason === this.#reason ? this.#looksWithoutNews + 1 : 1;
+    this.#reason = reason;
+    const { signal } = this.#abort;
+    const pauseMs = Math.min(MAX_PAUSE_MS, PAUSE_MS * this.#looksWithoutNews);
+    await setTimeout(pauseMs, undefined, { signal }).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    });
+  }
+}
+
+function sightOf(outcome: IdentifyOutcome): Sight {
+  if (outcome.type === 'failed') return { type: 'silent', reason: outcome.reason };
+  const { node, instance, cluster, founding = null } = outcome.identity;
+  return { type: 'answered', node, instance, cluster, founding };
+}

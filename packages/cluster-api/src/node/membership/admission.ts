@@ -1,0 +1,57 @@
+import type { NodeIdentity } from '@metad/kv-store';
+import { compareLogId, type LogId, type RaftStatus } from '@metad/raft-core';
+import { isExpectedInstance } from '../../peers/handshake/handshake.ts';
+import type { Admission, PeerIdentity } from '../../peers/handshake/peer-identity.ts';
+import { addAdvice, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
+
+export type KnownMemberships = Pick<RaftStatus, 'membership' | 'committedMembership'>;
+
+/**
+ * Decides whether this node accepts a connection with a peer. Refuses nodes of another cluster, removed nodes, and members
+ * with another data directory than the membership says. Admits a peer that knows a later membership: this node may not know
+ * yet that the peer was added, or that it has a new data directory.
+ */
+export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMemberships): Admission {
+  if (peer.node === self.node)
+    return refuse(
+      `two nodes have the id ${self.node}; start the newer one with another --id and its own data directory`,
+    );
+  const { logId, membership } = known.membership;
+  // A node that is being removed is still a member until its removal is committed.
+  const record = membership.nodes.get(peer.node) ?? known.committedMembership.membership.nodes.get(peer.node);
+  if (!isExpectedInstance(peer, { instance: record?.instance, membership: logId })) {
+    return refuse(
+      `node ${peer.node} has another data directory than the one that joined this cluster: ${replaceAdvice(peer.node)}`,
+      membershipWithout(self, peer, known),
+    );
+  }
+  if (self.cluster !== null && peer.cluster !== null && self.cluster !== peer.cluster) {
+    return refuse(
+      `node ${peer.node} belongs to another cluster; correct the address that it uses for this node, ` +
+        `or, to move it to this cluster, ${addAdvice(peer.node)}`,
+    );
+  }
+  if (record || compareLogId(peer.membership, logId) > 0) return { type: 'admitted' };
+  if (peer.cluster === null)
+    return refuse(`node ${peer.node} is not a member of this cluster yet; add it with metadctl member add`);
+  return refuse(
+    `node ${peer.node} is not a member of this cluster, or was removed; to add it, ${addAdvice(peer.node)}`,
+    membershipWithout(self, peer, known),
+  );
+}
+
+/** Returns the committed membership that proves the removal of a peer, or null when this node knows none. */
+function membershipWithout(
+  self: NodeIdentity,
+  peer: PeerIdentity,
+  { committedMembership: { logId, membership } }: KnownMemberships,
+): LogId | null {
+  if (self.cluster === null || self.cluster !== peer.cluster) return null;
+  const record = membership.nodes.get(peer.node);
+  const isMember = record !== undefined && (record.instance ?? peer.instance) === peer.instance;
+  return isMember ? null : logId;
+}
+
+function refuse(reason: string, without: LogId | null = null): Admission {
+  return { type: 'refused', reason, without };
+}

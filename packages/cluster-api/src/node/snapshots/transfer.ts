@@ -1,0 +1,241 @@
+import { markHandled, type SnapshotReader } from '@metad/kv-store';
+import type { InstallSnapshot } from '@metad/raft-core';
+import type { SnapshotChannel } from '../../peers/transport.ts';
+import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
+import type { SnapshotLimits } from './limits.ts';
+
+export type TransferOutcome =
+  /** The peer has stepped the message. */
+  | { readonly type: 'sent' }
+  /** The connection is closed. A later transfer of the same snapshot continues where this one ended. */
+  | { readonly type: 'broken' }
+  /** The peer has refused the snapshot: it has no room, or the data does not match the offer. */
+  | { readonly type: 'refused'; readonly reason: string }
+  | { readonly type: 'failed'; readonly reason: string };
+
+export interface TransferOptions {
+  /** Unique among the transfers of this process. */
+  readonly id: number;
+  readonly reader: SnapshotReader;
+  readonly channel: SnapshotChannel;
+  readonly limits: SnapshotLimits;
+  /** Returns the newest message of the core, which the peer steps after it has received everything. */
+  readonly message: () => InstallSnapshot;
+  readonly onSent: (bytes: number) => void;
+  /** Aborts the transfer. */
+  readonly signal: AbortSignal;
+}
+
+/** Sends one snapshot over one connection: the offer, the chunks within a window, and the end. */
+export class SnapshotTransfer {
+  readonly #options: TransferOptions;
+  readonly #answers: SnapshotAnswer[] = [];
+  readonly #window: SendWindow;
+  readonly #chunks: ReadAhead;
+  readonly #ends: AbortSignal;
+  #wake: (() => void) | null = null;
+  /** Offset of the next chunk. */
+  #next = 0;
+  /** Offset up to which the peer has confirmed the data. */
+  #confirmed = 0;
+  #isFinished = false;
+
+  constructor(options: TransferOptions) {
+    this.#options = options;
+    this.#window = new SendWindow(options.limits);
+    this.#chunks = new ReadAhead(options.reader, options.limits);
+    this.#ends = AbortSignal.any([options.channel.closed, options.signal]);
+  }
+
+  /** Takes an answer of the peer to this transfer. */
+  receive(answer: SnapshotAnswer): void {
+    this.#answers.push(answer);
+    this.#wake?.();
+  }
+
+  async run(): Promise<TransferOutcome> {
+    try {
+      return await this.#run();
+    } finally {
+      // The caller closes the reader afterwards, so all reads must have ended.
+      await this.#chunks.end();
+    }
+  }
+
+  async #run(): Promise<TransferOutcome> {
+    const { id, channel, reader, message } = this.#options;
+    const { meta, bytes, checksum } = reader.manifest;
+    channel.send({ type: 'offer', id, term: message().term, meta, bytes, checksum });
+    let isOpen = false;
+    for (;;) {
+      const answer = this.#answers.shift();
+      if (answer?.type === 'done') return { type: 'sent' };
+      if (answer?.type === 'refused') return { type: 'refused', reason: answer.reason };
+      if (answer?.type === 'progress') {
+        const isRight = isOpen ? this.#confirm(answer.offset) : this.#begin(answer.offset);
+        if (!isRight)
+          return {
+            type: 'failed',
+            reason: `the peer confirms ${answer.offset} bytes, but only ${this.#next} were sent`,
+          };
+        isOpen = true;
+      } else if (isOpen && this.#maySend()) {
+        await this.#sendNext();
+      } else {
+        const end = await this.#wait();
+        if (end !== null) return end;
+      }
+    }
+  }
+
+  #begin(offset: number): boolean {
+    if (offset > this.#options.reader.manifest.bytes) return false;
+    this.#next = offset;
+    this.#confirmed = offset;
+    return true;
+  }
+
+  /** A lower offset than before means that the peer has lost data and starts again there. */
+  #confirm(offset: number): boolean {
+    if (offset > this.#next) return false;
+    if (offset < this.#confirmed) {
+      this.#isFinished = false;
+      return this.#begin(offset);
+    }
+    this.#confirmed = offset;
+    this.#window.confirmed(offset, performance.now());
+    return true;
+  }
+
+  #maySend(): boolean {
+    const { bytes } = this.#options.reader.manifest;
+    if (this.#next >= bytes) return this.#confirmed >= bytes && !this.#isFinished;
+    return this.#next - this.#confirmed < this.#window.bytes;
+  }
+
+  async #sendNext(): Promise<void> {
+    const { id, channel, reader, message, onSent } = this.#options;
+    if (this.#next >= reader.manifest.bytes) {
+      this.#isFinished = true;
+      channel.send({ type: 'finish', id, message: { ...message(), snapshot: reader.manifest.meta } });
+      return;
+    }
+    const offset = this.#next;
+    const [bytes] = await Promise.all([this.#chunks.next(offset), channel.quiet()]);
+    if (bytes.byteLength === 0) throw new Error('the snapshot file has become shorter');
+    channel.send({ type: 'chunk', id, offset, bytes });
+    onSent(bytes.byteLength);
+    this.#next = offset + bytes.byteLength;
+    this.#window.sent(this.#next, performance.now());
+  }
+
+  /** Waits for an answer of the peer. Returns null when there is one, or else how the transfer ends. */
+  async #wait(): Promise<TransferOutcome | null> {
+    const { channel, limits, signal } = this.#options;
+    await this.#answered();
+    if (this.#answers.length > 0) return null;
+    if (channel.closed.aborted) return { type: 'broken' };
+    const silence = `the peer has not answered for ${limits.stallMs} ms`;
+    return { type: 'failed', reason: signal.aborted ? 'this node is stopping' : silence };
+  }
+
+  #answered(): Promise<void> {
+    if (this.#ends.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const wake = () => {
+        clearTimeout(timer);
+        this.#ends.removeEventListener('abort', wake);
+        this.#wake = null;
+        resolve();
+      };
+      const timer = setTimeout(wake, this.#options.limits.stallMs);
+      this.#ends.addEventListener('abort', wake);
+      this.#wake = wake;
+    });
+  }
+}
+
+/**
+ * Reads a snapshot in chunks, several of them in advance. On a busy node a read takes a whole turn of the event loop.
+ * Without reading ahead, only one chunk could be sent in each turn.
+ */
+export class ReadAhead {
+  readonly #reader: Pick<SnapshotReader, 'read'>;
+  readonly #limits: Pick<SnapshotLimits, 'chunkBytes' | 'chunksAhead'>;
+  /** The pending reads, in order and without gaps. */
+  readonly #reads: { readonly offset: number; readonly bytes: Promise<Uint8Array> }[] = [];
+
+  constructor(
+    reader: Pick<SnapshotReader, 'read'>,
+    limits: Pick<SnapshotLimits, 'chunkBytes' | 'chunksAhead'>,
+  ) {
+    this.#reader = reader;
+    this.#limits = limits;
+  }
+
+  /**
+   * Returns the chunk at `offset`, or an empty one at the end. It is fast if `offset` is the end of the previous
+   * chunk.
+   */
+  async next(offset: number): Promise<Uint8Array> {
+    if (this.#reads[0]?.offset !== offset) {
+      await this.end();
+      this.#read(offset);
+    }
+    while (this.#reads.length <= this.#limits.chunksAhead) {
+      this.#read((this.#reads.at(-1)?.offset ?? 0) + this.#limits.chunkBytes);
+    }
+    return (await this.#reads.shift()?.bytes) ?? new Uint8Array();
+  }
+
+  /** Resolves when all reads have ended. */
+  async end(): Promise<void> {
+    await Promise.allSettled(this.#reads.splice(0).map(({ bytes }) => bytes));
+  }
+
+  #read(offset: number): void {
+    const bytes = markHandled(this.#reader.read(offset, this.#limits.chunkBytes));
+    this.#reads.push({ offset, bytes });
+  }
+}
+
+/**
+ * Limits how much of a snapshot is sent and not confirmed. The next heartbeat waits behind this data. So the window
+ * is kept to what the peer receives and writes in a short time, however slow its network or disk is.
+ */
+export class SendWindow {
+  readonly #limits: Pick<SnapshotLimits, 'chunkBytes' | 'maxWindowBytes' | 'confirmMs'>;
+  readonly #unconfirmed: { readonly end: number; readonly at: number }[] = [];
+  #bytes: number;
+  /** When the window last shrank. Data that was sent before does not shrink it again. */
+  #shrunkAt = Number.NEGATIVE_INFINITY;
+
+  constructor(limits: Pick<SnapshotLimits, 'chunkBytes' | 'maxWindowBytes' | 'confirmMs'>) {
+    this.#limits = limits;
+    this.#bytes = limits.chunkBytes;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Everything before `end` has been sent at time `now`, in milliseconds. */
+  sent(end: number, now: number): void {
+    this.#unconfirmed.push({ end, at: now });
+  }
+
+  confirmed(offset: number, now: number): void {
+    const { chunkBytes, maxWindowBytes, confirmMs } = this.#limits;
+    for (;;) {
+      const [oldest] = this.#unconfirmed;
+      if (oldest === undefined || oldest.end > offset) return;
+      this.#unconfirmed.shift();
+      const tookMs = now - oldest.at;
+      if (tookMs < confirmMs / 2) this.#bytes = Math.min(this.#bytes + chunkBytes, maxWindowBytes);
+      else if (tookMs > confirmMs && oldest.at >= this.#shrunkAt) {
+        this.#bytes = Math.max(this.#bytes / 2, chunkBytes);
+        this.#shrunkAt = now;
+      }
+    }
+  }
+}
