@@ -88,14 +88,13 @@ const STATUS_NUMBERS = /(?<=(?:leader|follower|learner) +)(\d+ +)(\d+ +)\d+/g;
 
 /** Replaces everything that differs between two runs. Columns keep their width. */
 function normalize(text: string): string {
-  const versions = [...new Set([...text.matchAll(SHOWN_VERSION)].map(([, , version]) => Number(version)))];
-  versions.sort((a, b) => a - b);
+  // A follower may lag for a moment, so all nodes show the leader's version.
+  const newest = / leader +(\d+)/.exec(text)?.[1] ?? '';
   let normal = text;
   for (const [real, shown] of addresses())
     normal = normal.replaceAll(`${real}  `, `${shown.padEnd(real.length)}  `).replaceAll(real, shown);
   return normal
     .replaceAll(home, '~')
-    .replace(SHOWN_VERSION, (_, word, version) => `${word} ${100 + versions.indexOf(Number(version))}`)
     .replace(/\d{4}-\d\d-\d\d/g, '2027-01-31')
     .replace(/(?<=2027-01-31[ T])\d\d:\d\d/g, '09:30')
     .replace(/(?<=09:30:)\d\d/g, '00')
@@ -106,7 +105,7 @@ function normalize(text: string): string {
     .replace(/\b[0-9a-f]{64}\b/g, '9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08')
     .replace(
       STATUS_NUMBERS,
-      (_, version, applied) => `${'100'.padEnd(version.length)}${'103'.padEnd(applied.length)}0`,
+      (_, version, applied) => `${newest.padEnd(version.length)}${'14'.padEnd(applied.length)}0`,
     )
     .replace(/metad_[\w-]{20,}/g, 'metad_SECRET')
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, '0f8fad5b-d9cb-469f-a165-70867728950e');

@@ -51,7 +51,7 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'History',
-    about: 'See who changed what, and take it back.',
+    about: 'See who changed what, and undo it.',
     commands: [
       'metadctl history /nodes --limit 2',
       'metadctl undo VERSION --yes',
@@ -73,7 +73,7 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Cluster',
-    about: 'Look after the nodes.',
+    about: 'Check health and quorum, and change the membership.',
     commands: [
       'metadctl status',
       'metadctl check health',
@@ -90,7 +90,8 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Backups',
-    about: 'Save everything to a file, and start a new cluster from it.',
+    about:
+      'Save everything to a file, and start a new cluster from it. A restore raises the version to the next multiple of 2^40.',
     commands: [
       'metadctl backup shop.backup',
       'metadctl verify shop.backup',
@@ -99,7 +100,7 @@ export const CHAPTERS: readonly Chapter[] = [
   },
   {
     group: 'Setup',
-    about: 'Connect to clusters, and let others connect.',
+    about: 'Manage contexts, credentials, and certificates for TLS and mTLS.',
     commands: [
       'metadctl cert ca --dir pki',
       'metadctl cert node --dir pki --id 1 --address 10.0.0.1',
