@@ -1,0 +1,55 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { beforeAll, expect, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import { send } from '../../harness/http.ts';
+
+// Runs the examples in the reference pages.
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const cluster = useCluster();
+
+beforeAll(() => cluster.form(1));
+
+function read(path: string): string {
+  return readFileSync(join(ROOT, path), 'utf8');
+}
+
+function codeBlock(page: string, language: string): string {
+  const code = new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'ms').exec(read(page))?.[1];
+  if (code === undefined) throw new Error(`${page} has no ${language} block`);
+  return code;
+}
+
+async function outputOfNode(...args: string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, args, { cwd: ROOT })).stdout;
+}
+
+test('docs/raft-core.md shows the output and the loop of its example', async () => {
+  const output = codeBlock('docs/raft-core.md', 'console').replace(/^\$.*\n/, '');
+  expect(await outputOfNode('examples/raft-core/main.ts')).toBe(output);
+  const loop = codeBlock('docs/raft-core.md', 'ts').replace(/^ +/gm, '');
+  expect(read('examples/raft-core/counter-node.ts').replace(/^ +/gm, '')).toContain(loop);
+});
+
+test('the program in docs/client.md reads its own write', async () => {
+  const { manage, metadata } = cluster.node(1).ports;
+  await cluster.client().mapping.merge('/127.0.0.1', { cluster: '/clusters/shop' });
+  const program = codeBlock('docs/client.md', 'js')
+    .replace('metad-client', '@metad/metad-api/client')
+    .replace(':9611', `:${manage}`)
+    .replace(':8080', `:${metadata}`);
+  expect(await outputOfNode('--input-type=module', '--eval', program)).toBe('3.0.0\n');
+});
+
+test('a node converts JSON values as docs/lists.md says', async () => {
+  const rows = [...read('docs/lists.md').matchAll(/^\| `(.+?)` +\| `(.+?)`/gm)];
+  expect(rows).not.toEqual([]);
+  for (const [, body, stored] of rows) {
+    await send({ port: cluster.node(1).ports.manage, method: 'POST', path: '/v1/data/list', body });
+    expect((await cluster.manage(1, 'GET', '/v1/data/list')).text).toBe(stored);
+  }
+});
