@@ -1,4 +1,3 @@
-import { existsSync, readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type NodeId, nodeId } from '../src/ids.ts';
@@ -78,6 +77,41 @@ function naiveVote(config: readonly NodeId[], vote: (node: NodeId) => boolean | 
   return outcomes.has(true) ? 'won' : 'lost';
 }
 
+function naiveJointVote(configs: Configs, vote: (node: NodeId) => boolean | undefined): VoteResult {
+  const each = configs.map((one) => naiveVote(one, vote));
+  if (each.includes('lost')) return 'lost';
+  return each.includes('pending') ? 'pending' : 'won';
+}
+
+/** Every list of this length that consists of these values. */
+function lists<T>(values: readonly T[], length: number): T[][] {
+  if (length === 0) return [[]];
+  return lists(values, length - 1).flatMap((list) => values.map((value) => [...list, value]));
+}
+
+describe('every single and joint config of up to four nodes', () => {
+  const nodes = [1, 2, 3, 4].map(nodeId);
+  const subsets = lists([true, false], nodes.length).map((isIn) => nodes.filter((_, i) => isIn[i]));
+  const all = [...lists(subsets, 1), ...lists(subsets, 2)];
+
+  test('commits like the model, for every order of match indexes', () => {
+    for (const matched of lists([0, 1, 2, 3], nodes.length)) {
+      const reached = (node: NodeId) => matched[node - 1] ?? 0;
+      const model = (voters: Configs) => Math.min(...voters.map((one) => naiveReached(one, reached)));
+      const wrong = all.find((voters) => reachedByQuorum(voters, reached) !== model(voters));
+      expect(wrong, `match indexes ${matched}`).toBeUndefined();
+    }
+  });
+
+  test('elects like the model, for all granted, refused and missing votes', () => {
+    for (const votes of lists([true, false, undefined], nodes.length)) {
+      const vote = (node: NodeId) => votes[node - 1];
+      const wrong = all.find((voters) => voteResult(voters, vote) !== naiveJointVote(voters, vote));
+      expect(wrong, `votes ${votes}`).toBeUndefined();
+    }
+  });
+});
+
 const config = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 });
 const configs = fc.array(config, { minLength: 1, maxLength: 2 }).map(configsOf);
 
@@ -97,10 +131,8 @@ test('voteResult equals a simple implementation', () => {
   const votes = fc.array(fc.option(fc.boolean(), { nil: undefined }), { minLength: 10, maxLength: 10 });
   fc.assert(
     fc.property(configs, votes, (voters, values) => {
-      const each = voters.map((one) => naiveVote(one, (node) => values[node]));
-      const both = each.every((one) => one === 'won') ? 'won' : 'pending';
-      const expected = each.includes('lost') ? 'lost' : both;
-      expect(voteResult(voters, (node) => values[node])).toBe(expected);
+      const vote = (node: NodeId) => values[node];
+      expect(voteResult(voters, vote)).toBe(naiveJointVote(voters, vote));
     }),
     { numRuns: 2000 },
   );
@@ -108,32 +140,4 @@ test('voteResult equals a simple implementation', () => {
 
 test('two majorities of one config share a voter', () => {
   for (let size = 1; size < 20; size += 1) expect(2 * majority(size)).toBeGreaterThan(size);
-});
-
-interface Fact {
-  readonly source: string;
-  readonly op: 'committed' | 'vote';
-  readonly configs: number[][];
-  readonly matched?: Record<string, number>;
-  readonly votes?: Record<string, boolean>;
-  readonly expect: number | string;
-}
-
-const facts = new URL('../../../../shared/conformance/raft-quorum.json', import.meta.url);
-
-describe.skipIf(!existsSync(facts))('published facts', () => {
-  const cases: Fact[] = existsSync(facts) ? JSON.parse(readFileSync(facts, 'utf8')).cases : [];
-
-  test('all of them hold', () => {
-    expect(cases.length).toBe(127);
-    for (const fact of cases) {
-      const voters = configsOf(fact.configs);
-      const found =
-        fact.op === 'committed'
-          ? reachedByQuorum(voters, (node) => fact.matched?.[node] ?? 0)
-          : voteResult(voters, (node) => fact.votes?.[node]);
-      const expected = fact.expect === 'infinity' ? Number.POSITIVE_INFINITY : fact.expect;
-      expect(found, JSON.stringify(fact)).toBe(expected);
-    }
-  });
 });
