@@ -63,13 +63,23 @@ describe('under clients of every node', () => {
     await heal(load);
   });
 
-  test('a broken connection between followers has no effect', async () => {
+  test('a broken connection between followers changes neither leader nor term', async () => {
     const load = await Load.start(cluster, 'bridge');
     await load.moreWrites();
-    const { others } = await roles();
+    const { leader, others } = await roles();
+    const term = (await cluster.metrics(leader)).Ok.current_term;
+    const unchanged = cluster.ids.map(() => ({ Ok: { current_leader: leader, current_term: term } }));
+    const views = () => Promise.all(cluster.ids.map((id) => cluster.metrics(id)));
     network.part(...others.map((id) => [id]));
+    await waitUntil(async () => {
+      const pages = await Promise.all(others.map((id) => cluster.manage(id, 'GET', '/metrics')));
+      return pages.every(({ text }) => /^metad_peer_link\{.*\} 0$/m.test(text));
+    }, 'both followers to notice the broken link');
     await load.moreWrites(60);
+    for (const id of others) await cluster.write(id, 'through', `${id}`);
+    expect(await views()).toMatchObject(unchanged);
     await heal(load);
+    expect(await views()).toMatchObject(unchanged);
   });
 
   test('three isolated nodes acknowledge nothing, and agree after they reconnect', async () => {
