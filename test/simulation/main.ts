@@ -3,6 +3,9 @@ import { showSeed } from './play-seed.ts';
 import { showMutants } from './show-mutants.ts';
 import { showSeeds } from './show-seeds.ts';
 
+/** Most mutants are caught within ten seeds. */
+const MUTANT_SEEDS = 1500;
+
 const USAGE = `npm run simulate -- [options]
 
   --seeds N         run N seeds on all cores (default: 1000)
@@ -11,8 +14,9 @@ const USAGE = `npm run simulate -- [options]
   --seed N          run one seed; with --trace, print all its events
   --ticks N         length of each run's fault phase (default: depends on the seed)
   --store files     use the real store on real files instead of one in memory
-  --mutants         run the seeds with each known bug, and count how many catch it
-  --until-caught    stop at the first seed that catches a mutant
+  --mutants         run each known bug until a seed catches it, for at most ${MUTANT_SEEDS} seeds;
+                    with --seeds N, run all N seeds and count how many catch it
+  --until-caught    stop at the first seed that catches a mutant, also with --seeds
   --mutant NAME     use only this mutant (repeatable; also with --seed and --trace)
 
 Exits with status 1 if a check failed, a mutant survived, or a kind of event never occurred.
@@ -48,7 +52,11 @@ async function main(): Promise<boolean> {
   if (seed !== null) return showSeed({ seed, trace, store, ticks, mutant: only[0] ?? null });
   if (trace) throw new RangeError('--trace needs --seed');
   if (values.mutants || only.length > 0)
-    return showMutants({ seeds: seeds ?? 200, only, untilCaught: values['until-caught'] });
+    return showMutants({
+      seeds: seeds ?? MUTANT_SEEDS,
+      only,
+      untilCaught: seeds === null || values['until-caught'],
+    });
   const minutes = positive('minutes', values.minutes);
   const from = positive('from', values.from) ?? (minutes === null ? 1 : Math.ceil(Math.random() * 1e9));
   return showSeeds({ from, seeds: minutes === null ? (seeds ?? 1000) : null, minutes, store, ticks });

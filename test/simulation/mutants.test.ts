@@ -4,15 +4,13 @@ import { expect, test } from 'vitest';
 import { isLong } from '../effort.ts';
 import { MUTANTS } from './mutants/catalogue.ts';
 
-/** The maximum number of seeds until a bug is caught. Most are caught within ten. */
-const BUDGET = 1500;
 /** A long run tests all mutants. Otherwise a sample shows that the simulator still works. */
 const TRIED = MUTANTS.filter((_, index) => isLong || index % 8 === 0);
 
-test(`known bugs are caught within ${BUDGET} seeds`, { timeout: 1_200_000 }, async () => {
+test('`--mutants` catches known bugs', { timeout: 1_200_000 }, async () => {
   const command = new URL('./main.ts', import.meta.url).pathname;
   const names = TRIED.flatMap(({ name }) => ['--mutant', name]);
-  const args = [command, '--until-caught', '--seeds', String(BUDGET), ...names];
+  const args = [command, '--mutants', ...names];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args).catch(
     (error: { stdout: string; stderr: string }) => error,
   );
