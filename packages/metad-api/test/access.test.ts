@@ -13,7 +13,7 @@ const ruleLists = fc.uniqueArray(
   { selector: (rule) => rule.path, maxLength: 8 },
 );
 
-/** A direct implementation of the contract: compares all matching rules in pairs. */
+/** A naive model of access rules: compares all matching rules in pairs. */
 function naive(rules: readonly AccessRule[], path: string): AccessRule | null {
   const names = split(path);
   let best: AccessRule | null = null;
@@ -38,7 +38,7 @@ const isBelow = (path: string, ancestor: string): boolean =>
   ancestor === '/' || path === ancestor || path.startsWith(`${ancestor}/`);
 
 describe('the winning rule', () => {
-  test('agrees with a direct implementation of the contract, for any rules and paths', () => {
+  test('agrees with a naive model, for any rules and paths', () => {
     fc.assert(
       fc.property(ruleLists, paths, (rules, path) => {
         const expected = naive(rules, path);

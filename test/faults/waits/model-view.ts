@@ -1,7 +1,7 @@
 import { isBelow, type ModelState, type Values } from './model-state.ts';
 import type { Rule } from './operation.ts';
 
-// Computes what a client of the metadata API sees, directly from the specification. There is no index and no
+// Computes what a client of the metadata API sees, in the simplest possible way. There is no index and no
 // cache between versions, and no code is shared with the product.
 
 /** The view of a client that sees nothing at its path. */
