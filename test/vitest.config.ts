@@ -47,7 +47,8 @@ export default defineConfig({
     // Generous limits: tests wait for conditions, never for a fixed time.
     testTimeout: 60_000,
     hookTimeout: 120_000,
-    env: { TMPDIR: dataFolder() },
+    // Otherwise metadctl would read the contexts in the developer's home directory.
+    env: { TMPDIR: dataFolder(), METADCTL_CONFIG: '/dev/null' },
     pool: 'forks',
     // May exceed the number of processors, because many tests wait for an election or a start.
     maxWorkers: 3,

@@ -2,7 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
+import { LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
 const TINY = ['--scale', '0.001', '--seconds', '0.1', '--passes', '1'];
@@ -23,8 +23,9 @@ const TABLES = {
   overwrites: ['overwrites; MB', 'the most of each'],
 };
 
-test.runIf(isLong).each(Object.entries(TABLES))(
+test.each(Object.entries(TABLES))(
   '%s prints its tables, and nothing fails',
+  { ...LONG_ONLY, timeout: LIMIT_MS },
   async (suite, names) => {
     const { stdout } = await promisify(execFile)(process.execPath, [BENCH, suite, ...TINY], {
       timeout: LIMIT_MS,
@@ -33,7 +34,6 @@ test.runIf(isLong).each(Object.entries(TABLES))(
     for (const name of names) expect(lines.some((line) => line.startsWith(name))).toBe(true);
     expect(stdout).not.toMatch(/first failure|NaN|undefined/);
   },
-  LIMIT_MS,
 );
 
 test('invalid options print the usage', () => {

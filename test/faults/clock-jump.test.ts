@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { type Reply, send, versionOf } from '../harness/http.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { datingError, WallClocks } from './causes/wall-clocks.ts';
 import { SHORT_LOG } from './kill-loop.ts';
@@ -12,7 +13,6 @@ import { READER_IP } from './load/requests.ts';
 
 const preload = compilePreload('jumping-clock');
 const missing = 'missing' in preload ? preload.missing : null;
-if (missing) console.warn(`skips the tests of clocks that jump: ${missing}`);
 
 const HOUR_S = 3_600;
 const WAIT_S = 1;
@@ -54,8 +54,9 @@ async function shownSkew(id: number): Promise<number> {
   return Number(/^metad_clock_skew_seconds (\S+)$/m.exec(text)?.[1]);
 }
 
-test.skipIf(missing)(
+test(
   'a clock that is three days ahead does not affect the times in the history',
+  skipFor(missing),
   async () => {
     const first = await write(1, 'first', 'key');
     expect(first.status).toBe(200);
@@ -83,8 +84,9 @@ test.skipIf(missing)(
   },
 );
 
-test.skipIf(missing)(
+test(
   'clocks that jump by hours cause no election, no wrong answer and no early end of a wait',
+  skipFor(missing),
   async () => {
     const load = await Load.start(cluster, 'clock');
     await load.moreWrites();

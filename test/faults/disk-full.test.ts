@@ -8,6 +8,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { json, type Reply } from '../harness/http.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { skipFor } from '../skips.ts';
 import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 import { agreedContent } from './load/agreement.ts';
 import { Load } from './load/load.ts';
@@ -19,7 +20,6 @@ const IDS = [1, 2, 3];
 const folder = mkdtempSync(join(tmpdir(), 'metad-mount-'));
 const missing = whyNoSmallDisk(folder);
 rmdirSync(folder);
-if (missing) console.warn(`skips the tests of a full disk: ${missing}`);
 
 const cluster = useCluster();
 const disks = new Map<number, SmallDisk>();
@@ -70,7 +70,7 @@ async function expectService(): Promise<void> {
   }
 }
 
-describe.skipIf(missing)('nodes with disks filled by data', () => {
+describe('nodes with disks filled by data', skipFor(missing), () => {
   test('refuse writes, and continue otherwise', async () => {
     expect(await fillWithData()).toBe(507);
     await expectService();
@@ -100,7 +100,7 @@ describe.skipIf(missing)('nodes with disks filled by data', () => {
   });
 });
 
-describe.skipIf(missing)('nodes with disks filled by another program', () => {
+describe('nodes with disks filled by another program', skipFor(missing), () => {
   test('accept only deletions until there is space', async () => {
     for (const disk of disks.values()) disk.fill();
     await waitUntil(async () => (await put(1, '/more')) === 507, 'a refusal');
@@ -132,7 +132,7 @@ describe.skipIf(missing)('nodes with disks filled by another program', () => {
   });
 });
 
-test.skipIf(missing)('the disk of a killed test is removed by the next test', () => {
+test('the disk of a killed test is removed by the next test', skipFor(missing), () => {
   const left = mkdtempSync(join(tmpdir(), 'metad-left-'));
   const { pid } = spawnSync('true');
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', `metad-test-${pid}`, left]);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { encodeCommand, Store, writeOf } from '@metad/kv-store';
 import { type Entry, type LogIndex, logIndex, nodeId, term } from '@metad/raft-core';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
+import { skipFor } from '../skips.ts';
 import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 
 // A store on a full disk refuses changes until there is space, and must then continue as if nothing had
@@ -11,7 +12,6 @@ import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'metad-full-store-'));
 const missing = whyNoSmallDisk(join(root, 'probe'));
-if (missing) console.warn(`skips the tests of a store on a full disk: ${missing}`);
 
 const FULL = expect.objectContaining({
   code: 'full',
@@ -56,7 +56,7 @@ function lastIndex(): LogIndex {
   return store.log.lastLog.index;
 }
 
-test.skipIf(missing)('a log accepts entries again as soon as there is space', () => {
+test('a log accepts entries again as soon as there is space', skipFor(missing), () => {
   for (let index = 1; index <= 20; index += 1) append(store, entryAt(index));
   disk.fill();
   expect(() => {
@@ -77,7 +77,7 @@ test.skipIf(missing)('a log accepts entries again as soon as there is space', ()
   expect(entries.at(-1)).toEqual(entryAt(last + 1));
 });
 
-test.skipIf(missing)('a state applies the refused entries as soon as there is space', () => {
+test('a state applies the refused entries as soon as there is space', skipFor(missing), () => {
   const apply = (to: Store, index: number) => to.state.apply([entryAt(index)]);
   for (let index = 1; index <= 20; index += 1) apply(store, index);
   disk.fill();
@@ -94,7 +94,7 @@ test.skipIf(missing)('a state applies the refused entries as soon as there is sp
   expect(store.state.bytes).toBe(bytes);
 });
 
-test.skipIf(missing)('a store on a full disk can be closed and opened again', () => {
+test('a store on a full disk can be closed and opened again', skipFor(missing), () => {
   for (let index = 1; index <= 20; index += 1) {
     append(store, entryAt(index));
     store.state.apply([entryAt(index)]);

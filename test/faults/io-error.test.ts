@@ -5,6 +5,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { isLong } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { SHORT_LOG } from './kill-loop.ts';
 import { Load } from './load/load.ts';
@@ -13,7 +14,6 @@ import { Load } from './load/load.ts';
 
 const preload = compilePreload('failing-disk');
 const missing = 'missing' in preload ? preload.missing : null;
-if (missing) console.warn(`skips the tests of a failing disk: ${missing}`);
 
 const cluster = useCluster();
 const trigger = join(cluster.scratch('trigger'), 'fault');
@@ -35,8 +35,9 @@ const FAILURES = [
   ...(isLong ? [['sync', 'state'] as const] : []),
 ] as const;
 
-test.skipIf(missing).for(FAILURES)(
+test.for(FAILURES)(
   'a leader whose disk fails in a %s of its %s exits with the reason, and no acknowledged write is lost',
+  skipFor(missing),
   async ([call, part]) => {
     const load = await Load.start(cluster, `${call}-${part}`);
     await load.moreWrites();
@@ -57,7 +58,7 @@ test.skipIf(missing).for(FAILURES)(
   },
 );
 
-test.skipIf(missing)('a node that cannot write a snapshot reports it and continues', async () => {
+test('a node that cannot write a snapshot reports it and continues', skipFor(missing), async () => {
   const load = await Load.start(cluster, 'snapshot');
   const failing = await cluster.leader();
   writeFileSync(trigger, `write ${constants.errno.EIO} ${cluster.node(failing).dataDir}/snapshots/`);
@@ -70,8 +71,9 @@ test.skipIf(missing)('a node that cannot write a snapshot reports it and continu
   expect(cluster.process(failing).exit).toBeNull();
 });
 
-test.skipIf(missing)(
+test(
   'a leader whose disk hangs is replaced, serves local reads, and continues when the disk recovers',
+  skipFor(missing),
   async () => {
     const load = await Load.start(cluster, 'hang');
     await load.moreWrites();

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
+import { LONG_RUN, skipFor } from '../skips.ts';
 import { DISK_FAULTS, NODE_FAULTS } from './causes/faults.ts';
 import { addBehind, PeerNetwork } from './causes/peer-network.ts';
 import { compilePreload } from './causes/preload.ts';
@@ -39,24 +40,23 @@ beforeAll(async () => {
   for (const id of cluster.ids) await cluster.ready(id);
 });
 
-test.runIf(rounds > 0)(
-  `${rounds} rounds of faults under load, seed ${seed}`,
-  async () => {
-    const loop = new KillLoop({
-      cluster,
-      network,
-      rounds,
-      clocks,
-      seed,
-      disks,
-      kinds: disks.size > 0 ? [...NODE_FAULTS, ...DISK_FAULTS] : NODE_FAULTS,
-      maxFaultMs: 4_000,
-      onRound: console.info,
-    });
-    const tally = await loop.run().finally(() => console.info(`seed ${seed}, ${loop.tally}`));
-    expect(tally.rounds).toBe(rounds);
-    expect(tally.errors).toEqual([]);
-    expect(tally.compactions).toBeGreaterThan(0);
-  },
-  rounds * ROUND_LIMIT_MS,
-);
+test(`${rounds} rounds of faults under load, seed ${seed}`, {
+  ...skipFor(rounds > 0 ? null : LONG_RUN),
+  timeout: rounds * ROUND_LIMIT_MS,
+}, async () => {
+  const loop = new KillLoop({
+    cluster,
+    network,
+    rounds,
+    clocks,
+    seed,
+    disks,
+    kinds: disks.size > 0 ? [...NODE_FAULTS, ...DISK_FAULTS] : NODE_FAULTS,
+    maxFaultMs: 4_000,
+    onRound: console.info,
+  });
+  const tally = await loop.run().finally(() => console.info(`seed ${seed}, ${loop.tally}`));
+  expect(tally.rounds).toBe(rounds);
+  expect(tally.errors).toEqual([]);
+  expect(tally.compactions).toBeGreaterThan(0);
+});

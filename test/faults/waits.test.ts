@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
+import { LONG_RUN, skipFor } from '../skips.ts';
 import type { Fault } from './causes/faults.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { WaitLoop } from './waits/wait-loop.ts';
@@ -36,23 +37,22 @@ beforeAll(async () => {
   await cluster.ready(LEARNER);
 });
 
-test.runIf(rounds > 0)(
-  `${rounds} rounds of writes, rules, mappings and faults under ${CLIENTS} waiting clients, seed ${seed}`,
-  async () => {
-    const loop = new WaitLoop({
-      cluster,
-      network,
-      rounds,
-      seed,
-      clients: CLIENTS,
-      kinds: FAULTS,
-      maxFaultMs: 2_000,
-      onRound: console.info,
-    });
-    await loop.run().finally(() => console.info(`seed ${seed}, ${loop.tally}`));
-    expect(loop.tally.rounds).toBe(rounds);
-    expect(loop.tally.reasons.seen).toBeGreaterThan(rounds * CLIENTS);
-    expect(loop.faults.errors).toEqual([]);
-  },
-  rounds * ROUND_LIMIT_MS,
-);
+test(`${rounds} rounds of writes, rules, mappings and faults under ${CLIENTS} waiting clients, seed ${seed}`, {
+  ...skipFor(rounds > 0 ? null : LONG_RUN),
+  timeout: rounds * ROUND_LIMIT_MS,
+}, async () => {
+  const loop = new WaitLoop({
+    cluster,
+    network,
+    rounds,
+    seed,
+    clients: CLIENTS,
+    kinds: FAULTS,
+    maxFaultMs: 2_000,
+    onRound: console.info,
+  });
+  await loop.run().finally(() => console.info(`seed ${seed}, ${loop.tally}`));
+  expect(loop.tally.rounds).toBe(rounds);
+  expect(loop.tally.reasons.seen).toBeGreaterThan(rounds * CLIENTS);
+  expect(loop.faults.errors).toEqual([]);
+});

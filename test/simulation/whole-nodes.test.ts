@@ -6,6 +6,7 @@ import {
 } from '@metad/raft-core/simulation';
 import { expect, test } from 'vitest';
 import { isLong } from '../effort.ts';
+import { LONG_ONLY } from '../skips.ts';
 import { openFileStore } from './file-store.ts';
 
 /** Enough for the minimum counts below. */
@@ -48,7 +49,7 @@ test('nodes with real files pass all checks under random crashes', { timeout: 60
 });
 
 // seeds.test.ts checks the same for stores in memory.
-test.runIf(isLong)('the same seed produces the same run with files', () => {
+test('the same seed produces the same run with files', LONG_ONLY, () => {
   const run = (seed: number) => simulate({ seed, store: openFileStore, profile: PROFILE, trace: true });
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const { coverage, trace } = run(seed);

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
+import { skipFor } from '../skips.ts';
 import { install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { Terminals } from './terminals.ts';
@@ -71,21 +72,25 @@ describe('the example', () => {
   });
 
   // Debian has no confd, and only some versions have the backend metad.
-  test.runIf(hasConfd)('confd writes each change to its file, also after its node is killed', async () => {
-    await terminals.run('rm -f /tmp/app.conf');
-    const change = await start('confd', CLUSTER_IS_UP, 'has been updated');
-    expect(await terminals.run('cat /tmp/app.conf')).toContain('# web-1.shop.internal, release 2.4.1\n');
-    await terminals.run(change);
-    await terminals.untilSuccess(`grep 'release 3[.]0[.]0$' /tmp/app.conf`);
+  test(
+    'confd writes each change to its file, also after its node is killed',
+    skipFor(hasConfd ? null : 'confd is not on the PATH'),
+    async () => {
+      await terminals.run('rm -f /tmp/app.conf');
+      const change = await start('confd', CLUSTER_IS_UP, 'has been updated');
+      expect(await terminals.run('cat /tmp/app.conf')).toContain('# web-1.shop.internal, release 2.4.1\n');
+      await terminals.run(change);
+      await terminals.untilSuccess(`grep 'release 3[.]0[.]0$' /tmp/app.conf`);
 
-    const [, node] = await waitUntil(
-      async () => /:808([012])\b/.exec(await terminals.run('ss -Htn state established')),
-      "confd's node",
-    );
-    await terminals.killListener(8080 + Number(node));
-    await terminals.run(
-      'metadctl put /clusters/shop/release 3.1.0 --endpoints 127.0.0.1:9611,127.0.0.1:9612',
-    );
-    await terminals.untilSuccess(`grep 'release 3[.]1[.]0$' /tmp/app.conf`);
-  });
+      const [, node] = await waitUntil(
+        async () => /:808([012])\b/.exec(await terminals.run('ss -Htn state established')),
+        "confd's node",
+      );
+      await terminals.killListener(8080 + Number(node));
+      await terminals.run(
+        'metadctl put /clusters/shop/release 3.1.0 --endpoints 127.0.0.1:9611,127.0.0.1:9612',
+      );
+      await terminals.untilSuccess(`grep 'release 3[.]1[.]0$' /tmp/app.conf`);
+    },
+  );
 });

@@ -1,7 +1,8 @@
 import { type SpawnSyncOptionsWithStringEncoding, spawnSync } from 'node:child_process';
-import { closeSync, existsSync, openSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import { nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
+import { LINUX_ONLY } from '../../../test/skips.ts';
 import type { LogLevel } from '../src/base/config/node-config.ts';
 import { coloured, createLogger } from '../src/base/process/logger.ts';
 
@@ -61,7 +62,7 @@ test('an error is logged with its stack', async () => {
 
 const FULL = '/dev/full';
 
-test.skipIf(!existsSync(FULL))('a process continues when the disk of its log is full, and can exit', () => {
+test('a process continues when the disk of its log is full, and can exit', LINUX_ONLY, () => {
   const script = `
     import { createLogger } from ${JSON.stringify(new URL('../src/base/process/logger.ts', import.meta.url).href)};
     const logger = createLogger({ id: 7, logLevel: 'info' });

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { skipFor } from '../../../test/skips.ts';
 import { STATE_CONNECTION, STATE_FORMAT } from '../src/apply/state-schema.ts';
 import { openForWriting } from '../src/files/database.ts';
 import { LOG_CONNECTION, LOG_FORMAT } from '../src/log/log-schema.ts';
@@ -26,6 +27,7 @@ test.each([
 });
 
 const canTrace = spawnSync('strace', ['-o', '/dev/null', 'true']).status === 0;
+const TRACED = skipFor(canTrace ? null : 'strace is missing, or may not trace processes');
 
 /** The number of syncs of a process that writes these batches. */
 function countSyncs(batches: number, size: number, mode = 'synced'): number {
@@ -39,7 +41,7 @@ function countSyncs(batches: number, size: number, mode = 'synced'): number {
   return readFileSync(trace, 'utf8').match(/\b(fsync|fdatasync)\(/g)?.length ?? 0;
 }
 
-test.skipIf(!canTrace)('a batch of any size needs one sync, and a commit index needs none', () => {
+test('a batch of any size needs one sync, and a commit index needs none', TRACED, () => {
   const idle = countSyncs(0, 0);
   const single = countSyncs(30, 1) - idle;
   const large = countSyncs(1, 100) - idle;
@@ -51,8 +53,9 @@ test.skipIf(!canTrace)('a batch of any size needs one sync, and a commit index n
   expect(unsynced).toBeLessThanOrEqual(10);
 });
 
-test.skipIf(!canTrace)(
+test(
   'a log is synced when it is opened, as the last process may have been killed before its sync',
+  TRACED,
   () => {
     const directory = temporaryDirectory();
     const data = join(directory, 'data');
@@ -86,19 +89,16 @@ function tracedSyncs(mode: 'compacting' | 'plain'): string[] {
   return [...calls].map(([, file]) => basename(file ?? ''));
 }
 
-test.skipIf(!canTrace)(
-  'a compaction syncs the state once, and the batches behind it are synced as ever',
-  () => {
-    const count = (syncs: readonly string[], name: string) => syncs.filter((file) => file === name).length;
-    const plain = tracedSyncs('plain');
-    const compacting = tracedSyncs('compacting');
-    expect(count(plain, 'log.db-wal')).toBeGreaterThanOrEqual(40);
-    expect(count(compacting, 'log.db-wal'), 'compacting and purging cost no sync').toBe(
-      count(plain, 'log.db-wal'),
-    );
-    expect(count(compacting, 'state.db-wal') - count(plain, 'state.db-wal')).toBe(1);
-  },
-);
+test('a compaction syncs the state once, and the batches behind it are synced as ever', TRACED, () => {
+  const count = (syncs: readonly string[], name: string) => syncs.filter((file) => file === name).length;
+  const plain = tracedSyncs('plain');
+  const compacting = tracedSyncs('compacting');
+  expect(count(plain, 'log.db-wal')).toBeGreaterThanOrEqual(40);
+  expect(count(compacting, 'log.db-wal'), 'compacting and purging cost no sync').toBe(
+    count(plain, 'log.db-wal'),
+  );
+  expect(count(compacting, 'state.db-wal') - count(plain, 'state.db-wal')).toBe(1);
+});
 
 test.each(['log', 'state'])('an error in a checkpoint of the %s is thrown, and is final', (moved) => {
   const limited = `trap '' XFSZ; ulimit -f 1000; exec "$@"`;

@@ -1,15 +1,8 @@
-import {
-  copyFileSync,
-  existsSync,
-  lstatSync,
-  type NoParamCallback,
-  readdirSync,
-  readlinkSync,
-  statSync,
-} from 'node:fs';
+import { copyFileSync, lstatSync, type NoParamCallback, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { term } from '@metad/raft-core';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { LINUX_ONLY } from '../../../test/skips.ts';
 import { LogStore } from '../src/log/log-store.ts';
 import { appendSynced, blank, temporaryDirectory } from './fixtures.ts';
 
@@ -61,7 +54,7 @@ function failure(log: string) {
   return expect.objectContaining({ name: 'StoreError', code: 'io', message });
 }
 
-test.skipIf(!existsSync(HANDLES))('a log whose first sync fails leaves no file open', () => {
+test('a log whose first sync fails leaves no file open', LINUX_ONLY, () => {
   const directory = temporaryDirectory();
   const file = join(directory, 'log.db');
   disk.fails = true;

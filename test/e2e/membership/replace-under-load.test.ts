@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // A learner and then the leader lose their disks while clients write. They are replaced as
 // docs/operations/lost-disk.md describes. join.test.ts covers a lost disk without load.
@@ -69,9 +69,7 @@ async function addAgain(id: number, through: number): Promise<void> {
   await waitUntil(() => cluster.process(id).log.includes('installed a snapshot'), 'the log of the install');
 }
 
-const story = test.runIf(isLong);
-
-story('a learner with a lost disk is refused, removed and added again', async () => {
+test('a learner with a lost disk is refused, removed and added again', LONG_ONLY, async () => {
   await served();
   await loseDisk(LEARNER);
   await expectRefusal(LEARNER, await cluster.leader([1, 2, 3]));
@@ -82,31 +80,35 @@ story('a learner with a lost disk is refused, removed and added again', async ()
   await served();
 });
 
-story('a leader with a lost disk is refused, removed and added again, and can lead again', async () => {
-  await waitUntil(async () => {
-    await cluster.post(1, '/transfer-leader', 3);
-    return (await cluster.leader([1, 2, 3])) === 3;
-  }, 'node 3 to lead');
-  await loseDisk(3);
-  await expectRefusal(3, await cluster.leader([1, 2]));
-  await served();
+test(
+  'a leader with a lost disk is refused, removed and added again, and can lead again',
+  LONG_ONLY,
+  async () => {
+    await waitUntil(async () => {
+      await cluster.post(1, '/transfer-leader', 3);
+      return (await cluster.leader([1, 2, 3])) === 3;
+    }, 'node 3 to lead');
+    await loseDisk(3);
+    await expectRefusal(3, await cluster.leader([1, 2]));
+    await served();
 
-  expect(await cluster.changeMembership(1, [1, 2])).toMatchObject({
-    Ok: { membership: { configs: [[1, 2]] } },
-  });
-  await addAgain(3, 1);
-  expect(await cluster.changeMembership(1, [1, 2, 3])).toMatchObject({
-    Ok: { membership: { configs: [[1, 2, 3]] } },
-  });
-  await served();
-  await waitUntil(async () => {
-    await cluster.post(1, '/transfer-leader', 3);
-    return (await cluster.leader()) === 3;
-  }, 'node 3 to lead again');
-  await served();
-});
+    expect(await cluster.changeMembership(1, [1, 2])).toMatchObject({
+      Ok: { membership: { configs: [[1, 2]] } },
+    });
+    await addAgain(3, 1);
+    expect(await cluster.changeMembership(1, [1, 2, 3])).toMatchObject({
+      Ok: { membership: { configs: [[1, 2, 3]] } },
+    });
+    await served();
+    await waitUntil(async () => {
+      await cluster.post(1, '/transfer-leader', 3);
+      return (await cluster.leader()) === 3;
+    }, 'node 3 to lead again');
+    await served();
+  },
+);
 
-story('no acknowledged write is lost, and all nodes have the same data', async () => {
+test('no acknowledged write is lost, and all nodes have the same data', LONG_ONLY, async () => {
   await stream.stop();
   const { content } = await agreedState(cluster);
   expect(findLoss(stream.writes, content)).toEqual([]);

@@ -6,6 +6,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, metadctlOk, type Ran } from '../../harness/metadctl.ts';
 import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { skipFor } from '../../skips.ts';
 
 const VALUE = 'x'.repeat(60_000);
 const cluster = useCluster();
@@ -37,6 +38,7 @@ function startShell(commands: string): ScriptProcess {
   writeFileSync(join(bin, 'run.sh'), `set -eo pipefail; cd "${folder}"; ${commands}`);
   return new ScriptProcess(join(bin, 'run.sh'), [], {
     PATH: `${bin}:${process.env.PATH}`,
+    METADCTL_CONFIG: '/dev/null',
     TMPDIR: temporary,
     METADCTL_ENDPOINTS: cluster.endpoints(1)[1],
   });
@@ -101,8 +103,11 @@ test('a backup fails if its reader leaves early', async () => {
   });
 });
 
-test.runIf(process.platform === 'linux' && existsSync('/usr/bin/script')).each(['backup', 'verify'])(
+const hasScript = process.platform === 'linux' && existsSync('/usr/bin/script');
+
+test.each(['backup', 'verify'])(
   '%s refuses a terminal',
+  skipFor(hasScript ? null : 'script of util-linux is missing'),
   async (command) => {
     const { code, output } = await shell(`script -qec 'metadctl ${command} -' /dev/null`);
     expect(output).toContain('is a terminal');

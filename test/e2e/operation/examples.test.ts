@@ -2,11 +2,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { releasePorts, reserveRow } from '../../harness/ports.ts';
 import { ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // Runs the examples against three nodes.
 
@@ -51,7 +51,7 @@ describe('client', () => {
   });
 });
 
-describe.runIf(isLong)('learner-capacity', () => {
+describe('learner-capacity', LONG_ONLY, () => {
   test('measures the reads of both nodes', async () => {
     const ports = await reserveRow(6);
     const flags = ['--seconds', '0.3', '--connections', '4', '--port', String(ports[0])];

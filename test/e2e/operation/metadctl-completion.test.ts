@@ -57,7 +57,11 @@ test.each([
     COMP_LINE='metadctl ${typed}' COMP_POINT=999
     _metadctl
     printf '%s\\n' "\${COMPREPLY[@]}"`;
-  const env = { PATH: `${folder}:${process.env.PATH}`, METADCTL_ENDPOINTS: endpoints()[1] };
+  const env = {
+    PATH: `${folder}:${process.env.PATH}`,
+    METADCTL_CONFIG: '/dev/null',
+    METADCTL_ENDPOINTS: endpoints()[1],
+  };
   const { stdout } = await promisify(execFile)('bash', ['-c', script], { env });
   expect(stdout).toBe(expected);
 });

@@ -9,6 +9,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LINUX_ONLY } from '../../skips.ts';
 
 // A node serves, and can be stopped, while something outside of it hangs.
 
@@ -172,7 +173,7 @@ test('SIGHUP does not end a node that still loads its code', async () => {
   expect(await cluster.stop(id)).toEqual({ code: 0, signal: null });
 });
 
-test.runIf(process.platform === 'linux')("the service's reload is safe right after the start", async () => {
+test("the service's reload is safe right after the start", LINUX_ONLY, async () => {
   const unit = readFileSync(new URL('../../../release/debian/metad.service', import.meta.url), 'utf8');
   const [, command = ''] = /^ExecReload=(.*)$/m.exec(unit) ?? [];
   const id = await addNode();

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // A cluster is upgraded, one node at a time and under load, to a release with a higher feature level. After
 // that, nodes with the earlier release are refused.
@@ -129,7 +129,7 @@ test('a node with the earlier release is not added, and is told why', async () =
 });
 
 // A store that meets an unsupported entry is tested in packages/kv-store/test/feature-level.test.ts.
-test.runIf(isLong)('a node that is downgraded while the level rises stops at that entry', async () => {
+test('a node that is downgraded while the level rises stops at that entry', LONG_ONLY, async () => {
   const newest = build(before + 2);
   for (const id of [1, 2, 4]) await upgrade(id, newest);
   await cluster.converged();
@@ -156,7 +156,7 @@ test.runIf(isLong)('a node that is downgraded while the level rises stops at tha
 });
 
 // packages/cluster-api/test/feature-levels.test.ts covers this with nodes in one process.
-test.runIf(isLong)('max_feature_level on one node keeps the level of the whole cluster', async () => {
+test('max_feature_level on one node keeps the level of the whole cluster', LONG_ONLY, async () => {
   const pair = [11, 12];
   for (const id of pair) {
     await cluster.add(id);
