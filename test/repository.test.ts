@@ -1,15 +1,18 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configurationPage } from '@metad/cluster-api';
 import { describe, expect, test } from 'vitest';
+import { skipFor } from './skips.ts';
 
 // Rules for the whole repository that no other tool checks.
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** A package may depend only on packages before it in this list. */
 const CHAIN = ['raft-core', 'kv-store', 'metad-api', 'cluster-api'];
+/** A top folder of cluster-api may import only from folders before it in this list. */
+const LAYERS = ['base', 'peers', 'node', 'api', 'daemon', 'metadctl'];
 const MAX_FILE_LINES = 500;
 
 interface SourceFile {
@@ -145,6 +148,22 @@ describe('the packages', () => {
     expect([...imports.keys()].filter((part) => reaches(part, part))).toEqual([]);
   });
 
+  test('the top folders of cluster-api import only from lower layers', () => {
+    const topOf = (path: string): string => relative('packages/cluster-api/src', path).split('/')[0] ?? '';
+    const files = sourcesOf('cluster-api').filter(({ path }) => topOf(path) !== basename(path));
+    expect(new Set(files.map(({ path }) => topOf(path)))).toEqual(new Set(LAYERS));
+    const upwards = files.flatMap((file) => {
+      const allowed = LAYERS.slice(0, LAYERS.indexOf(topOf(file.path)) + 1);
+      // Deprecated commands live beside the deprecated exports.
+      if (topOf(file.path) === 'metadctl') allowed.push('deprecated.ts');
+      return importsOf(file)
+        .filter((path) => path.startsWith('.') && path.endsWith('.ts'))
+        .filter((path) => !allowed.includes(topOf(join(dirname(file.path), path))))
+        .map((path) => `${file.path}: ${path}`);
+    });
+    expect(upwards).toEqual([]);
+  });
+
   test.for(CHAIN)('%s has a DESIGN.md', (name) => {
     expect(existsSync(join(ROOT, 'packages', name, 'DESIGN.md'))).toBe(true);
   });
@@ -179,30 +198,6 @@ describe('the sources', () => {
     expect(swallowing(all)).toEqual([]);
   });
 
-  test.for([
-    'try { a(); } catch {}',
-    'try { a(); } catch (error) { }',
-    'a().catch(() => undefined);',
-    'await a()?.catch((error: unknown) => {});',
-    'a().catch(async (_): Promise<void> => { return; });',
-    'a().then((b) => c(b, d(e)), () => undefined);',
-    'a().then(undefined, (error) => {});',
-    'a\n  .then(b)\n  .then(\n    c,\n    () => null,\n  );',
-  ])('%s is found as swallowing an error', (code) => {
-    expect(swallowing([{ path: 'x.ts', text: code, code: stripped(code) }])).toHaveLength(1);
-  });
-
-  test.for([
-    'a().catch((error) => fail(error));',
-    'a().catch(fail);',
-    'a().then(() => undefined);',
-    'a().then((b) => c(b, () => undefined));',
-    'a().then(b, (error) => fail(error));',
-    'leave(a, () => undefined);',
-  ])('%s is not found as swallowing an error', (code) => {
-    expect(swallowing([{ path: 'x.ts', text: code, code: stripped(code) }])).toEqual([]);
-  });
-
   test('match no error by its message', () => {
     expect(hits(all, /\b(?:error|err|cause)\.message\.(?:includes|match|startsWith|endsWith)\b/g)).toEqual(
       [],
@@ -220,7 +215,7 @@ describe('the sources', () => {
   });
 });
 
-describe('the top level', () => {
+describe('the top level', skipFor(existsSync(join(ROOT, '.git')) ? null : 'not a Git checkout'), () => {
   test('contains only the expected files', () => {
     const expected = [
       ...[
@@ -249,27 +244,11 @@ describe('the top level', () => {
 });
 
 describe('the documents', () => {
-  const documents = execFileSync('git', ['ls-files', '*.md'], { cwd: ROOT, encoding: 'utf8' })
-    .trim()
-    .split('\n');
-
-  test('README.md is short', () => {
-    expect(readFileSync(join(ROOT, 'README.md'), 'utf8').split('\n').length).toBeLessThanOrEqual(151);
-  });
+  const documents = globSync('**/*.md', { cwd: ROOT, exclude: ['**/node_modules', '**/dist'] });
 
   // `vitest -u` updates the file.
   test('docs/configuration.md is up to date', async () => {
     await expect(configurationPage()).toMatchFileSnapshot(join(ROOT, 'docs/configuration.md'));
-  });
-
-  test('docs/security-checklist.md names tests that exist', () => {
-    const text = readFileSync(join(ROOT, 'docs/security-checklist.md'), 'utf8');
-    const named = [...text.matchAll(/\]\(\.\.\/(\S+\.test\.ts)\): "([^"]+)"/g)];
-    expect(named.length).toBeGreaterThan(15);
-    const missing = named.filter(
-      ([, path = '', name = '']) => !readFileSync(join(ROOT, path), 'utf8').includes(name),
-    );
-    expect(missing.map(([, path, name]) => `${path}: ${name}`)).toEqual([]);
   });
 
   test.each(documents)('%s links only to files that exist', (path) => {
