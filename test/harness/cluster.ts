@@ -24,6 +24,12 @@ export function useCluster(): Cluster {
 /** Real nodes, and requests to them. Each method names the node that it asks. */
 export class Cluster extends NodeSet {
   readonly #clients: MetadManageClient[] = [];
+  #authorization: { Authorization?: string } = {};
+
+  /** Sends this token with later requests to the manage and cluster ports. `client` takes its own. */
+  useToken(token: string): void {
+    this.#authorization = { Authorization: `Bearer ${token}` };
+  }
 
   /** A client of the manage API. It tries these nodes in order until one succeeds. */
   client(
@@ -60,6 +66,7 @@ export class Cluster extends NodeSet {
     const reply = await send({
       port: this.node(id).ports.cluster,
       path: '/metrics',
+      headers: this.#authorization,
       timeoutMs: PROBE_TIMEOUT_MS,
     });
     return json(reply) as ClusterMetrics;
@@ -67,7 +74,7 @@ export class Cluster extends NodeSet {
 
   /** Sends a JSON body to the cluster port. */
   post(id: number, path: string, body: unknown): Promise<Reply> {
-    const headers = { 'Content-Type': 'application/json' };
+    const headers = { 'Content-Type': 'application/json', ...this.#authorization };
     return send({
       port: this.node(id).ports.cluster,
       method: 'POST',
@@ -93,7 +100,11 @@ export class Cluster extends NodeSet {
 
   /** Returns all keys and values by a linearizable read. */
   async readAll(id: number): Promise<ReadonlyMap<string, string>> {
-    const reply = await send({ port: this.node(id).ports.cluster, path: '/read-all' });
+    const reply = await send({
+      port: this.node(id).ports.cluster,
+      path: '/read-all',
+      headers: this.#authorization,
+    });
     const answer = json(reply) as { OK?: readonly { k: string; v: string }[] };
     if (answer.OK === undefined)
       throw new Error(`node ${id} did not read all: ${reply.status} ${reply.text}`);
@@ -103,7 +114,7 @@ export class Cluster extends NodeSet {
   /** Sends a request to the manage port. */
   manage(id: number, method: string, path: string, body?: unknown): Promise<Reply> {
     const text = body === undefined ? undefined : JSON.stringify(body);
-    const headers = { Accept: 'application/json' };
+    const headers = { Accept: 'application/json', ...this.#authorization };
     return send({ port: this.node(id).ports.manage, method, path, headers, body: text });
   }
 

@@ -2,28 +2,45 @@ import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { beforeAll, expect, test } from 'vitest';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { isLong } from '../../effort.ts';
-import { agreedState, useCluster } from '../../harness/cluster.ts';
-import { send, versionOf } from '../../harness/http.ts';
+import { agreedState, Cluster } from '../../harness/cluster.ts';
+import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
-import { buildFirstRelease } from './first-release.ts';
+import { LONG_RUN, skipFor } from '../../skips.ts';
+import { buildRelease, RELEASES, type Release, whyNoReleases } from './earlier-releases.ts';
 
-// A cluster of release 0.1.0 is upgraded under load, one node at a time, and goes back on the way.
+// Clusters of earlier releases are upgraded under load, one node at a time, and go back on the way.
 
-const cluster = useCluster();
-let first: string;
+const WITH_RELEASES = { ...skipFor(isLong ? whyNoReleases() : LONG_RUN), timeout: 5 * 60_000 };
+const releases = Object.keys(RELEASES) as Release[];
+let cluster: Cluster;
 
 beforeAll(() => {
-  if (isLong) first = buildFirstRelease();
+  for (const release of releases) buildRelease(release);
 }, 15 * 60_000);
+
+beforeEach(() => {
+  cluster = new Cluster();
+});
+
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') cluster.printLogs();
+  return cluster.close();
+});
 
 async function levels(): Promise<number[]> {
   const metrics = await Promise.all(cluster.runningIds.map((id) => cluster.metrics(id)));
   return metrics.map(({ Ok }) => Ok.feature_level);
+}
+
+async function highestLevel(): Promise<void> {
+  const hasRisen = async () => (await levels()).every((level) => level === MAX_FEATURE_LEVEL);
+  await waitUntil(hasRisen, `all nodes at level ${MAX_FEATURE_LEVEL}`);
 }
 
 async function replace(id: number, metad: string, ...flags: readonly string[]): Promise<void> {
@@ -81,13 +98,16 @@ async function rowsOf(id: number): Promise<string[]> {
   );
 }
 
-test.runIf(isLong)(
-  'a cluster of release 0.1.0 is upgraded, and can go back until the last node',
-  async () => {
+test.for(releases)(
+  'a cluster of release %s is upgraded, and can go back until the last node',
+  WITH_RELEASES,
+  async (release) => {
+    const old = buildRelease(release);
+    const { level } = RELEASES[release];
     const small = ['--snapshot_log_entries', '200', '--snapshot_keep_entries', '20'];
     for (const id of [1, 2, 3]) {
       await cluster.add(id, ...small);
-      cluster.install(id, first);
+      cluster.install(id, old);
     }
     await cluster.form(3);
     expect((await cluster.manage(1, 'PUT', '/v1/data/old', { a: '1', b: { c: '2' } })).status).toBe(200);
@@ -116,24 +136,37 @@ test.runIf(isLong)(
       await writeEveryKind(`new-to-${id}`, [1, 3]);
       await writeEveryKind(`old-to-${id}`, [3, 1]);
     }
-    expect(await levels()).toEqual([1, 1, 1]);
+    expect(await levels()).toEqual([level, level, level]);
     const status = await metadctlOk('status', '--wait', ...cluster.endpoints(1));
-    expect(status.match(/ 0\.1\.0 /g)).toHaveLength(2);
-    expect(await metadctlFailure('status', ...cluster.endpoints(2))).toContain('release 0.1.0');
-    const early = await cluster.manage(1, 'POST', '/v1/undo', { version: 1 });
-    expect([early.status, early.text]).toEqual([409, expect.stringContaining('upgrade')]);
+    expect(
+      status.split('\n').filter((line) => /^\d/.test(line) && line.includes(` ${release} `)),
+    ).toHaveLength(2);
+    if (release === '0.1.0') {
+      expect(await metadctlFailure('status', ...cluster.endpoints(2))).toContain('release 0.1.0');
+      const early = await cluster.manage(1, 'POST', '/v1/undo', { version: 1 });
+      expect([early.status, early.text]).toEqual([409, expect.stringContaining('upgrade')]);
+    } else {
+      await metadctlOk('status', '--wait', ...cluster.endpoints(2));
+      for (const [writer, undoer] of [
+        [1, 3],
+        [3, 1],
+      ] as const) {
+        const version = versionOf(await cluster.manage(writer, 'PUT', '/v1/data/mistake', 'x'));
+        expect((await cluster.manage(undoer, 'POST', '/v1/undo', { version })).status).toBe(200);
+      }
+    }
 
-    await replace(1, first);
+    await replace(1, old);
     await writeEveryKind('back', [1, 2]);
     await replace(1, METAD);
     await replace(2, METAD);
     await lead(1);
     await needSnapshot(3);
     await writeEveryKind('after-snapshot', [3, 2]);
-    expect(await levels()).toEqual([1, 1, 1]);
+    expect(await levels()).toEqual([level, level, level]);
 
     await replace(3, METAD);
-    await waitUntil(async () => (await levels()).every((level) => level === 2), 'all nodes at level 2');
+    await highestLevel();
     await served();
     await stream.stop();
     const { content } = await agreedState(cluster);
@@ -142,20 +175,81 @@ test.runIf(isLong)(
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
 
     await cluster.stop(3);
-    cluster.install(3, first);
+    cluster.install(3, old);
     expect(await cluster.launch(3).exited).toMatchObject({ code: 1 });
-    expect(cluster.process(3).log).toMatch(/feature level 2, but this release knows feature levels up to 1/);
+    expect(cluster.process(3).log).toMatch(
+      new RegExp(`feature level ${MAX_FEATURE_LEVEL}, but .* up to ${level}`),
+    );
   },
 );
 
-test.runIf(isLong)(
-  'nodes with a cluster token are upgraded with `tls_cluster: both`, and encrypt their links in the end',
+test(
+  "a credential's retry is applied once, at nodes of 0.2.0, at new nodes and after the upgrade",
+  WITH_RELEASES,
+  async () => {
+    const admin = '0f8fad5bd9cb469fa16570867728950e';
+    for (const id of [1, 2, 3]) {
+      await cluster.add(id, '--manage_token', admin, '--cluster_token', admin);
+      cluster.install(id, buildRelease('0.2.0'));
+    }
+    await cluster.form(3);
+    cluster.useToken(admin);
+    const create = async (name: string) => {
+      const reply = await cluster.manage(1, 'PUT', `/v1/credentials/${name}`, { scopes: { write: true } });
+      return (json(reply) as { token: string }).token;
+    };
+    const [ann, bob] = [await create('ann'), await create('bob')];
+    const put = (id: number, token: string, key: string, value = key) =>
+      send({
+        port: cluster.node(id).ports.manage,
+        method: 'PUT',
+        path: '/v1/data/keyed',
+        headers: { Authorization: `Bearer ${token}`, 'Idempotency-Key': key },
+        body: JSON.stringify(value),
+      });
+    const versions = new Map<string, number>();
+    /** Writes through each node, then retries all writes so far at each node. A second apply would undo the last write. */
+    const writeAndRetry = async (phase: string) => {
+      await cluster.converged();
+      for (const id of cluster.ids)
+        versions.set(`${phase}-${id}`, versionOf(await put(id, ann, `${phase}-${id}`)));
+      const last = versionOf(await cluster.manage(1, 'PUT', '/v1/data/keyed', 'last'));
+      for (const id of cluster.ids) {
+        for (const [key, version] of versions) {
+          const retry = await put(id, ann, key);
+          const seen = [retry.status, retry.headers['idempotency-replayed'], versionOf(retry)];
+          expect(seen, `${key} at node ${id}, ${phase}`).toEqual([200, 'true', version]);
+        }
+        const read = await cluster.manage(id, 'GET', '/v1/data/keyed');
+        expect([json(read), versionOf(read)]).toEqual(['last', last]);
+      }
+    };
+    await writeAndRetry('before');
+
+    await replace(1, METAD);
+    for (const leader of [1, 2]) {
+      await lead(leader);
+      await writeAndRetry(`leader-${leader}`);
+    }
+    // Credentials share their keys until the level rises.
+    for (const id of cluster.ids) expect((await put(id, bob, 'leader-1-1', 'other')).status).toBe(422);
+
+    for (const id of [2, 3]) await replace(id, METAD);
+    await highestLevel();
+    expect((await put(1, bob, 'leader-1-1', 'other')).status).toBe(200);
+    await writeAndRetry('after');
+  },
+);
+
+test(
+  'nodes of 0.1.0 with a cluster token are upgraded with `tls_cluster: both`, and encrypt their links in the end',
+  WITH_RELEASES,
   async () => {
     const ids = [11, 12, 13];
     const token = ['--cluster_token', 'p9XvQ2mNc7Lr4TzK8sWd'];
     for (const id of ids) {
       await cluster.add(id, ...token);
-      cluster.install(id, first);
+      cluster.install(id, buildRelease('0.1.0'));
     }
     const members = ids.map((id) => `${id}=${cluster.node(id).addr}`).join(',');
     for (const id of ids) cluster.launch(id, '--initial_cluster', members);
@@ -178,23 +272,25 @@ test.runIf(isLong)(
   },
 );
 
-test.runIf(isLong)(
+test(
   'a backup of release 0.1.0 is verified and restored, and max_feature_level keeps the way back',
+  WITH_RELEASES,
   async () => {
     for (const id of [21, 22]) await cluster.add(id);
-    cluster.install(21, first);
+    cluster.install(21, buildRelease('0.1.0'));
     await cluster.start(21);
     await cluster.write(21, 'a', '1');
     const backup = await download(21);
     expect(await metadctlOk('verify', backup)).toMatch(/leaves +1/);
     await cluster.start(22, '--restore', backup, '--max_feature_level', '1');
-    await replace(22, first);
+    await replace(22, buildRelease('0.1.0'));
     expect(await cluster.read(22, 'a')).toBe('1');
   },
 );
 
-test.runIf(isLong)(
+test(
   'a new cluster warns that max_feature_level cannot keep it at the first level',
+  WITH_RELEASES,
   async () => {
     await cluster.add(31);
     await cluster.start(31, '--max_feature_level', '1');
