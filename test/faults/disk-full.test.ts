@@ -37,8 +37,14 @@ beforeAll(async () => {
   await cluster.form(3);
 });
 
+/** A leader with a full disk hands over at any moment, so the outcome of a write may be unknown. Then it is repeated. */
+async function write(id: number, method: string, path: string, body?: string): Promise<Reply> {
+  const reply = await cluster.manage(id, method, path, body);
+  return reply.status === 504 ? cluster.manage(id, method, path, body) : reply;
+}
+
 async function put(id: number, path: string, value = VALUE): Promise<number> {
-  return (await cluster.manage(id, 'PUT', `/v1/data${path}`, value)).status;
+  return (await write(id, 'PUT', `/v1/data${path}`, value)).status;
 }
 
 async function fillWithData(): Promise<number> {
@@ -52,7 +58,7 @@ async function fillWithData(): Promise<number> {
 /** A few more writes may fit after a refusal: a node with little room compacts its log and truncates its WAL. */
 async function nextRefusal(id: number): Promise<Reply> {
   for (let count = 0; count < 50; count += 1) {
-    const reply = await cluster.manage(id, 'PUT', `/v1/data/bulk/${randomUUID()}`, VALUE);
+    const reply = await write(id, 'PUT', `/v1/data/bulk/${randomUUID()}`, VALUE);
     if (reply.status !== 200) return reply;
   }
   throw new Error(`node ${id} still accepts writes`);
@@ -94,7 +100,7 @@ describe('nodes with disks filled by data', skipFor(missing), () => {
   });
 
   test('accept writes again after deletions', async () => {
-    expect((await cluster.manage(2, 'DELETE', '/v1/data/bulk')).status).toBe(200);
+    expect((await write(2, 'DELETE', '/v1/data/bulk')).status).toBe(200);
     await waitUntil(async () => (await put(3, '/bulk/0')) === 200, 'a write');
     for (let count = 0; count < 20; count += 1) expect(await put(1, `/bulk/${count % 5}`)).toBe(200);
   });
@@ -105,12 +111,12 @@ describe('nodes with disks filled by another program', skipFor(missing), () => {
     for (const disk of disks.values()) disk.fill();
     await waitUntil(async () => (await put(1, '/more')) === 507, 'a refusal');
     await expectService();
-    expect((await cluster.manage(1, 'DELETE', '/v1/data/bulk/4')).status).toBe(200);
+    expect((await write(1, 'DELETE', '/v1/data/bulk/4')).status).toBe(200);
     await cluster.kill9(...IDS);
     for (const disk of disks.values()) disk.fill();
     for (const id of IDS) cluster.launch(id);
     for (const id of IDS) await cluster.ready(id);
-    expect((await cluster.manage(2, 'DELETE', '/v1/data/bulk/3')).status).toBe(200);
+    expect((await write(2, 'DELETE', '/v1/data/bulk/3')).status).toBe(200);
     for (const disk of disks.values()) disk.clear();
     await waitUntil(async () => (await put(3, '/more')) === 200, 'a write');
   });
