@@ -201,7 +201,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     seen: 'etcd/raft restore() fast-forwards for this reason',
     noticedBy: 'acknowledged entries must stay; leader completeness',
     file: 'follower.ts',
-    seed: 893,
+    seed: 295,
     edits: [{ from: `if (log.holds(last))`, to: `if (log.last.index === last.index)` }],
   },
   {
