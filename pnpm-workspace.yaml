@@ -39,8 +39,7 @@ packageExtensions:
 catalog:
   "@hono/node-server": 2.1.13
   "@hono/zod-openapi": 1.6.3
-  "@peculiar/asn1-schema": 3.1.0
-  "@peculiar/asn1-x509": 3.1.0
+  "@peculiar/x509": 3.1.0
   "@types/better-sqlite3": 9.6.0
   "@types/node": 24.19.5
   better-sqlite3: 13.2.0
@@ -48,10 +47,12 @@ catalog:
   fast-check: 4.11.0
   hono: 5.0.3
   ipaddr.js: 2.5.0
+  lru-cache: 11.6.6
   msgpackr: 2.1.4
   pino: 10.4.0
   pino-pretty: 13.2.0
   prom-client: 15.1.3
+  reflect-metadata: 0.2.2
   vite: 8.4.4
   vitest: 5.1.2
   yaml: 2.9.1

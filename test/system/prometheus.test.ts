@@ -45,8 +45,8 @@ function write(name: string, text: string): string {
 }
 
 /** The flags of a node with a certificate that expires soon. */
-function secured(authority: Credentials, id: number): string[] {
-  const { certificate, key } = issueNode(authority, { id: nodeId(id), addresses: [], days: 10 });
+async function secured(authority: Credentials, id: number): Promise<string[]> {
+  const { certificate, key } = await issueNode(authority, { id: nodeId(id), addresses: [], days: 10 });
   return [
     ...['--tls_cert', write(`${id}.crt`, certificate.toString())],
     ...['--tls_key', write(`${id}.key`, key.export({ type: 'pkcs8', format: 'pem' }).toString())],
@@ -123,9 +123,9 @@ describe('Prometheus', () => {
   beforeAll(async () => {
     folder = cluster.scratch('prometheus');
     await install('prometheus', 'curl');
-    const authority = issueAuthority({ name: 'test', days: 20 });
+    const authority = await issueAuthority({ name: 'test', days: 20 });
     write('ca.crt', authority.certificate.toString());
-    for (const id of IDS) await cluster.add(id, ...secured(authority, id));
+    for (const id of IDS) await cluster.add(id, ...(await secured(authority, id)));
     disk = new SmallDisk(cluster.node(LEARNER).dataDir, '64m');
     await cluster.form(3);
     cluster.launch(LEARNER, '--standby');

@@ -8,6 +8,7 @@ import { nodeId } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { clientUri, nodeUri } from '../src/base/certificates/names.ts';
 import { buildProgram } from '../src/metadctl/program.ts';
+import * as company from './own-authority.ts';
 
 const DAY_MS = 24 * 60 * 60_000;
 
@@ -93,6 +94,20 @@ describe('the certificates', () => {
     expect(client.subjectAltName).toBe(`URI:${clientUri('ops')}`);
     expect(client.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
     expect(daysLeft(client)).toBe(7);
+  });
+
+  test.for(['#1', 'a, O=b+c', 'the "new" one', 'a\\0a'])('keep the name %s as text', async (name) => {
+    await cert('ca', '--dir', dir, '--name', name);
+    expect(certificate('ca').toLegacyObject().subject).toEqual({ CN: name });
+  });
+
+  test.for(['P-384', 'P-521', 'secp256k1', 'brainpoolP384r1'])('of an authority on %s', async (curve) => {
+    const { files } = await company.authority('company', null, { curve });
+    writeFileSync(join(dir, 'ca.crt'), files.cert);
+    writeFileSync(join(dir, 'ca.key'), files.key);
+    await cert('client', '--dir', dir, '--name', 'ops');
+    expect(certificate('ops').checkIssued(certificate('ca'))).toBe(true);
+    expect(certificate('ops').verify(certificate('ca').publicKey)).toBe(true);
   });
 
   test('have random serial numbers', async () => {

@@ -482,11 +482,11 @@ describe('how a cluster starts', () => {
   });
 });
 
-const authority = issueAuthority({ name: 'test', days: 90 });
+const authority = await issueAuthority({ name: 'test', days: 90 });
 
 /** The settings of a node with a new certificate. */
-function ownCertificate(id: number, days = 90, signer = authority): string[] {
-  const { certificate, key } = issueNode(signer, { id: nodeId(id), addresses: [], days });
+async function ownCertificate(id: number, days = 90, signer = authority): Promise<string[]> {
+  const { certificate, key } = await issueNode(signer, { id: nodeId(id), addresses: [], days });
   const pem = key.export({ type: 'pkcs8', format: 'pem' }).toString();
   return ['--tls_cert', file(certificate.toString()), '--tls_key', file(pem)];
 }
@@ -494,21 +494,27 @@ function ownCertificate(id: number, days = 90, signer = authority): string[] {
 describe('certificates', () => {
   const ca = ['--tls_ca', file(authority.certificate.toString())];
 
-  test('with all three files, nodes and the manage port speak only TLS', () => {
-    const { tls, secretFiles } = config([...ownCertificate(1), ...ca]);
+  test('with all three files, nodes and the manage port speak only TLS', async () => {
+    const { tls, secretFiles } = config([...(await ownCertificate(1)), ...ca]);
     expect(Object.values(tls.ports).map(({ mode }) => mode)).toEqual(['off', 'only', 'only']);
     expect(secretFiles).toHaveLength(3);
   });
 
-  test('a port can have a certificate of its own', () => {
-    const [, cert = '', , key = ''] = ownCertificate(7);
-    const { ports } = config([...ownCertificate(1), '--tls_manage_cert', cert, '--tls_manage_key', key]).tls;
+  test('a port can have a certificate of its own', async () => {
+    const [, cert = '', , key = ''] = await ownCertificate(7);
+    const { ports } = config([
+      ...(await ownCertificate(1)),
+      '--tls_manage_cert',
+      cert,
+      '--tls_manage_key',
+      key,
+    ]).tls;
     expect(ports.manage.certificate?.cert).not.toBe(ports.metadata.certificate?.cert);
   });
 
-  test('certificates and keys that do not fit together are errors', () => {
-    const [, cert = '', , key = ''] = ownCertificate(1);
-    const [, , , otherKey = ''] = ownCertificate(1);
+  test('certificates and keys that do not fit together are errors', async () => {
+    const [, cert = '', , key = ''] = await ownCertificate(1);
+    const [, , , otherKey = ''] = await ownCertificate(1);
     const cases: [string[], string][] = [
       [['--tls_cert', cert], 'tls_cert (--tls_cert): has no effect without tls_key'],
       [['--tls_key', key], 'tls_key (--tls_key): has no effect without tls_cert'],
@@ -516,7 +522,7 @@ describe('certificates', () => {
       [['--tls_cert', key, '--tls_key', key], 'tls_cert (--tls_cert): expected a PEM file'],
       [['--tls_cert', cert, '--tls_key', join(directory, 'none')], 'tls_key (--tls_key): cannot read'],
       [['--tls_ca', key], 'tls_ca (--tls_ca): expected a PEM file'],
-      [[...ownCertificate(2), ...ca], 'expected a certificate with the URI urn:metad:node:1'],
+      [[...(await ownCertificate(2)), ...ca], 'expected a certificate with the URI urn:metad:node:1'],
       [['--tls_manage', 'only'], 'tls_manage (--tls_manage): TLS needs a certificate'],
       [['--tls_cluster', 'only', '--cluster_token', 't'], 'the mode "only" needs certificates'],
       [['--tls_cluster', 'both'], 'or cluster_token_file'],
@@ -525,8 +531,8 @@ describe('certificates', () => {
       expect(errors(args), reason).toEqual([expect.stringContaining(reason)]);
   });
 
-  test('a certificate that TLS refuses is an error, and does not end a node that loads it while it runs', () => {
-    const [, cert = '', , key = ''] = ownCertificate(1);
+  test('a certificate that TLS refuses is an error, and does not end a node that loads it while it runs', async () => {
+    const [, cert = '', , key = ''] = await ownCertificate(1);
     const ofAuthority = authority.certificate.toString();
     // The chain follows the certificate, and is not complete yet.
     const half = file(readFileSync(cert, 'utf8') + ofAuthority.slice(0, ofAuthority.length / 2));
@@ -535,10 +541,10 @@ describe('certificates', () => {
     ]);
   });
 
-  test('a node repeats this warning every day, and counts the days', () => {
+  test('a node repeats this warning every day, and counts the days', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    let { tls } = config(ownCertificate(1, 31));
+    let { tls } = config(await ownCertificate(1, 31));
     const warn = vi.fn();
     const stop = warnOfExpiryDaily(() => tls, warn);
     vi.advanceTimersByTime(3 * 86_400_000);
@@ -548,15 +554,15 @@ describe('certificates', () => {
       expect.stringContaining('in 28 days'),
       expect.stringContaining('in 27 days'),
     ]);
-    ({ tls } = config(ownCertificate(1)));
+    ({ tls } = config(await ownCertificate(1)));
     vi.advanceTimersByTime(3 * 86_400_000);
     expect(warn).toHaveBeenCalledTimes(3);
     stop();
   });
 
-  test('a certificate that expires within 30 days causes a warning', () => {
-    expect(warnings(ownCertificate(1, 31))).toEqual([]);
-    expect(warnings(ownCertificate(1, 3))).toEqual([expect.stringContaining('expires in 2 days')]);
+  test('a certificate that expires within 30 days causes a warning', async () => {
+    expect(warnings(await ownCertificate(1, 31))).toEqual([]);
+    expect(warnings(await ownCertificate(1, 3))).toEqual([expect.stringContaining('expires in 2 days')]);
   });
 });
 
@@ -581,11 +587,11 @@ describe('security', () => {
     ]);
   });
 
-  test('the manage port needs a certificate as well as a token', () => {
+  test('the manage port needs a certificate as well as a token', async () => {
     const reached = ['--listen_manage', ':1', '--manage_token', STRONG_TOKEN];
     expect(errors(reached)).toEqual([expect.stringContaining('set tls_cert')]);
-    expect(config([...reached, ...ownCertificate(1)]).tls.ports.manage.mode).toBe('only');
-    expect(errors([...reached, ...ownCertificate(1), '--tls_manage', 'off'])).toHaveLength(1);
+    expect(config([...reached, ...(await ownCertificate(1))]).tls.ports.manage.mode).toBe('only');
+    expect(errors([...reached, ...(await ownCertificate(1)), '--tls_manage', 'off'])).toHaveLength(1);
   });
 
   test.each(['127.0.0.1', '127.8.9.1', '[::1]', '[::ffff:127.0.0.1]', 'localhost'])(

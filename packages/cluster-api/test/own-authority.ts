@@ -1,6 +1,7 @@
+import 'reflect-metadata';
 import { generateKeyPairSync } from 'node:crypto';
-import * as x509 from '@peculiar/asn1-x509';
-import { type Credentials, extension, signCertificate } from '../src/base/certificates/sign.ts';
+import * as x509 from '@peculiar/x509';
+import { type Credentials, signCertificate } from '../src/base/certificates/sign.ts';
 
 // Certificates as a company's own CA issues them: with intermediates, and with mistakes.
 
@@ -17,38 +18,41 @@ export interface Issued extends Credentials {
 export interface Profile {
   readonly usages?: readonly ('serverAuth' | 'clientAuth')[];
   readonly keyUsage?: keyof typeof x509.KeyUsageFlags;
+  readonly curve?: string;
   readonly hasAddress?: boolean;
   readonly beginsInMs?: number;
   readonly endsInMs?: number;
 }
 
-export function authority(name: string, parent: Issued | null = null, profile: Profile = {}): Issued {
-  const constraints = extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }));
+export function authority(
+  name: string,
+  parent: Issued | null = null,
+  profile: Profile = {},
+): Promise<Issued> {
+  const constraints = new x509.BasicConstraintsExtension(true);
   return issue(name, parent, { keyUsage: 'keyCertSign', endsInMs: 900 * DAY_MS, ...profile }, constraints);
 }
 
 /** `name` is `node:1` or `client:ops`. */
-export function leaf(name: string, parent: Issued, profile: Profile = {}): Issued {
-  const names = [new x509.GeneralName({ uniformResourceIdentifier: `urn:metad:${name}` })];
-  if (profile.hasAddress ?? true) names.push(new x509.GeneralName({ iPAddress: '127.0.0.1' }));
-  return issue(
-    name,
-    parent,
-    profile,
-    extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names)),
-  );
+export function leaf(name: string, parent: Issued, profile: Profile = {}): Promise<Issued> {
+  const names = [new x509.GeneralName('url', `urn:metad:${name}`)];
+  if (profile.hasAddress ?? true) names.push(new x509.GeneralName('ip', '127.0.0.1'));
+  return issue(name, parent, profile, new x509.SubjectAlternativeNameExtension(names));
 }
 
-function issue(commonName: string, parent: Issued | null, profile: Profile, own: x509.Extension): Issued {
+async function issue(
+  commonName: string,
+  parent: Issued | null,
+  profile: Profile,
+  own: x509.Extension,
+): Promise<Issued> {
   const { usages, keyUsage = 'digitalSignature', beginsInMs = -9 * DAY_MS, endsInMs = 90 * DAY_MS } = profile;
-  const extensions = [own, extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags[keyUsage]))];
-  const ids = usages?.map((usage) =>
-    usage === 'serverAuth' ? x509.id_kp_serverAuth : x509.id_kp_clientAuth,
-  );
-  if (ids) extensions.push(extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(ids)));
-  const { privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const extensions = [own, new x509.KeyUsagesExtension(x509.KeyUsageFlags[keyUsage])];
+  const ids = usages?.map((usage) => x509.ExtendedKeyUsage[usage]);
+  if (ids) extensions.push(new x509.ExtendedKeyUsageExtension(ids));
+  const { privateKey: key } = generateKeyPairSync('ec', { namedCurve: profile.curve ?? 'P-256' });
   const dates = { notBefore: new Date(Date.now() + beginsInMs), notAfter: new Date(Date.now() + endsInMs) };
-  const certificate = signCertificate(key, { commonName, extensions, ...dates }, parent);
+  const certificate = await signCertificate(key, { commonName, extensions, ...dates }, parent);
   const pem = certificate.toString();
   const cert = parent === null || parent.isRoot ? pem : pem + parent.files.cert;
   const files = { cert, key: key.export({ type: 'pkcs8', format: 'pem' }).toString() };

@@ -10,12 +10,12 @@ import { authority, DAY_MS, leaf, type Profile } from './own-authority.ts';
 const directory = mkdtempSync(join(tmpdir(), 'metad-tls-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const root = authority('root');
-const issuer = authority('issuer', root);
-const other = authority('other');
-const good = leaf('node:1', issuer);
+const root = await authority('root');
+const issuer = await authority('issuer', root);
+const other = await authority('other');
+const good = await leaf('node:1', issuer);
 const [OLD, NEW] = ['0a'.repeat(32), '1b'.repeat(32)];
-const node = (profile: Profile, parent = issuer) => leaf('node:1', parent, profile).files;
+const node = async (profile: Profile, parent = issuer) => (await leaf('node:1', parent, profile)).files;
 
 type Files = Partial<Record<'cert' | 'key' | 'ca' | 'token', string>>;
 
@@ -39,19 +39,22 @@ function reload(before: Files, after: Files, ...flags: string[]) {
 }
 
 test.for<[string, Files]>([
-  ['lacks the extended key usage clientAuth', node({ usages: ['serverAuth'] })],
-  ['lacks the extended key usage serverAuth', node({ usages: ['clientAuth'] })],
-  ['"CN=web" lacks the extended key usage', node({}, authority('web', root, { usages: ['serverAuth'] }))],
-  ['needs the key usage digitalSignature', node({ keyUsage: 'keyEncipherment' })],
-  ['may not sign certificates', node({}, leaf('client:ops', root))],
+  ['lacks the extended key usage clientAuth', await node({ usages: ['serverAuth'] })],
+  ['lacks the extended key usage serverAuth', await node({ usages: ['clientAuth'] })],
+  [
+    '"CN=web" lacks the extended key usage',
+    await node({}, await authority('web', root, { usages: ['serverAuth'] })),
+  ],
+  ['needs the key usage digitalSignature', await node({ keyUsage: 'keyEncipherment' })],
+  ['may not sign certificates', await node({}, await leaf('client:ops', root))],
   ['append the missing intermediate', { cert: good.pem }],
   ['tls_ca has the intermediate "CN=issuer", but not', { ca: issuer.pem }],
   ['"CN=root" is not in tls_ca', { ca: other.pem }],
-  ['another authority with the same name', { ca: authority('root').pem }],
-  ['the certificate expired at', node({ endsInMs: -DAY_MS })],
-  ['"CN=past" expired at', node({}, authority('past', root, { endsInMs: -DAY_MS }))],
-  ['is not yet valid', node({ beginsInMs: DAY_MS })],
-  ['has urn:metad:node:2', leaf('node:2', issuer).files],
+  ['another authority with the same name', { ca: (await authority('root')).pem }],
+  ['the certificate expired at', await node({ endsInMs: -DAY_MS })],
+  ['"CN=past" expired at', await node({}, await authority('past', root, { endsInMs: -DAY_MS }))],
+  ['is not yet valid', await node({ beginsInMs: DAY_MS })],
+  ['has urn:metad:node:2', (await leaf('node:2', issuer)).files],
   ['is not the private key', { key: other.files.key }],
   ['wrong order', { cert: issuer.pem + good.pem }],
   ['expected a PEM file', { cert: '' }],
@@ -66,8 +69,8 @@ test.for<[string, Files]>([
 
 test.for<[string, Files]>([
   ['the intermediate "CN=issuer" is missing', { cert: good.pem }],
-  ['no DNS name or IP address', node({ hasAddress: false })],
-  ['serverAuth', node({ usages: ['clientAuth'] })],
+  ['no DNS name or IP address', await node({ hasAddress: false })],
+  ['serverAuth', await node({ usages: ['clientAuth'] })],
   ['no root certificate', { ca: issuer.pem }],
   ['certificate 2 in the file is damaged', { ca: root.pem + other.pem.slice(0, 200) }],
 ])('a reload protects the clients of the manage port: %s', async ([cause, files]) => {
@@ -78,8 +81,11 @@ test.for<[string, Files, ...string[]]>([
   ['the intermediate in tls_cert', {}],
   ['the intermediate in tls_ca', { cert: good.pem, ca: issuer.pem + root.pem }],
   ['the root in tls_cert', { cert: good.files.cert + root.pem }],
-  ['an unused expired authority', { ca: authority('past', null, { endsInMs: -DAY_MS }).pem + root.pem }],
-  ['a tls_ca only for clients', node({ usages: ['serverAuth'] }, other), '--tls_cluster', 'off'],
+  [
+    'an unused expired authority',
+    { ca: (await authority('past', null, { endsInMs: -DAY_MS })).pem + root.pem },
+  ],
+  ['a tls_ca only for clients', await node({ usages: ['serverAuth'] }, other), '--tls_cluster', 'off'],
 ])('no fault: %s', async ([, files, ...flags]) => {
   expect(await verifyStart(load(files, '--check', ...flags))).toMatchObject({ warnings: [] });
 });
@@ -87,8 +93,8 @@ test.for<[string, Files, ...string[]]>([
 test('a member that can link in one direction starts, and can renew its certificate', async () => {
   const files = () => node({ usages: ['serverAuth'] });
   const warnings = [expect.stringContaining('clientAuth')];
-  expect(await verifyStart(load(files(), '--standby'))).toMatchObject({ warnings });
-  expect(await reload(files(), files())).toMatchObject({ error: null, warnings });
+  expect(await verifyStart(load(await files(), '--standby'))).toMatchObject({ warnings });
+  expect(await reload(await files(), await files())).toMatchObject({ error: null, warnings });
 });
 
 test.for<Files>([{ cert: good.pem }, { cert: '' }, { token: '' }])(
@@ -99,7 +105,7 @@ test.for<Files>([{ cert: good.pem }, { cert: '' }, { token: '' }])(
   },
 );
 
-test('an authority that expires before the certificate causes a warning', () => {
-  const files = node({}, authority('brief', root, { endsInMs: 3.5 * DAY_MS }));
+test('an authority that expires before the certificate causes a warning', async () => {
+  const files = await node({}, await authority('brief', root, { endsInMs: 3.5 * DAY_MS }));
   expect(load(files)).toMatchObject({ warnings: [expect.stringContaining('"CN=brief" expires in 3 days')] });
 });

@@ -8,7 +8,7 @@ import { testAttacks } from './attacks.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'metad-links-'));
 afterAll(() => rmSync(directory, { recursive: true }));
-const authority = issueAuthority({ name: 'test', days: 1 });
+const authority = await issueAuthority({ name: 'test', days: 1 });
 
 function file(name: string, content: string): string {
   const path = join(directory, name);
@@ -16,8 +16,8 @@ function file(name: string, content: string): string {
   return path;
 }
 
-testAttacks((id) => {
-  const { certificate, key } = issueNode(authority, { id: nodeId(id), addresses: [], days: 1 });
+async function flagsOf(id: number): Promise<string[]> {
+  const { certificate, key } = await issueNode(authority, { id: nodeId(id), addresses: [], days: 1 });
   const pem = key.export({ type: 'pkcs8', format: 'pem' }).toString();
   return [
     ...['--tls_ca', file('ca.crt', authority.certificate.toString())],
@@ -25,4 +25,7 @@ testAttacks((id) => {
     // The harness sends plain requests to the manage port.
     ...['--tls_manage', 'both'],
   ];
-});
+}
+
+const flags = await Promise.all([1, 2, 3].map(flagsOf));
+testAttacks((id) => flags[id - 1] ?? []);

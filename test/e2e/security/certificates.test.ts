@@ -21,8 +21,8 @@ import { whenReloaded } from './reload.ts';
 
 const DAYS = 30;
 const cluster = useCluster();
-const first = issueAuthority({ name: 'first', days: 2 * DAYS });
-const second = issueAuthority({ name: 'second', days: 2 * DAYS });
+const first = await issueAuthority({ name: 'first', days: 2 * DAYS });
+const second = await issueAuthority({ name: 'second', days: 2 * DAYS });
 /** What clients trust: both, as the documents say for a change of the authority. */
 const TRUSTED = pem(first) + pem(second);
 let directory: string;
@@ -31,7 +31,7 @@ beforeAll(async () => {
   directory = cluster.scratch('certificates');
   await writeFile(join(directory, 'ca.crt'), pem(first));
   for (const id of [1, 2, 3]) {
-    await install(id, issueNode(first, { id: nodeId(id), addresses: [], days: DAYS }));
+    await install(id, await issueNode(first, { id: nodeId(id), addresses: [], days: DAYS }));
     await cluster.add(id, ...flagsOf(id));
   }
   await cluster.form(3, '--tls_metadata', 'both');
@@ -108,7 +108,7 @@ describe('ports', () => {
   });
 });
 
-describe('a link', () => {
+describe('a link', async () => {
   const way = (own: Credentials | null) =>
     ({
       type: 'certificate',
@@ -121,17 +121,17 @@ describe('a link', () => {
     ['without a certificate', null, /asks its peers for a certificate/],
     [
       'with that of another authority',
-      issueNode(second, { id: nodeId(9), addresses: [], days: 1 }),
+      await issueNode(second, { id: nodeId(9), addresses: [], days: 1 }),
       /asks its peers/,
     ],
     [
       'with that of a client',
-      issueClient(first, { name: 'ops', days: 1 }),
+      await issueClient(first, { name: 'ops', days: 1 }),
       /names urn:metad:client:ops, not/,
     ],
     [
       'with that of another node',
-      issueNode(first, { id: nodeId(2), addresses: [], days: 1 }),
+      await issueNode(first, { id: nodeId(2), addresses: [], days: 1 }),
       /node:2, not .*node:9/,
     ],
   ] as const)('%s is refused', async ([, own, reason]) => {
@@ -141,7 +141,7 @@ describe('a link', () => {
   });
 
   test('with its own certificate is checked like any other', async () => {
-    const own = issueNode(first, { id: nodeId(9), addresses: [], days: 1 });
+    const own = await issueNode(first, { id: nodeId(9), addresses: [], days: 1 });
     const outcome = await dialAsStranger({ addr: cluster.node(1).addr, token: null, ways: [way(own)] });
     expect(outcome).toMatchObject({
       type: 'refused',
@@ -184,7 +184,7 @@ test('certificates and authorities are replaced under load, and no request fails
   await whenReloaded(cluster, () => replace('ca.crt', TRUSTED));
   await whenReloaded(cluster, async () => {
     for (const id of cluster.ids)
-      await install(id, issueNode(second, { id: nodeId(id), addresses: [], days: DAYS + 1 }));
+      await install(id, await issueNode(second, { id: nodeId(id), addresses: [], days: DAYS + 1 }));
   });
   expect(await shownExpiry(1)).toEqual(await realExpiry(1));
   await whenReloaded(cluster, () => replace('ca.crt', pem(second)));

@@ -20,22 +20,22 @@ import { metadctl } from '../../harness/metadctl.ts';
 
 const TOKEN = '0f2e4d6c8b0a19283746556473829100f2e4d6c8b0a192837465564738291000';
 const cluster = useCluster();
-const company = issueAuthority({ name: 'company', days: 1 });
+const company = await issueAuthority({ name: 'company', days: 1 });
 const CERTIFICATES = {
-  ops: issueClient(company, { name: 'ops', days: 1 }),
-  'another client': issueClient(company, { name: 'other', days: 1 }),
-  'the same name of another authority': issueClient(issueAuthority({ name: 'forger', days: 1 }), {
+  ops: await issueClient(company, { name: 'ops', days: 1 }),
+  'another client': await issueClient(company, { name: 'other', days: 1 }),
+  'the same name of another authority': await issueClient(await issueAuthority({ name: 'forger', days: 1 }), {
     name: 'ops',
     days: 1,
   }),
-  'a node': issueNode(company, { id: nodeId(2), addresses: [], days: 1 }),
+  'a node': await issueNode(company, { id: nodeId(2), addresses: [], days: 1 }),
   nobody: null,
 } as const;
 const files: Record<string, string> = {};
 
 beforeAll(async () => {
   const directory = cluster.scratch('files');
-  const own = issueNode(company, { id: nodeId(1), addresses: [], days: 1 });
+  const own = await issueNode(company, { id: nodeId(1), addresses: [], days: 1 });
   const contents = {
     token: TOKEN,
     ca: pem(company),
@@ -122,7 +122,7 @@ test.for([
   // The agent resumes its TLS session, in which the server doesn't check the certificate again.
   ['in a resumed session', false],
 ] as const)('an expired certificate is refused %s', async ([, keepAlive]) => {
-  const brief = issueClient(company, { name: 'ops', days: 4 / 86_400 });
+  const brief = await issueClient(company, { name: 'ops', days: 4 / 86_400 });
   const agent = new https.Agent({ keepAlive, maxSockets: 1 });
   const own = { cert: pem(brief), key: keyOf(brief), agent };
   const statuses = async () => [

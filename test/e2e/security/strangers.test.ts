@@ -13,7 +13,7 @@ import { Stranger } from './stranger.ts';
 const TOKEN = '6b1f0c5a94e2d37788aa01c3f5e9b24d6b1f0c5a94e2d37788aa01c3f5e9b24d';
 
 const cluster = useCluster();
-const company = issueAuthority({ name: 'company', days: 1 });
+const company = await issueAuthority({ name: 'company', days: 1 });
 let stranger: Stranger;
 let files: { readonly token: string; readonly ca: string };
 
@@ -33,7 +33,7 @@ beforeAll(async () => {
   };
   files = { token: await save('token', TOKEN), ca: await save('ca.crt', pem(company)) };
   for (const id of [1, 2, 3]) {
-    const own = issueNode(company, { id: nodeId(id), addresses: [], days: 1 });
+    const own = await issueNode(company, { id: nodeId(id), addresses: [], days: 1 });
     await cluster.add(
       id,
       ...['--tls_cert', await save(`${id}.crt`, pem(own)), '--tls_key', await save(`${id}.key`, keyOf(own))],
@@ -43,7 +43,7 @@ beforeAll(async () => {
   await cluster.form(3, '--tls_cluster', 'both', '--tls_manage', 'both');
   await cluster.stop(3);
   // This certificate is valid for the address, but it is not that of node 3.
-  const own = issueNode(company, { id: nodeId(7), addresses: [], days: 1 });
+  const own = await issueNode(company, { id: nodeId(7), addresses: [], days: 1 });
   stranger = await Stranger.listen(cluster.node(3).ports.cluster, { cert: pem(own), key: keyOf(own) });
 });
 afterAll(() => stranger?.close());

@@ -11,8 +11,11 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { SecretFiles, type Secrets } from './secret-files.ts';
 
 const [OLD, NEW] = ['0a'.repeat(32), '1b'.repeat(32)];
-const [oldRoot, newRoot] = [authority('old root'), authority('new root')];
-const [oldIssuer, newIssuer] = [authority('old issuer', oldRoot), authority('new issuer', newRoot)];
+const [oldRoot, newRoot] = [await authority('old root'), await authority('new root')];
+const [oldIssuer, newIssuer] = [
+  await authority('old issuer', oldRoot),
+  await authority('new issuer', newRoot),
+];
 const BOTH = oldRoot.pem + newRoot.pem;
 
 function open(options: ConnectionOptions): TLSSocket {
@@ -43,7 +46,7 @@ describe('clients', () => {
 
   async function start(id: number): Promise<readonly number[]> {
     const secrets = {
-      ...leaf(`node:${id}`, newIssuer).files,
+      ...(await leaf(`node:${id}`, newIssuer)).files,
       ca: BOTH,
       token: `${OLD}\n${NEW}`,
       manageToken: NEW,
@@ -81,8 +84,8 @@ describe('clients', () => {
 
   test('lose their connections, sessions and handshakes with their authority, and others keep them', async () => {
     const ports = await start(1);
-    const withdrawn = await connectThreeWays(ports, leaf('client:ops', oldIssuer).files);
-    const kept = await connectThreeWays(ports, leaf('client:ops', newIssuer).files);
+    const withdrawn = await connectThreeWays(ports, (await leaf('client:ops', oldIssuer)).files);
+    const kept = await connectThreeWays(ports, (await leaf('client:ops', newIssuer)).files);
     await files.reload(1, { ca: newRoot.pem });
     for (const { sockets, finish, resume } of withdrawn) {
       await whenClosed(...sockets);
@@ -94,7 +97,7 @@ describe('clients', () => {
 
   test('lose their connections when a certificate of their chain expires', async () => {
     const ports = await start(2);
-    const own = leaf('client:ops', authority('brief', newRoot, { endsInMs: 4000 })).files;
+    const own = (await leaf('client:ops', await authority('brief', newRoot, { endsInMs: 4000 }))).files;
     const sockets = ports.map((port) => open({ port, ...own }));
     expect(await Promise.all(sockets.map(statusOn))).toEqual([200, 200]);
     await whenClosed(...sockets);
@@ -120,12 +123,12 @@ describe('clients', () => {
 });
 
 /** The files at the start, and the three steps of a rotation. */
-const ROTATIONS: Record<string, (id: number) => readonly Secrets[]> = {
-  token: () => [OLD, `${OLD}\n${NEW}`, `${NEW}\n${OLD}`, NEW].map((token) => ({ token })),
-  authority: (id) => [
-    { ...leaf(`node:${id}`, oldIssuer).files, ca: oldRoot.pem },
+const ROTATIONS: Record<string, (id: number) => Promise<readonly Secrets[]>> = {
+  token: async () => [OLD, `${OLD}\n${NEW}`, `${NEW}\n${OLD}`, NEW].map((token) => ({ token })),
+  authority: async (id) => [
+    { ...(await leaf(`node:${id}`, oldIssuer)).files, ca: oldRoot.pem },
     { ca: BOTH },
-    leaf(`node:${id}`, newIssuer).files,
+    (await leaf(`node:${id}`, newIssuer)).files,
     { ca: newRoot.pem },
   ],
 };
@@ -133,11 +136,11 @@ const ROTATIONS: Record<string, (id: number) => readonly Secrets[]> = {
 describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
   const cluster = useCluster();
   const files = new SecretFiles(cluster);
-  const step = (id: number, number: number): Secrets => stepsOf(id)[number] ?? {};
+  const step = async (id: number, number: number): Promise<Secrets> => (await stepsOf(id))[number] ?? {};
   const logOf = (id: number): string => cluster.process(id).log;
 
   test('fails no write when it is planned', async () => {
-    for (const id of [1, 2, 3]) await cluster.add(id, ...files.write(id, step(id, 0)));
+    for (const id of [1, 2, 3]) await cluster.add(id, ...files.write(id, await step(id, 0)));
     await cluster.form(3, ...(name === 'authority' ? ['--tls_manage', 'off'] : []));
     const statuses = new Set<number>();
     let isDone = false;
@@ -145,7 +148,7 @@ describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
       while (!isDone) statuses.add((await cluster.manage(id, 'PUT', '/v1/data/load', Math.random())).status);
     });
     const take = (number: number, ids: readonly number[]) =>
-      Promise.all(ids.map((id) => files.reload(id, step(id, number))));
+      Promise.all(ids.map(async (id) => files.reload(id, await step(id, number))));
     await take(1, cluster.ids);
     // Two nodes renew their links at the same time, and one alone.
     await take(2, [1, 2]);
@@ -158,7 +161,7 @@ describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
   });
 
   test('cuts off a peer that does not have it, in both directions', async () => {
-    await Promise.all([1, 2].map((id) => files.reload(id, step(id, 0))));
+    await Promise.all([1, 2].map(async (id) => files.reload(id, await step(id, 0))));
     await waitUntil(
       async () => (await cluster.manage(1, 'PUT', '/v1/data/secret', 'x')).status === 200,
       'a write',
@@ -167,7 +170,7 @@ describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
     expect(await cluster.version(3)).toBeLessThan(await cluster.version(1));
     for (const direction of ['dialled', 'accepted'])
       expect(logOf(1)).toContain(`"peer":3,"type":"linkDistrusted","direction":"${direction}"`);
-    await files.reload(3, step(3, 0));
+    await files.reload(3, await step(3, 0));
     await waitUntil(async () => (await cluster.manage(3, 'GET', '/v1/data/secret')).status === 200, 'node 3');
   });
 

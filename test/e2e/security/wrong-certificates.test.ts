@@ -11,8 +11,8 @@ import { SecretFiles } from './secret-files.ts';
 
 const cluster = useCluster();
 const files = new SecretFiles(cluster);
-const root = authority('root');
-const issuer = authority('issuer', root);
+const root = await authority('root');
+const issuer = await authority('issuer', root);
 
 async function shownBy(id: number): Promise<string> {
   const socket = connect({ host: '127.0.0.1', port: cluster.node(id).ports.cluster, ca: root.pem });
@@ -23,7 +23,7 @@ async function shownBy(id: number): Promise<string> {
 }
 
 test('--check and a new member refuse a certificate without its intermediate, and a single node warns', async () => {
-  const own = leaf('node:1', issuer);
+  const own = await leaf('node:1', issuer);
   await cluster.add(
     1,
     ...files.write(1, { ...own.files, cert: own.pem, ca: root.pem }),
@@ -43,20 +43,20 @@ test('--check and a new member refuse a certificate without its intermediate, an
 });
 
 test('a reload keeps the working certificate, and still withdraws a token', async () => {
-  const working = leaf('node:2', issuer);
+  const working = await leaf('node:2', issuer);
   const { ports } = await cluster.add(
     2,
     ...files.write(2, { ...working.files, ca: root.pem, manageToken: 'stolen' }),
   );
   await cluster.start(2, '--tls_manage', 'both');
-  const wrong = leaf('node:2', issuer, { usages: ['serverAuth'] });
+  const wrong = await leaf('node:2', issuer, { usages: ['serverAuth'] });
   expect(await files.reload(2, { ...wrong.files, manageToken: 'new' })).toMatch(/^cannot reload.*clientAuth/);
   expect(await shownBy(2)).toBe(working.pem);
   const request = { port: ports.manage, path: '/v1/data', headers: { Authorization: 'Bearer stolen' } };
   await waitUntil(async () => (await send(request)).status === 401, 'the end of the token');
   expect(cluster.process(2).log).not.toContain('reloaded');
 
-  const renewed = leaf('node:2', issuer);
+  const renewed = await leaf('node:2', issuer);
   await files.reload(2, renewed.files);
   await waitUntil(async () => (await shownBy(2)) === renewed.pem, 'the new certificate');
 });

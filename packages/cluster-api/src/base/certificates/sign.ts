@@ -1,24 +1,10 @@
-import { createHash, createPublicKey, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
-import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
-import {
-  AlgorithmIdentifier,
-  AttributeTypeAndValue,
-  AttributeValue,
-  AuthorityKeyIdentifier,
-  Certificate,
-  Extension,
-  Extensions,
-  id_ce_authorityKeyIdentifier,
-  id_ce_subjectKeyIdentifier,
-  KeyIdentifier,
-  Name,
-  RelativeDistinguishedName,
-  SubjectKeyIdentifier,
-  SubjectPublicKeyInfo,
-  TBSCertificate,
-  Validity,
-  Version,
-} from '@peculiar/asn1-x509';
+// @peculiar/x509 needs this polyfill before it loads.
+import 'reflect-metadata';
+import { createPublicKey, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
+import * as x509 from '@peculiar/x509';
+
+// An issuer's Authority Information Access stays unparsed: the library throws on an otherName in it.
+x509.ExtensionFactory.register('1.3.6.1.5.5.7.1.1', x509.Extension);
 
 /** A certificate and its private key. */
 export interface Credentials {
@@ -31,94 +17,56 @@ export interface CertificateFields {
   readonly notBefore: Date;
   readonly notAfter: Date;
   /** In addition to the key identifiers, which every certificate has. */
-  readonly extensions: readonly Extension[];
+  readonly extensions: readonly x509.Extension[];
 }
-
-const COMMON_NAME = '2.5.4.3';
-const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2';
-const SERIAL_BYTES = 16;
 
 /** Makes the certificate of `key`, signed by `authority`, or by `key` itself if that is null. Keys must be ECDSA. */
-export function signCertificate(
+export async function signCertificate(
   key: KeyObject,
-  fields: CertificateFields,
+  { commonName, notBefore, notAfter, extensions }: CertificateFields,
   authority: Credentials | null,
-): X509Certificate {
-  const subject = nameOf(fields.commonName);
-  const publicKey = publicKeyInfo(key);
-  const keyId = keyIdentifier(publicKey);
-  const issuer = authority === null ? { name: subject, keyId } : issuerOf(authority.certificate);
-  const algorithm = new AlgorithmIdentifier({ algorithm: ECDSA_WITH_SHA256 });
-  const tbsCertificate = new TBSCertificate({
-    version: Version.v3,
-    serialNumber: randomSerial(),
-    signature: algorithm,
-    issuer: issuer.name,
-    validity: new Validity({ notBefore: fields.notBefore, notAfter: fields.notAfter }),
+): Promise<X509Certificate> {
+  // In a plain string, the library would interpret quotes, backslashes and a leading #.
+  const subject = new x509.Name([{ CN: [{ utf8String: commonName }] }]);
+  const publicKey = new x509.PublicKey(createPublicKey(key).export({ type: 'spki', format: 'der' }));
+  // Verifiers compare the name and the key id with those in the issuer's certificate, whoever made that.
+  const issuer = authority && new x509.X509Certificate(authority.certificate.raw);
+  const issuerKeyId = issuer?.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+  const { signingKey, provider } = signerOf(authority?.key ?? key);
+  const fields = {
+    serialNumber: `01${randomBytes(16).toString('hex')}`,
+    issuer: issuer?.subjectName ?? subject,
     subject,
-    subjectPublicKeyInfo: publicKey,
-    extensions: new Extensions([
-      ...fields.extensions,
-      extension(id_ce_subjectKeyIdentifier, new SubjectKeyIdentifier(keyId)),
-      extension(
-        id_ce_authorityKeyIdentifier,
-        new AuthorityKeyIdentifier({ keyIdentifier: new KeyIdentifier(issuer.keyId) }),
+    notBefore,
+    notAfter,
+    publicKey,
+    signingKey,
+    extensions: [
+      ...extensions,
+      new x509.SubjectKeyIdentifierExtension(await keyIdOf(publicKey)),
+      new x509.AuthorityKeyIdentifierExtension(
+        issuerKeyId ?? (await keyIdOf(issuer?.publicKey ?? publicKey)),
       ),
-    ]),
-  });
-  const signed = Buffer.from(AsnConvert.serialize(tbsCertificate));
-  const signature = sign('sha256', signed, authority?.key ?? key);
-  const certificate = new Certificate({
-    tbsCertificate,
-    signatureAlgorithm: algorithm,
-    signatureValue: bytesOf(signature),
-  });
-  return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate)));
-}
-
-export function extension(
-  id: string,
-  value: object,
-  options: { critical: boolean } | null = null,
-): Extension {
-  return new Extension({
-    extnID: id,
-    critical: options?.critical ?? false,
-    extnValue: new OctetString(AsnConvert.serialize(value)),
-  });
-}
-
-/** The issuer as its own certificate names it, whoever made that: verifiers compare both byte by byte. */
-function issuerOf({ raw }: X509Certificate): { readonly name: Name; readonly keyId: ArrayBuffer } {
-  const { subject, subjectPublicKeyInfo, extensions } = AsnConvert.parse(raw, Certificate).tbsCertificate;
-  const keyId = extensions?.find(({ extnID }) => extnID === id_ce_subjectKeyIdentifier)?.extnValue;
-  return {
-    name: subject,
-    keyId: keyId ? AsnConvert.parse(keyId, SubjectKeyIdentifier).buffer : keyIdentifier(subjectPublicKeyInfo),
+    ],
   };
-}
-
-function nameOf(commonName: string): Name {
-  const value = new AttributeValue({ utf8String: commonName });
-  return new Name([new RelativeDistinguishedName([new AttributeTypeAndValue({ type: COMMON_NAME, value })])]);
-}
-
-function publicKeyInfo(key: KeyObject): SubjectPublicKeyInfo {
-  const der = createPublicKey(key).export({ type: 'spki', format: 'der' });
-  return AsnConvert.parse(der, SubjectPublicKeyInfo);
+  const { rawData } = await x509.X509CertificateGenerator.create(fields, provider);
+  return new X509Certificate(Buffer.from(rawData));
 }
 
 /** RFC 7093, section 2, method 1. */
-function keyIdentifier({ subjectPublicKey }: SubjectPublicKeyInfo): ArrayBuffer {
-  return bytesOf(createHash('sha256').update(Buffer.from(subjectPublicKey)).digest().subarray(0, 20));
+async function keyIdOf(key: x509.PublicKey): Promise<string> {
+  return Buffer.from(await key.getKeyIdentifier('SHA-256')).toString('hex', 0, 20);
 }
 
-/** The 1 in front keeps the number positive, and its encoding the shortest. */
-function randomSerial(): ArrayBuffer {
-  return bytesOf(Buffer.concat([Buffer.of(1), randomBytes(SERIAL_BYTES)]));
-}
-
-/** A copy: a small Buffer is a part of a larger ArrayBuffer. */
-function bytesOf(buffer: Buffer): ArrayBuffer {
-  return new Uint8Array(buffer).buffer;
+/** Signs with node:crypto. The default provider, WebCrypto, refuses authorities on Brainpool curves or secp256k1. */
+function signerOf(key: KeyObject): { readonly signingKey: object; readonly provider: object } {
+  const namedCurve = key.asymmetricKeyDetails?.namedCurve ?? '';
+  const subtle = {
+    sign(_algorithm: unknown, _key: unknown, bytes: ArrayBuffer): Uint8Array {
+      const signature = sign('sha256', Buffer.from(bytes), { key, dsaEncoding: 'ieee-p1363' });
+      x509.AsnEcSignatureFormatter.namedCurveSize.set(namedCurve, signature.length / 2);
+      return new Uint8Array(signature);
+    },
+  };
+  return { signingKey: { algorithm: { name: 'ECDSA', namedCurve } }, provider: { subtle } };
 }

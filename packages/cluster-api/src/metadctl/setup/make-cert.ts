@@ -26,9 +26,9 @@ export interface ClientFlags extends CommonFlags {
 type Print = (text: string) => void;
 
 /** Makes a certificate authority. Throws a CommandError, as the others here do. */
-export function makeAuthority(flags: AuthorityFlags, print: Print): void {
+export async function makeAuthority(flags: AuthorityFlags, print: Print): Promise<void> {
   const files = filesOf(flags.dir, 'ca');
-  const { certificate, key } = issueAuthority(flags);
+  const { certificate, key } = await issueAuthority(flags);
   writeCredentials({ certificate, key }, files, {
     replaces: flags.force ?? false,
     advice:
@@ -41,9 +41,9 @@ export function makeAuthority(flags: AuthorityFlags, print: Print): void {
   );
 }
 
-export function makeNode(flags: NodeFlags, print: Print): void {
+export async function makeNode(flags: NodeFlags, print: Print): Promise<void> {
   const authority = readAuthority(flags.dir);
-  const node = issueNode(authority, { id: flags.id, addresses: flags.address, days: flags.days });
+  const node = await issueNode(authority, { id: flags.id, addresses: flags.address, days: flags.days });
   const files = save(node, `node-${flags.id}`, { authority, flags, print });
   print(`In metad.yaml of node ${flags.id}, with the paths on its machine:
   tls_cert: ${files.certificate}
@@ -51,9 +51,9 @@ export function makeNode(flags: NodeFlags, print: Print): void {
   tls_ca: ${filesOf(flags.dir, 'ca').certificate}`);
 }
 
-export function makeClient(flags: ClientFlags, print: Print): void {
+export async function makeClient(flags: ClientFlags, print: Print): Promise<void> {
   const authority = readAuthority(flags.dir);
-  const files = save(issueClient(authority, flags), flags.name, { authority, flags, print });
+  const files = save(await issueClient(authority, flags), flags.name, { authority, flags, print });
   print(`For example:
   curl --cert ${files.certificate} --key ${files.key} --cacert ${filesOf(flags.dir, 'ca').certificate} https://HOST:PORT/`);
 }
