@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { encodeCommand, version, writeOf } from '@metad/kv-store';
+import { WireError } from '@metad/kv-store/internal';
 import { type LogId, logIndex, type Membership, type Message, nodeId, term } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -14,7 +15,6 @@ import {
 } from '../src/peers/wire/frame.ts';
 import { PEER_PROTOCOL_VERSION } from '../src/peers/wire/protocol.ts';
 import type { SnapshotFrame } from '../src/peers/wire/snapshot-frame.ts';
-import { WireError } from '../src/peers/wire/wire-reader.ts';
 import { callOutcomes, calls, digestMarks, messages, snapshotFrames } from './peer-arbitraries.ts';
 
 const frames: fc.Arbitrary<PeerFrame> = fc.oneof(

@@ -6,3 +6,4 @@
  */
 
 export { KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
+export { WireError, WireReader } from './commands/wire-reader.ts';

@@ -1,5 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { WireError } from '@metad/kv-store/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
@@ -19,7 +20,6 @@ import {
 } from './wire/frame.ts';
 import { messageBytesAtMost } from './wire/message-codec.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
-import { WireError } from './wire/wire-reader.ts';
 
 export interface LinkOptions {
   readonly socket: Duplex;

@@ -19,6 +19,7 @@ import { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-l
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { isCanonicalPath, ROOT } from './path.ts';
 import { type Version, version } from './version.ts';
+import { WireError } from './wire-reader.ts';
 
 /*
  * The bytes of a command: a format byte, the leader's stamp if it is a write, then lists of strings and small integers
@@ -103,11 +104,14 @@ export function decodeCommand(bytes: Uint8Array): Command {
 }
 
 function unpack(bytes: Uint8Array, start: number, maxDepth: number): unknown {
-  const value = unpackPlain(bytes, start, maxDepth);
-  if (value === undefined) {
-    throw new CommandFormatError('the bytes are not a MessagePack list of strings and small integers');
+  try {
+    return unpackPlain(bytes, start, maxDepth);
+  } catch (cause) {
+    if (!(cause instanceof WireError)) throw cause;
+    throw new CommandFormatError('the bytes are not a MessagePack list of strings and small integers', {
+      cause,
+    });
   }
-  return value;
 }
 
 /** The fields that the leader sets right before it proposes a write. */
@@ -189,10 +193,12 @@ function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
 
 /** Like `flatMap`, which is several times slower. A large write is encoded in one turn of a serving thread. */
 function flatPairs<T>(items: readonly T[], pairOf: (item: T) => readonly [Plain, Plain]): Plain[] {
-  const flat: Plain[] = [];
+  const flat = new Array<Plain>(2 * items.length);
+  let at = 0;
   for (const item of items) {
     const pair = pairOf(item);
-    flat.push(pair[0], pair[1]);
+    flat[at++] = pair[0];
+    flat[at++] = pair[1];
   }
   return flat;
 }
@@ -411,8 +417,8 @@ function onlyField(fields: readonly unknown[]): unknown {
 function readPairs<T>(value: unknown, read: (first: unknown, second: unknown) => T): T[] {
   const flat = readList(value);
   if (flat.length % 2 !== 0) throw new CommandFormatError('a list of pairs has an odd length');
-  const pairs: T[] = [];
-  for (let at = 0; at < flat.length; at += 2) pairs.push(read(flat[at], flat[at + 1]));
+  const pairs = new Array<T>(flat.length / 2);
+  for (let at = 0; at < flat.length; at += 2) pairs[at / 2] = read(flat[at], flat[at + 1]);
   return pairs;
 }
 

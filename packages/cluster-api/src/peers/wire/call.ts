@@ -1,4 +1,5 @@
 import { type Obstacle, version, type WriteResult } from '@metad/kv-store';
+import { WireError, type WireReader } from '@metad/kv-store/internal';
 import { type LogId, type Membership, type NodeId, unreachable } from '@metad/raft-core';
 import {
   readList,
@@ -8,7 +9,6 @@ import {
   writeLogId,
   writeMembership,
 } from './record-codec.ts';
-import { WireError, type WireReader } from './wire-reader.ts';
 
 /** A request to the leader. Any node may forward one for its clients. */
 export type Call =

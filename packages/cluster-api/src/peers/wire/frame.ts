@@ -1,5 +1,6 @@
+import { WireError, WireReader } from '@metad/kv-store/internal';
 import { type LogIndex, logIndex, type Message, unreachable } from '@metad/raft-core';
-import { Packr, RESERVE_START_SPACE } from 'msgpackr';
+import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import {
   type Call,
   type CallOutcome,
@@ -11,7 +12,6 @@ import {
 import { readMessage, writeMessage } from './message-codec.ts';
 import { readList } from './record-codec.ts';
 import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
-import { WireError, WireReader } from './wire-reader.ts';
 
 /** The digest of all entries up to `index`, on one node. See `StateMachine.digest` of kv-store. */
 export interface DigestMark {

@@ -1,3 +1,4 @@
+import { WireError, type WireReader } from '@metad/kv-store/internal';
 import {
   type AppendEntries,
   type AppendResult,
@@ -22,7 +23,6 @@ import {
   writeLogId,
   writeMembership,
 } from './record-codec.ts';
-import { WireError, type WireReader } from './wire-reader.ts';
 
 /** The number of each message type in frames. A number is never reused for another type. */
 const KIND = {

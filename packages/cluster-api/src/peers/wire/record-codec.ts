@@ -1,3 +1,4 @@
+import { WireError, type WireReader } from '@metad/kv-store/internal';
 import {
   type Entry,
   type LogId,
@@ -13,7 +14,6 @@ import {
   term,
   unreachable,
 } from '@metad/raft-core';
-import { WireError, type WireReader } from './wire-reader.ts';
 
 /** Reads an array, and each of its values with `readOne`. */
 export function readList<T>(reader: WireReader, readOne: () => T): T[] {

@@ -1,6 +1,6 @@
+import { WireError, type WireReader } from '@metad/kv-store/internal';
 import { type InstallSnapshot, type SnapshotMeta, type Term, term, unreachable } from '@metad/raft-core';
 import { readMessage, readSnapshotMeta, writeMessage, writeSnapshotMeta } from './message-codec.ts';
-import { WireError, type WireReader } from './wire-reader.ts';
 
 /**
  * Frames from the sender of a snapshot. `id` identifies a transfer on its connection, and is repeated in each answer.

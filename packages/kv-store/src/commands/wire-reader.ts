@@ -1,23 +1,34 @@
-/** Data from another node that violates the protocol. Its connection is closed. */
+import { isUtf8 } from 'node:buffer';
+
+/** Bytes that violate their format. If a peer sent them, its connection is closed. */
 export class WireError extends Error {
   override readonly name = 'WireError';
 }
 
 /**
- * Reads the subset of msgpack that peer frames use, one value at a time.
+ * Reads the subset of msgpack that commands and peer frames use, one value at a time.
  *
- * Frames are written with msgpackr but not read with it, because received data can't be trusted. A general decoder
+ * Both are written with msgpackr but not read with it, because received data can't be trusted. A general decoder
  * creates whatever the bytes describe (extension types, records, any depth of nesting) before the caller can check
  * it. This reader rejects a value of an unexpected type, and allocates no more than the received bytes need.
  */
 export class WireReader {
-  readonly #bytes: Uint8Array;
-  readonly #view: DataView;
-  #position = 0;
+  readonly #bytes: Buffer;
+  #position: number;
 
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  constructor(bytes: Uint8Array, start = 0) {
+    this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#position = start;
+  }
+
+  /** Whether the next value is an integer of one byte: 0 to 127. */
+  get isAtFixint(): boolean {
+    return (this.#bytes[this.#position] ?? NIL) <= POSITIVE_FIXINT_MAX;
+  }
+
+  get isAtArray(): boolean {
+    const type = this.#bytes[this.#position] ?? NIL;
+    return (type >= FIXARRAY && type <= FIXARRAY_MAX) || type === ARRAY16 || type === ARRAY32;
   }
 
   /** Reads a non-negative safe integer. */
@@ -28,12 +39,12 @@ export class WireReader {
       case UINT8:
         return this.#byte();
       case UINT16:
-        return this.#view.getUint16(this.#skip(2));
+        return this.#bytes.readUInt16BE(this.#skip(2));
       case UINT32:
-        return this.#view.getUint32(this.#skip(4));
+        return this.#bytes.readUInt32BE(this.#skip(4));
       // msgpackr writes integers above 32 bits as doubles, which represent every safe integer exactly.
       case FLOAT64:
-        return safeInteger(this.#view.getFloat64(this.#skip(8)));
+        return safeInteger(this.#bytes.readDoubleBE(this.#skip(8)));
       default:
         throw mismatch('a non-negative integer', type);
     }
@@ -54,11 +65,11 @@ export class WireReader {
 
   string(): string {
     const start = this.#skip(this.#stringLength());
-    try {
-      return utf8.decode(this.#bytes.subarray(start, this.#position));
-    } catch (cause) {
-      throw new WireError('a string is not UTF-8', { cause });
-    }
+    const text = this.#bytes.toString('utf8', start, this.#position);
+    // Invalid bytes become U+FFFD, so only a text with that character needs the slower check.
+    if (text.includes('\ufffd') && !isUtf8(this.#bytes.subarray(start, this.#position)))
+      throw new WireError('a string is not UTF-8');
+    return text;
   }
 
   /** Returns a copy of the bytes, so that keeping them does not keep the whole frame in memory. */
@@ -77,8 +88,8 @@ export class WireReader {
   array(): number {
     const type = this.#byte();
     if (type >= FIXARRAY && type <= FIXARRAY_MAX) return this.#count(type - FIXARRAY);
-    if (type === ARRAY16) return this.#count(this.#view.getUint16(this.#skip(2)));
-    if (type === ARRAY32) return this.#count(this.#view.getUint32(this.#skip(4)));
+    if (type === ARRAY16) return this.#count(this.#bytes.readUInt16BE(this.#skip(2)));
+    if (type === ARRAY32) return this.#count(this.#bytes.readUInt32BE(this.#skip(4)));
     throw mismatch('an array', type);
   }
 
@@ -92,31 +103,31 @@ export class WireReader {
   map(): number {
     const type = this.#byte();
     if (type >= FIXMAP && type <= FIXMAP_MAX) return this.#count(type - FIXMAP);
-    if (type === MAP16) return this.#count(this.#view.getUint16(this.#skip(2)));
-    if (type === MAP32) return this.#count(this.#view.getUint32(this.#skip(4)));
+    if (type === MAP16) return this.#count(this.#bytes.readUInt16BE(this.#skip(2)));
+    if (type === MAP32) return this.#count(this.#bytes.readUInt32BE(this.#skip(4)));
     throw mismatch('a map', type);
   }
 
   /** Throws a {@link WireError} if there is more data. */
   end(): void {
-    const left = this.#bytes.byteLength - this.#position;
-    if (left > 0) throw new WireError(`${left} bytes follow the end of the frame's content`);
+    const left = this.#bytes.length - this.#position;
+    if (left > 0) throw new WireError(`${left} bytes follow the last value`);
   }
 
   #stringLength(): number {
     const type = this.#byte();
     if (type >= FIXSTR && type <= FIXSTR_MAX) return type - FIXSTR;
     if (type === STR8) return this.#byte();
-    if (type === STR16) return this.#view.getUint16(this.#skip(2));
-    if (type === STR32) return this.#view.getUint32(this.#skip(4));
+    if (type === STR16) return this.#bytes.readUInt16BE(this.#skip(2));
+    if (type === STR32) return this.#bytes.readUInt32BE(this.#skip(4));
     throw mismatch('a string', type);
   }
 
   #binaryLength(): number {
     const type = this.#byte();
     if (type === BIN8) return this.#byte();
-    if (type === BIN16) return this.#view.getUint16(this.#skip(2));
-    if (type === BIN32) return this.#view.getUint32(this.#skip(4));
+    if (type === BIN16) return this.#bytes.readUInt16BE(this.#skip(2));
+    if (type === BIN32) return this.#bytes.readUInt32BE(this.#skip(4));
     throw mismatch('bytes', type);
   }
 
@@ -124,7 +135,7 @@ export class WireReader {
    * Every value has at least one byte. So a count above the remaining bytes is rejected before anything is allocated.
    */
   #count(length: number): number {
-    if (length > this.#bytes.byteLength - this.#position) throw truncated();
+    if (length > this.#bytes.length - this.#position) throw truncated();
     return length;
   }
 
@@ -138,13 +149,11 @@ export class WireReader {
   /** Skips `length` bytes and returns their start. */
   #skip(length: number): number {
     const start = this.#position;
-    if (length > this.#bytes.byteLength - start) throw truncated();
+    if (length > this.#bytes.length - start) throw truncated();
     this.#position = start + length;
     return start;
   }
 }
-
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 function safeInteger(value: number): number {
   if (!Number.isSafeInteger(value) || value < 0)
@@ -157,7 +166,7 @@ function mismatch(expected: string, type: number): WireError {
 }
 
 function truncated(): WireError {
-  return new WireError('the frame ends in the middle of a value');
+  return new WireError('the bytes end in the middle of a value');
 }
 
 // First bytes of msgpack values, from the msgpack specification.
