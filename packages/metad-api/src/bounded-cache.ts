@@ -1,60 +1,31 @@
-interface Entry<V> {
-  readonly value: V;
-  readonly weight: number;
-}
+import { LRUCache } from 'lru-cache';
 
-/**
- * A cache with a maximum weight, which removes the entries that were not used lately. It keeps two generations instead of an
- * exact order of use, so that most hits cost a single lookup. When the young generation is full, it becomes the old one,
- * and the old entries that were not used since are removed.
- */
+/** An LRU cache with a maximum weight, which is cheap enough to clear after every write. */
 export class BoundedCache<V> {
-  readonly #maxGenerationWeight: number;
-  #young = new Map<string, Entry<V>>();
-  #old = new Map<string, Entry<V>>();
-  #youngWeight = 0;
+  #entries: LRUCache<string, { readonly value: V }>;
 
-  constructor(options: { readonly maxWeight: number }) {
-    this.#maxGenerationWeight = Math.max(1, options.maxWeight / 2);
+  constructor({ maxWeight }: { readonly maxWeight: number }) {
+    // Settings may be 0 or Infinity; lru-cache accepts only positive integers.
+    const maxSize = Math.min(Math.max(2, Math.floor(maxWeight)), Number.MAX_SAFE_INTEGER);
+    this.#entries = new LRUCache({ maxSize, maxEntrySize: Math.floor(maxSize / 2) });
   }
 
   get(key: string): V | undefined {
-    const young = this.#young.get(key);
-    if (young !== undefined) return young.value;
-    const old = this.#old.get(key);
-    if (old === undefined) return undefined;
-    this.#old.delete(key);
-    this.#add(key, old);
-    return old.value;
+    return this.#entries.get(key)?.value;
   }
 
   /** Stores `value`, unless it weighs more than half of the maximum. */
   set(key: string, value: V, weight = 1): void {
-    this.delete(key);
-    if (weight <= this.#maxGenerationWeight) this.#add(key, { value, weight });
+    this.#entries.set(key, { value }, { size: weight });
   }
 
   delete(key: string): void {
-    this.#old.delete(key);
-    const young = this.#young.get(key);
-    if (young === undefined) return;
-    this.#young.delete(key);
-    this.#youngWeight -= young.weight;
+    this.#entries.delete(key);
   }
 
+  /** Each `LRUCache.clear` takes 700 µs once the cache has held 100,000 entries. A new cache takes 0.5 µs. */
   clear(): void {
-    if (this.#young.size > 0) this.#young = new Map();
-    if (this.#old.size > 0) this.#old = new Map();
-    this.#youngWeight = 0;
-  }
-
-  #add(key: string, entry: Entry<V>): void {
-    if (this.#youngWeight + entry.weight > this.#maxGenerationWeight) {
-      this.#old = this.#young;
-      this.#young = new Map();
-      this.#youngWeight = 0;
-    }
-    this.#young.set(key, entry);
-    this.#youngWeight += entry.weight;
+    const { size, maxSize, maxEntrySize } = this.#entries;
+    if (size > 0) this.#entries = new LRUCache({ maxSize, maxEntrySize });
   }
 }

@@ -26,6 +26,12 @@ describe('a bounded cache', () => {
     expect(cache.get('k0')).toBeUndefined();
   });
 
+  test.for([0, 2.5, Number.POSITIVE_INFINITY])('accepts the maximum %d', (maxWeight) => {
+    const cache = new BoundedCache<string>({ maxWeight });
+    cache.set('a', 'x');
+    expect(cache.get('a')).toBe('x');
+  });
+
   test('does not store entries that are too heavy, and frees replaced and deleted ones', () => {
     const cache = new BoundedCache<string>({ maxWeight: 100 });
     cache.set('a', 'light', 50);
