@@ -213,7 +213,7 @@ test('calls are counted when they end, and a failed call is not open any more', 
   await expect(calls.execute(call)).rejects.toThrow('broken');
   expect(calls.openCalls).toBe(0);
   expect(await calls.execute(call)).toBe(unknown);
-  const lines = metrics.calls.text().split('\n');
+  const lines = (await metrics.metrics()).split('\n');
   expect(lines).toContain('metad_calls_total{type="propose",outcome="done"} 2');
   expect(lines).toContain('metad_calls_total{type="propose",outcome="unknown"} 1');
 });

@@ -1,6 +1,6 @@
 import { type Entry, type LogId, logIndex, nodeId, term } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { Distribution } from '../src/node/metrics/distribution.ts';
+import { MetricRegistry } from '../src/node/metrics/metric-registry.ts';
 import { WRITE_STAGES, WriteTrace } from '../src/node/metrics/write-trace.ts';
 
 const command = (byte: number) => new Uint8Array([byte]);
@@ -15,8 +15,8 @@ function entry(index: number, inTerm = 1): Entry {
 }
 
 /** Number of observations of each stage. */
-function counts(trace: WriteTrace): Record<string, number> {
-  const lines = trace.text().matchAll(/_count\{stage="(\w+)"\} (\d+)/g);
+async function counts(registry: MetricRegistry): Promise<Record<string, number>> {
+  const lines = (await registry.metrics()).matchAll(/_count\{stage="(\w+)"\} (\d+)/g);
   return Object.fromEntries([...lines].map(([, stage = '', count]) => [stage, Number(count)]));
 }
 
@@ -31,19 +31,29 @@ function carryOut(trace: WriteTrace, entries: readonly Entry[]): void {
 
 const logIdOf = ({ term, leader, index }: Entry): LogId => ({ term, leader, index });
 
-test('a write from a client of this node passes every stage', () => {
-  const trace = new WriteTrace();
+test('a write from a client of this node passes every stage', async () => {
+  const registry = new MetricRegistry();
+  const trace = new WriteTrace(registry);
   const write = command(1);
   trace.begin(write, { stage: 'http', since: performance.now() });
   trace.proposed(write, logIdOf(entry(7)));
   carryOut(trace, [entry(5), entry(6), entry(7)]);
-  expect(counts(trace)).toEqual({ ...none, http: 1, propose: 1, sync: 1, network: 1, apply: 1 });
+  expect(await counts(registry)).toEqual({ ...none, http: 1, propose: 1, sync: 1, network: 1, apply: 1 });
   trace.answered(write);
-  expect(counts(trace)).toEqual({ ...none, http: 1, propose: 1, sync: 1, network: 1, apply: 1, answer: 1 });
+  expect(await counts(registry)).toEqual({
+    ...none,
+    http: 1,
+    propose: 1,
+    sync: 1,
+    network: 1,
+    apply: 1,
+    answer: 1,
+  });
 });
 
-test('only one write is traced at a time', () => {
-  const trace = new WriteTrace();
+test('only one write is traced at a time', async () => {
+  const registry = new MetricRegistry();
+  const trace = new WriteTrace(registry);
   const [followed, passing, later] = [command(1), command(2), command(3)];
   trace.begin(followed, { stage: 'hop', since: 0 });
   trace.begin(passing, { stage: 'http', since: 0 });
@@ -51,23 +61,32 @@ test('only one write is traced at a time', () => {
   trace.proposed(passing, logIdOf(entry(2)));
   carryOut(trace, [entry(1), entry(2)]);
   trace.answered(passing);
-  expect(counts(trace)).toEqual({ ...none, hop: 1, propose: 1, sync: 1, network: 1, apply: 1 });
+  expect(await counts(registry)).toEqual({ ...none, hop: 1, propose: 1, sync: 1, network: 1, apply: 1 });
   trace.answered(followed);
   trace.begin(later, { stage: 'http', since: 0 });
-  expect(counts(trace)).toMatchObject({ hop: 1, http: 1, answer: 1 });
+  expect(await counts(registry)).toMatchObject({ hop: 1, http: 1, answer: 1 });
 });
 
-test('a forwarded write ends when it is applied', () => {
-  const trace = new WriteTrace();
+test('a forwarded write ends when it is applied', async () => {
+  const registry = new MetricRegistry();
+  const trace = new WriteTrace(registry);
   trace.proposed(command(1), logIdOf(entry(1)));
   carryOut(trace, [entry(1)]);
   trace.proposed(command(2), logIdOf(entry(2)));
   carryOut(trace, [entry(2)]);
-  expect(counts(trace)).toEqual({ ...none, propose: 2, sync: 2, network: 2, apply: 2, answer: 2 - 2 });
+  expect(await counts(registry)).toEqual({
+    ...none,
+    propose: 2,
+    sync: 2,
+    network: 2,
+    apply: 2,
+    answer: 2 - 2,
+  });
 });
 
-test('another entry at its index ends no stage, nor does a stage out of order', () => {
-  const trace = new WriteTrace();
+test('another entry at its index ends no stage, nor does a stage out of order', async () => {
+  const registry = new MetricRegistry();
+  const trace = new WriteTrace(registry);
   const write = command(1);
   trace.begin(write, { stage: 'http', since: 0 });
   trace.proposed(write, logIdOf(entry(3)));
@@ -76,19 +95,5 @@ test('another entry at its index ends no stage, nor does a stage out of order', 
   carryOut(trace, [entry(1), entry(2)]);
   carryOut(trace, []);
   trace.answered(write);
-  expect(counts(trace)).toEqual({ ...none, http: 1 });
-});
-
-test('a distribution counts each value once, in the first bucket that contains it', () => {
-  const values = new Distribution([1, 2.5]);
-  for (const value of [0, 1, 2, 3, 100]) values.observe(value);
-  expect(values.lines('m')).toEqual([
-    'm_bucket{le="1"} 2',
-    'm_bucket{le="2.5"} 3',
-    'm_bucket{le="+Inf"} 5',
-    'm_sum 106',
-    'm_count 5',
-  ]);
-  expect(values.lines('m', 'a="b"')[1]).toBe('m_bucket{a="b",le="2.5"} 3');
-  expect(values.lines('m', 'a="b"')[4]).toBe('m_count{a="b"} 5');
+  expect(await counts(registry)).toEqual({ ...none, http: 1 });
 });

@@ -1,13 +1,14 @@
 import { setTimeout } from 'node:timers/promises';
 import { Store } from '@metad/kv-store';
 import type { Logger } from 'pino';
-import { expiryText } from '../api/server/metrics.ts';
+import { sampleExpiries } from '../api/server/metrics.ts';
 import type { Reloaded } from '../api/worker/messages.ts';
 import { localAddress } from '../base/config/address.ts';
 import type { NodeConfig } from '../base/config/node-config.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { HeldRoom } from '../node/disk/held-room.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
+import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import { NodeParts } from './node-parts.ts';
 import { type BoundPorts, NodePorts } from './node-ports.ts';
@@ -117,8 +118,9 @@ export class Daemon {
       trace: metrics.writeTrace,
       metrics: async () => {
         const sample = takeSample({ node, store, transport, config, disk: reserve.room });
-        const ofPort = clusterApi.metricsText(this.#ports.connections);
-        return `${await metrics.text(sample)}${ofPort}${expiryText(this.#credentials.tls)}`;
+        clusterApi.sampleBudgets(sample, this.#ports.connections);
+        sampleExpiries(sample, this.#credentials.tls);
+        return metricsText(metrics, clusterApi.requests, sample);
       },
       clusterApi,
       onBehind: () => snapshots.readerBehind(),

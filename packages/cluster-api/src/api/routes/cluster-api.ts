@@ -5,8 +5,9 @@ import type { Logger } from 'pino';
 import { GUARDED_PORTS } from '../../base/config/exposures.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { auditLog } from '../../base/process/audit-log.ts';
+import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import type { Connections } from '../server/connections.ts';
-import { httpBudgetText, RequestTally } from '../server/metrics.ts';
+import { RequestMetrics, sampleHttpBudgets } from '../server/metrics.ts';
 import type { ClusterParts } from './cluster-app.ts';
 import type { RunTask } from './operator-routes.ts';
 
@@ -25,7 +26,7 @@ export interface ClusterApiParts
 export class ClusterApi {
   readonly #parts: ClusterApiParts & Pick<ClusterParts, 'currentConfig'>;
   readonly #transfers: Transfers;
-  readonly #requests = new RequestTally('metad_cluster_http');
+  readonly requests = new RequestMetrics('metad_cluster_http');
   readonly #listener = new LazyListener(() => this.#open());
   #config: NodeConfig;
 
@@ -57,9 +58,9 @@ export class ClusterApi {
     void this.#listener.load();
   }
 
-  /** Returns the metrics of the cluster port, in the text format of Prometheus. */
-  metricsText(connections: Connections): string {
-    return `${this.#requests.text()}${httpBudgetText('metad_cluster_http', this.#transfers, { '': connections })}`;
+  /** Adds the limits of the cluster port, and their use. */
+  sampleBudgets(sample: MetricRegistry, connections: Connections): void {
+    sampleHttpBudgets(sample, 'metad_cluster_http', this.#transfers, [[{}, connections]]);
   }
 
   /** Carries out a task that came through the manage port. */
@@ -79,7 +80,7 @@ export class ClusterApi {
       ...this.#parts,
       transfers: this.#transfers,
       isOwnName: (name) => allowedHosts.has(name) || node.memberHosts.has(name),
-      onRequest: (request) => this.#requests.add(request),
+      onRequest: (request) => this.requests.observe(request),
       onAudit: auditLog(logger),
       onError: (err, requestId) => {
         if (err instanceof StoreError && !isFull(err)) onFault(err);

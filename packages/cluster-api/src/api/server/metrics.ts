@@ -7,187 +7,120 @@ import {
   type RequestReport,
   type TransfersInUse,
 } from '@metad/metad-api';
+import type { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../base/config/tls.ts';
-import { Distribution, histogramText } from '../../node/metrics/distribution.ts';
+import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
+
+/** The two threads need different prefixes, because their metrics appear on the same page. */
+type Prefix = 'metad_http' | 'metad_cluster_http';
 
 /** The connections of a port. */
 type PortUse = { readonly budget: BudgetUse; readonly pipelined: { readonly size: number } };
 
-/** The Prometheus metrics of the HTTP thread. */
-export class HttpMetrics {
-  readonly contentType = 'text/plain; version=0.0.4; charset=utf-8';
-  readonly #requests = new RequestTally('metad_http');
+type Labels = { readonly port?: string };
+
+const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 60];
+
+/** Counts and times answered requests. */
+export class RequestMetrics extends MetricRegistry {
+  readonly #count: Counter<'app' | 'route' | 'method' | 'status'>;
+  readonly #seconds: Histogram<'app' | 'route'>;
+
+  constructor(prefix: Prefix) {
+    super();
+    const labels = ['app', 'route', 'method', 'status'] as const;
+    this.#count = this.counter(`${prefix}_requests_total`, 'Answered requests.', labels);
+    this.#seconds = this.histogram(
+      `${prefix}_request_seconds`,
+      'Time from a request to its answer, without waits and streams.',
+      { buckets: BUCKETS_SECONDS, labelNames: ['app', 'route'] },
+    );
+  }
+
+  observe({ app, route, method, status, seconds }: RequestReport): void {
+    this.#count.inc({ app, route, method, status });
+    // The time of a wait or a stream depends on the client, not on this node.
+    if (!isHeldRoute(route)) this.#seconds.observe({ app, route }, seconds);
+  }
+}
+
+/** The metrics of the HTTP thread. */
+export class HttpMetrics extends RequestMetrics {
+  readonly ignoredForwards = this.counter(
+    'metad_forwarded_for_ignored_total',
+    'Requests whose X-Forwarded-For was ignored under --xff, because the sender is not in --trusted_proxies.',
+  );
+  readonly #lag = this.gauge(
+    'metad_http_thread_eventloop_lag_seconds',
+    'Event loop delay of the HTTP thread: 99th percentile since the last scrape.',
+  );
   readonly #delay = monitorEventLoopDelay();
 
   constructor() {
+    super('metad_http');
     this.#delay.enable();
-  }
-
-  observe(report: RequestReport): void {
-    this.#requests.add(report);
   }
 
   text(
     { waits, queue, transfers }: BudgetsInUse,
     connections: Readonly<Record<'metadata' | 'manage', PortUse>>,
-  ): string {
-    const lagSeconds = this.#delay.percentile(99) / 1e9;
+    readsWithoutToken: ReadsWithoutToken,
+  ): Promise<string> {
+    this.#lag.set(this.#delay.percentile(99) / 1e9);
     this.#delay.reset();
-    return [
-      this.#requests.text(),
-      budgetText('metad_waiters', 'Waits and streams that are open.', { '': waits }),
-      budgetText('metad_large_answers_queued', 'Requests that wait until a large answer can begin.', {
-        '': queue,
-      }),
-      httpBudgetText('metad_http', transfers, {
-        '{port="metadata"}': connections.metadata,
-        '{port="manage"}': connections.manage,
-      }),
-      gaugeText(
-        'metad_http_thread_eventloop_lag_seconds',
-        'Event loop delay of the HTTP thread: 99th percentile since the last scrape.',
-        { '': lagSeconds },
-      ),
-    ].join('');
+    const sample = new MetricRegistry();
+    budget(sample, 'metad_waiters', 'Waits and streams that are open.').set(waits);
+    budget(sample, 'metad_large_answers_queued', 'Requests that wait until a large answer can begin.').set(
+      queue,
+    );
+    sampleHttpBudgets(sample, 'metad_http', transfers, [
+      [{ port: 'metadata' }, connections.metadata],
+      [{ port: 'manage' }, connections.manage],
+    ]);
+    const help = 'Reads without a valid session token, by mode.';
+    const reads = sample.counter('metad_reads_without_token_total', help, ['mode']);
+    for (const [mode, count] of Object.entries(readsWithoutToken)) reads.inc({ mode }, count);
+    return metricsText(this, sample);
   }
 }
 
-/** When the certificates of the ports expire. */
-export function expiryText({ ports }: Pick<TlsConfig, 'ports'>): string {
-  const expiries = Object.entries(ports).flatMap(([port, { mode, certificate }]) =>
-    mode === 'off' || certificate === null ? [] : [[`{port="${port}"}`, certificate.expiresAt / 1000]],
-  );
-  return gaugeText(
-    'metad_tls_certificate_expiry_timestamp_seconds',
-    'When the certificate of a port expires, in seconds since 1970.',
-    Object.fromEntries(expiries),
-  );
+/** Adds the times at which the certificates of the ports expire. */
+export function sampleExpiries(sample: MetricRegistry, { ports }: Pick<TlsConfig, 'ports'>): void {
+  const help = 'When the certificate of a port expires, in seconds since 1970.';
+  const expiry = sample.gauge('metad_tls_certificate_expiry_timestamp_seconds', help, ['port']);
+  for (const [port, { mode, certificate }] of Object.entries(ports))
+    if (mode !== 'off' && certificate !== null) expiry.set({ port }, certificate.expiresAt / 1000);
 }
 
-/** The limits of request bodies, answers and connections, and their use. `connections` has the label of each port. */
-export function httpBudgetText(
-  prefix: 'metad_http' | 'metad_cluster_http',
+/** Adds the limits of request bodies, answers and connections, and their use. */
+export function sampleHttpBudgets(
+  sample: MetricRegistry,
+  prefix: Prefix,
   { received, sent }: TransfersInUse,
-  connections: Readonly<Record<string, PortUse>>,
-): string {
-  return (
-    budgetText(`${prefix}_request_body_bytes`, 'Bytes of large request bodies in progress.', {
-      '': received,
-    }) +
-    budgetText(`${prefix}_answer_body_bytes`, 'Bytes of large answers that clients have not read yet.', {
-      '': sent,
-    }) +
-    budgetText(
-      `${prefix}_connections`,
-      'Open connections.',
-      mapValues(connections, ({ budget }) => budget),
-    ) +
-    gaugeText(
-      `${prefix}_connections_ahead`,
-      'Connections with pipelined requests, which wait for an earlier answer.',
-      mapValues(connections, ({ pipelined }) => pipelined.size),
-    )
+  ports: readonly (readonly [Labels, PortUse])[],
+): void {
+  budget(sample, `${prefix}_request_body_bytes`, 'Bytes of large request bodies in progress.').set(received);
+  budget(sample, `${prefix}_answer_body_bytes`, 'Bytes of large answers that clients have not read yet.').set(
+    sent,
   );
+  const open = budget(sample, `${prefix}_connections`, 'Open connections.');
+  const help = 'Connections with pipelined requests, which wait for an earlier answer.';
+  const ahead = sample.gauge(`${prefix}_connections_ahead`, help, ['port']);
+  for (const [labels, port] of ports) {
+    open.set(port.budget, labels);
+    ahead.set(labels, port.pipelined.size);
+  }
 }
 
-/** For the metadata port. The mode says whether they were answered (`reported`) or refused (`required`). */
-export function sessionText(reads: ReadsWithoutToken): string {
-  const name = 'metad_reads_without_token_total';
-  const lines = Object.entries(reads).map(([mode, count]) => `${name}{mode="${mode}"} ${count}\n`);
-  return `# HELP ${name} Reads without a valid session token, by mode.\n# TYPE ${name} counter\n${lines.join('')}`;
-}
-
-/** A gauge with the used part of each budget, and a gauge with its limit. */
-function budgetText(name: string, help: string, byLabel: Readonly<Record<string, BudgetUse>>): string {
+/** A gauge with the used part of a budget, and a gauge with its limit. */
+function budget(sample: MetricRegistry, name: string, help: string) {
+  const used = sample.gauge(name, help, ['port']);
   // The unit must be the last part of a name.
-  const limitName = name.replace(/(?=_bytes$)|$/, '_limit');
-  const limits = mapValues(byLabel, ({ limit }) => limit);
-  return (
-    gaugeText(
-      name,
-      help,
-      mapValues(byLabel, ({ used }) => used),
-    ) + gaugeText(limitName, `Limit of ${name}.`, limits)
-  );
-}
-
-/** A gauge with one value for each label. The label of a single value is empty. */
-function gaugeText(name: string, help: string, byLabel: Readonly<Record<string, number>>): string {
-  const lines = Object.entries(byLabel).map(([label, value]) => `${name}${label} ${value}\n`);
-  return `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${lines.join('')}`;
-}
-
-function mapValues<T, U>(record: Readonly<Record<string, T>>, map: (value: T) => U): Record<string, U> {
-  return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, map(value)]));
-}
-
-const BOUNDS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 60];
-
-/** The answered requests of one route. */
-interface RouteTally {
-  /** Null for waits and streams: their time depends on the client, not on this node. */
-  readonly seconds: Distribution | null;
-  /** By method, then by status. */
-  readonly counts: Map<string, Map<number, number>>;
-}
-
-/**
- * Counts requests and their times for Prometheus. The labels are composed only when the metrics are read: a metrics library
- * composes them for each request, which costs more than parsing the JSON of a write.
- */
-export class RequestTally {
-  readonly #apps: Readonly<Record<RequestReport['app'], Map<string, RouteTally>>> = {
-    metadata: new Map(),
-    manage: new Map(),
-    cluster: new Map(),
+  const limit = sample.gauge(name.replace(/(?=_bytes$)|$/, '_limit'), `Limit of ${name}.`, ['port']);
+  return {
+    set(use: BudgetUse, labels: Labels = {}): void {
+      used.set(labels, use.used);
+      limit.set(labels, use.limit);
+    },
   };
-  readonly #prefix: string;
-
-  /** The two threads need different prefixes, because their metrics appear on the same page. */
-  constructor(prefix: 'metad_http' | 'metad_cluster_http') {
-    this.#prefix = prefix;
-  }
-
-  add({ app, method, route, status, seconds }: RequestReport): void {
-    const tally = orNew(this.#apps[app], route, () => newTally(route));
-    tally.seconds?.observe(seconds);
-    const counts = orNew(tally.counts, method, newCounts);
-    counts.set(status, (counts.get(status) ?? 0) + 1);
-  }
-
-  /** Returns the metrics in the text format of Prometheus. */
-  text(): string {
-    const [requests, duration] = [`${this.#prefix}_requests_total`, `${this.#prefix}_request_seconds`];
-    const counted: string[] = [];
-    const timed: string[] = [];
-    for (const [app, routes] of Object.entries(this.#apps)) {
-      for (const [route, { seconds, counts }] of routes) {
-        const labels = `app="${app}",route="${route}"`;
-        timed.push(...(seconds?.lines(duration, labels) ?? []));
-        for (const [method, byStatus] of counts) {
-          for (const [status, count] of byStatus)
-            counted.push(`${requests}{${labels},method="${method}",status="${status}"} ${count}`);
-        }
-      }
-    }
-    const help = 'Time from a request to its answer, without waits and streams.';
-    const head = `# HELP ${requests} Answered requests.\n# TYPE ${requests} counter`;
-    return `${[head, ...counted, ''].join('\n')}${histogramText({ name: duration, help, lines: timed })}`;
-  }
-}
-
-function newTally(route: string): RouteTally {
-  return { seconds: isHeldRoute(route) ? null : new Distribution(BOUNDS_SECONDS), counts: new Map() };
-}
-
-function newCounts(): Map<number, number> {
-  return new Map();
-}
-
-function orNew<K, V>(map: Map<K, V>, key: K, make: () => V): V {
-  const known = map.get(key);
-  if (known !== undefined) return known;
-  const made = make();
-  map.set(key, made);
-  return made;
 }

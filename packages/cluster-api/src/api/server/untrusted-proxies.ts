@@ -1,15 +1,10 @@
 import { LogLimit } from '../../base/process/log-limit.ts';
 import type { Logger } from '../../base/process/logger.ts';
 
-const METRIC = 'metad_forwarded_for_ignored_total';
-const HELP =
-  'Requests whose X-Forwarded-For was ignored under --xff, because the sender is not in --trusted_proxies.';
-
 /** Reports ignored `X-Forwarded-For` headers. Behind a proxy that is not trusted, every client gets the proxy's metadata. */
 export class UntrustedProxies {
   readonly #logger: Logger;
   readonly #limit: LogLimit;
-  #requests = 0;
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -17,16 +12,11 @@ export class UntrustedProxies {
   }
 
   note(address: string): void {
-    this.#requests += 1;
     if (!this.#limit.allows('ignored X-Forwarded-For')) return;
     // Any client can send the header, so the advice has a condition.
     this.#logger.warn(
       { address },
       `ignored X-Forwarded-For from ${address}, which is not a trusted proxy; if it is your proxy, add it to --trusted_proxies`,
     );
-  }
-
-  metricText(): string {
-    return `# HELP ${METRIC} ${HELP}\n# TYPE ${METRIC} counter\n${METRIC} ${this.#requests}\n`;
   }
 }

@@ -4,7 +4,7 @@ import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
 import { assert, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { startLogThread } from '../../base/process/log-output.ts';
-import { droppedLogLines, ThreadWatch } from '../../base/process/vitals.ts';
+import { ThreadWatch } from '../../base/process/vitals.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';
 import { problemOf } from '../../node/calls/problem.ts';
 import type { Node } from '../../node/consensus/node.ts';
@@ -165,7 +165,7 @@ export class HttpThread {
         return;
       case 'metrics':
         this.#service.metrics().then(
-          (text) => this.#outbox.post({ type: 'metrics', id: message.id, text: text + droppedLinesText() }),
+          (text) => this.#outbox.post({ type: 'metrics', id: message.id, text }),
           (error: unknown) => this.#fail(error),
         );
         return;
@@ -230,12 +230,6 @@ export class HttpThread {
     this.#stopping = true;
     this.#options.onFault(error);
   }
-}
-
-function droppedLinesText(): string {
-  const name = 'metad_log_lines_dropped_total';
-  const help = 'Log lines that were dropped because standard output did not accept them.';
-  return `# HELP ${name} ${help}\n# TYPE ${name} counter\n${name} ${droppedLogLines()}\n`;
 }
 
 function replicaStatus(node: Node): ReplicaStatus {

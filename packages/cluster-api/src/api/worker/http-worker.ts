@@ -18,7 +18,7 @@ import { reasonOf } from '../../base/process/reason.ts';
 import { clientNameOf, type ServerTls } from '../../base/tls/server.ts';
 import { Connections } from '../server/connections.ts';
 import { listen, type PortOptions } from '../server/listener.ts';
-import { HttpMetrics, sessionText } from '../server/metrics.ts';
+import { HttpMetrics } from '../server/metrics.ts';
 import { answerStarting, resetWhileStarting } from '../server/refusals.ts';
 import { failRequest } from '../server/request-scope.ts';
 import type { ServerPort } from '../server/server-port.ts';
@@ -191,10 +191,7 @@ function createApps(
     replica,
     settings: metadSettings(config),
     metrics: async () => {
-      const own =
-        metrics.text(apps.budgets(), ports.connections) +
-        sessionText(apps.readsWithoutToken()) +
-        untrusted.metricText();
+      const own = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
       return { contentType: metrics.contentType, body: `${await replica.consensusMetrics()}${own}` };
     },
     certificateOf: ({ socket }) => clientNameOf(socket),
@@ -203,7 +200,10 @@ function createApps(
       metrics.observe(request);
       logger.debug(request, 'request');
     },
-    onUntrustedProxy: (peer) => untrusted.note(peer),
+    onUntrustedProxy: (peer) => {
+      metrics.ignoredForwards.inc();
+      untrusted.note(peer);
+    },
     onAudit: auditLog(logger),
     onError: (err, requestId) => {
       if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });

@@ -69,7 +69,7 @@ export class CallRouter {
     this.#openBytes += bytes;
     try {
       const outcome = await this.#route(call);
-      this.#options.metrics.calls.add(call.type, outcome.type);
+      this.#options.metrics.calls.inc({ type: call.type, outcome: outcome.type });
       return outcome;
     } finally {
       this.#openCalls -= 1;

@@ -1,5 +1,6 @@
 import type { Entry, LogId } from '@metad/raft-core';
-import { Distribution, histogramText, LATENCY_BOUNDS_SECONDS } from './distribution.ts';
+import type { Histogram } from 'prom-client';
+import { MetricRegistry } from './metric-registry.ts';
 
 /** The stages of a write, in order. DESIGN.md describes them. */
 export const WRITE_STAGES = ['http', 'hop', 'propose', 'sync', 'network', 'apply', 'answer'] as const;
@@ -25,8 +26,14 @@ interface Traced {
  * depend on the load.
  */
 export class WriteTrace {
-  readonly #stages = new Map(WRITE_STAGES.map((stage) => [stage, new Distribution(LATENCY_BOUNDS_SECONDS)]));
+  readonly #seconds: Histogram<'stage'>;
   #traced: Traced | null = null;
+
+  constructor(registry = new MetricRegistry()) {
+    const help = 'Time that a write spends in each stage on the leader, sampled one write at a time.';
+    this.#seconds = registry.histogram('metad_write_stage_seconds', help, { labelNames: ['stage'] });
+    for (const stage of WRITE_STAGES) this.#seconds.zero({ stage });
+  }
 
   /** Called when a client's write arrives on this thread. Its first stage began at `since` (`performance.now`). */
   begin(command: Uint8Array, { stage, since }: { stage: 'http' | 'hop'; since: number }): void {
@@ -74,14 +81,6 @@ export class WriteTrace {
     this.#traced = null;
   }
 
-  /** In Prometheus' text format. */
-  text(): string {
-    const name = 'metad_write_stage_seconds';
-    const help = 'Time that a write spends in each stage on the leader, sampled one write at a time.';
-    const lines = [...this.#stages].flatMap(([stage, times]) => times.lines(name, `stage="${stage}"`));
-    return histogramText({ name, help, lines });
-  }
-
   #isFree(now: number): boolean {
     return this.#traced === null || now - this.#traced.startedAt > MAX_TRACED_MS;
   }
@@ -97,7 +96,7 @@ export class WriteTrace {
 
   #end(stage: WriteStage, next: WriteStage, now = performance.now()): void {
     if (this.#traced === null) return;
-    this.#stages.get(stage)?.observe((now - this.#traced.at) / 1000);
+    this.#seconds.observe({ stage }, (now - this.#traced.at) / 1000);
     this.#traced.at = now;
     this.#traced.stage = next;
   }
