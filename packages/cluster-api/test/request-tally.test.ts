@@ -36,6 +36,15 @@ test('requests are counted by app, route, method and status, and timed by app an
     expect(lines).toContain(line);
 });
 
+test('a scrape counts each earlier request once', async () => {
+  const tally = new RequestMetrics('metad_http');
+  for (const total of [1000, 2000]) {
+    for (let i = 0; i < 1000; i += 1) tally.observe(report());
+    const counts = (await tally.metrics()).match(/(?<=_(?:total|count)\{.*\} )\d+/g);
+    expect(counts?.map(Number)).toEqual([total, total]);
+  }
+});
+
 test('Prometheus can read each line of the metrics of the HTTP thread', async () => {
   const metrics = new HttpMetrics();
   metrics.observe(report());

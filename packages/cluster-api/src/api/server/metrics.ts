@@ -7,7 +7,7 @@ import {
   type RequestReport,
   type TransfersInUse,
 } from '@metad/metad-api';
-import type { Counter, Histogram } from 'prom-client';
+import { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../base/config/tls.ts';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
@@ -21,26 +21,45 @@ type Labels = { readonly port?: string };
 
 const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 60];
 
-/** Counts and times answered requests. */
+const BATCH_REQUESTS = 256;
+
+/**
+ * Counts and times answered requests. prom-client gets them in batches, and before each scrape. Calling it after each
+ * request took 5 µs, a tenth of a metadata read; in a loop it takes 0.7 µs.
+ */
 export class RequestMetrics extends MetricRegistry {
   readonly #count: Counter<'app' | 'route' | 'method' | 'status'>;
   readonly #seconds: Histogram<'app' | 'route'>;
+  readonly #batch: RequestReport[] = [];
 
   constructor(prefix: Prefix) {
     super();
-    const labels = ['app', 'route', 'method', 'status'] as const;
-    this.#count = this.counter(`${prefix}_requests_total`, 'Answered requests.', labels);
-    this.#seconds = this.histogram(
-      `${prefix}_request_seconds`,
-      'Time from a request to its answer, without waits and streams.',
-      { buckets: BUCKETS_SECONDS, labelNames: ['app', 'route'] },
-    );
+    const common = { registers: [this], collect: () => this.#flush() };
+    this.#count = new Counter({
+      name: `${prefix}_requests_total`,
+      help: 'Answered requests.',
+      labelNames: ['app', 'route', 'method', 'status'],
+      ...common,
+    });
+    this.#seconds = new Histogram({
+      name: `${prefix}_request_seconds`,
+      help: 'Time from a request to its answer, without waits and streams.',
+      labelNames: ['app', 'route'],
+      buckets: BUCKETS_SECONDS,
+      ...common,
+    });
   }
 
-  observe({ app, route, method, status, seconds }: RequestReport): void {
-    this.#count.inc({ app, route, method, status });
-    // The time of a wait or a stream depends on the client, not on this node.
-    if (!isHeldRoute(route)) this.#seconds.observe({ app, route }, seconds);
+  observe(report: RequestReport): void {
+    if (this.#batch.push(report) >= BATCH_REQUESTS) this.#flush();
+  }
+
+  #flush(): void {
+    for (const { app, route, method, status, seconds } of this.#batch.splice(0)) {
+      this.#count.inc({ app, route, method, status });
+      // The time of a wait or a stream depends on the client, not on this node.
+      if (!isHeldRoute(route)) this.#seconds.observe({ app, route }, seconds);
+    }
   }
 }
 
