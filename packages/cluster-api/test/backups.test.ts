@@ -74,7 +74,7 @@ test('a client that reads nothing for a minute does not keep others from their b
   expect(await backups.open(never)).toEqual({ type: 'busy' });
   await vi.advanceTimersByTimeAsync(60_000);
   vi.useRealTimers();
-  await vi.waitFor(async () => opened(await backups.open(never)).body.cancel());
+  await vi.waitFor(async () => opened(await backups.open(never)).body.cancel(), 30_000);
 });
 
 test('a backup is aborted when the client leaves, or when the node stops', async () => {

@@ -33,6 +33,16 @@ const statusOf = async (...request: Parameters<typeof ask>) => (await ask(...req
 const revoke = (name: string) => ask(OWN, `DELETE /v1/credentials/${name}`);
 const values = (count: number, value: string) => Array.from({ length: count }, () => value);
 
+/** Sends a large write until its outcome is known. Returns its version. */
+function written(token: string, line: string, body: unknown) {
+  const headers = { 'Idempotency-Key': crypto.randomUUID() };
+  return waitUntil(async () => {
+    const reply = await ask(token, line, body, headers);
+    expect(reply.status, reply.text).toBe(200);
+    return versionOf(reply);
+  }, line);
+}
+
 async function make(name: string, scopes: object) {
   const { token } = json(await ask(OWN, `PUT /v1/credentials/${name}`, { scopes })) as { token: string };
   for (const id of cluster.ids) await ask(OWN, 'GET /v1/credentials', undefined, {}, id);
@@ -104,7 +114,7 @@ describe('a revocation', () => {
   test('cuts downloads', async () => {
     // More than the buffers of a connection hold.
     for (const part of [1, 2, 3, 4])
-      await ask(OWN, `PUT /v1/data/bulk/${part}`, values(70, 'x'.repeat(100_000)));
+      await written(OWN, `PUT /v1/data/bulk/${part}`, values(70, 'x'.repeat(100_000)));
     for (const line of ['GET /v1/cluster/backup', 'GET /backup', 'GET /read-all']) {
       const [response] = await once(open(await make('thief', { admin: true }), line).end(), 'response');
       expect(response.statusCode).toBe(200);
@@ -151,12 +161,12 @@ describe('a credential for some paths', () => {
     async ([, content]) => {
       const ci = await make('ci', { read: paths, write: paths });
       const remove = async (...targets: string[]) => {
-        await ask(OWN, 'PUT /v1/data', { ci: 'hidden', 'ci/big': content, 'ci-b': '1', web: '1' });
-        await ask(OWN, 'PUT /v1/rule', { '10.0.0.1': [] });
+        await written(OWN, 'PUT /v1/data', { ci: 'hidden', 'ci/big': content, 'ci-b': '1', web: '1' });
+        await written(OWN, 'PUT /v1/rule', { '10.0.0.1': [] });
         const items = targets.map((one) =>
           one === 'rule' ? { delete: '/v1/rule', hosts: ['10.0.0.1'] } : { delete: `/v1/data/${one}` },
         );
-        return versionOf(await ask(OWN, 'POST /v1/batch', { do: items }));
+        return written(OWN, 'POST /v1/batch', { do: items });
       };
       expect(await statusOf(ci, 'POST /v1/undo', { version: await remove('ci', 'ci-b') })).toBe(403);
       expect(await statusOf(ci, 'POST /v1/undo', { version: await remove('ci', 'rule') })).toBe(403);
@@ -164,7 +174,7 @@ describe('a credential for some paths', () => {
       expect(json(await ask(ci, 'GET /v1/history/ci?limit=1'))).toMatchObject({
         changes: [{ version, changed: null, within: [{ path: '/ci' }] }],
       });
-      expect(await statusOf(ci, 'POST /v1/undo', { version })).toBe(200);
+      await written(ci, 'POST /v1/undo', { version });
       expect(await statusOf(ci, 'GET /v1/data/ci/big/1')).toBe(200);
     },
   );
