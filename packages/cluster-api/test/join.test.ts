@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { version } from '@metad/kv-store';
-import { ADMIN, createRouteApp, Observer, Transfers } from '@metad/metad-api';
+import { ADMIN, createPortApp, Observer, Transfers } from '@metad/metad-api';
 import { EMPTY_MEMBERSHIP, logIndex, nodeId, term } from '@metad/raft-core';
 import pino from 'pino';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -27,20 +27,18 @@ function member(clusterToken: string | null) {
     const result = { type: 'applied', version: version(1) } as const;
     return Promise.resolve({ type: 'done', logId, result, membership: EMPTY_MEMBERSHIP });
   };
-  const { app } = createRouteApp({
+  const app = createPortApp({
     name: 'cluster',
-    routes: [
-      joinRoute({
-        clusterToken: new ClusterToken(clusterToken === null ? [] : [clusterToken]),
-        router: { execute },
-        hasCredentials: () => false,
-      }),
-    ],
     problems: clusterProblems(() => null),
     observer: new Observer({}),
     guard: () => ADMIN,
     transfers: new Transfers({ maxReceivedBytes: 1 }),
     limits: { maxBodyBytes: 1, maxPathBytes: 100, maxPathDepth: 2 },
+  });
+  joinRoute(app, {
+    clusterToken: new ClusterToken(clusterToken === null ? [] : [clusterToken]),
+    router: { execute },
+    hasCredentials: () => false,
   });
   const post = async (headers: Record<string, string>) => app.request('/join', { method: 'POST', headers });
   const challenge = async () => (await post({ [CHALLENGE]: ASK })).headers.get(CHALLENGE) ?? '';

@@ -1,14 +1,27 @@
-// What programs written for 0.1.0 need. Only index.ts imports this file.
-
+import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { version } from '@metad/kv-store';
+import { z } from 'zod';
+import type { Scope } from './credentials/credential.ts';
+import type { Need } from './credentials/permission.ts';
+import type { StreamedAnswer } from './http/answer.ts';
 import { type ApiRequest, type ClaimantOf, operatorOf, type ResponseWriter } from './http/api-request.ts';
 import { Budget, claimantAt } from './http/budget.ts';
+import { REQUEST_ID_HEADER, VERSION_HEADER } from './http/headers.ts';
 import { continueOnRead, nodeBody as currentNodeBody, sendContinue } from './http/node-request.ts';
-import { type Checked, type Problem, STATUS_OF } from './http/problem.ts';
+import { type Checked, ok, type Problem, refuse, STATUS_OF } from './http/problem.ts';
 import * as body from './http/read-body.ts';
+import { UP } from './manage/node-routes.ts';
 import * as apps from './metad-apps.ts';
+import { createPortApp } from './middleware/port-app.ts';
+import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routes/context.ts';
+import { declarationsOf } from './routes/endpoints.ts';
 import { createGuard } from './routes/guard.ts';
+import { checkDocument, invalidParameter } from './routes/invalid.ts';
 import { parseJsonBody as parseCurrent } from './routes/json-body.ts';
+import { nodeListener, spellingOf, urlOf } from './routes/node-listener.ts';
+import { respond } from './routes/respond.ts';
+import { jsonBody, namesIn, needs, queryOf, response } from './routes/schemas.ts';
 import * as settings from './settings.ts';
 
 /** @deprecated Use `Reason`. */
@@ -61,7 +74,7 @@ export function endWith(outgoing: ServerResponse, content: string | Buffer): voi
 /** @deprecated Use `continueOnRead`. */
 export const inviteOnRead = continueOnRead;
 
-/** @deprecated Use `createRouteApp`, which reads bodies itself. */
+/** @deprecated Use `createPortApp`, which reads bodies itself. */
 export const inviteBody = sendContinue;
 
 /** @deprecated Use a `TextDecoder` with `fatal: true`. */
@@ -80,7 +93,7 @@ export interface BodySource {
   read(take: (chunk: Uint8Array) => boolean): Promise<'read' | 'brokenOff'>;
 }
 
-/** @deprecated Use `createRouteApp`, which reads bodies itself. */
+/** @deprecated Use `createPortApp`, which reads bodies itself. */
 export function nodeBody(incoming: IncomingMessage): BodySource {
   const source = currentNodeBody(incoming);
   return {
@@ -90,7 +103,7 @@ export function nodeBody(incoming: IncomingMessage): BodySource {
   };
 }
 
-/** @deprecated Use `createRouteApp`, which reads bodies itself. */
+/** @deprecated Use `createPortApp`, which reads bodies itself. */
 export function webBody(request: Request): BodySource {
   return {
     announced: Number(request.headers.get('content-length') ?? 0),
@@ -102,7 +115,7 @@ export function webBody(request: Request): BodySource {
   };
 }
 
-/** @deprecated Use `createRouteApp`, which reads bodies itself. */
+/** @deprecated Use `createPortApp`, which reads bodies itself. */
 export async function readBody(source: BodySource, maxBytes: number): Promise<StatusChecked<string>> {
   const request = { body: currentBody(source), claimant: claimantAt(''), onDone: () => undefined };
   const budget = new Budget({
@@ -140,18 +153,20 @@ export const DEFAULT_METAD_SETTINGS: MetadSettings = {
 
 export interface MetadDependencies extends apps.MetadDependencies {
   readonly settings: MetadSettings;
+  /** @deprecated Add routes to `manage.app`. */
+  readonly routes?: readonly Route[];
 }
 
 interface OldRequest extends Pick<ApiRequest, 'method' | 'target' | 'peerAddress' | 'header' | 'onGone'> {
   readonly body: BodySource;
 }
 
-/** @deprecated Use `manage.handle`. */
+/** @deprecated Use `manage.app.fetch`. */
 type OldManageHandler = (request: OldRequest, writer: Pick<ResponseWriter, 'answer'>) => void;
 
 export interface MetadApps extends apps.MetadApps {
   readonly metadata: (request: ApiRequest | OldRequest, writer: ResponseWriter) => void;
-  readonly manage: apps.MetadApps['manage'] & OldManageHandler;
+  readonly manage: apps.MetadApps['manage'] & RouteApp & OldManageHandler;
   /** @deprecated Use `manage.listener`. */
   readonly manageListener: RequestListener;
 }
@@ -164,14 +179,15 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const { manageToken, ...given } = { ...DEFAULT_METAD_SETTINGS, ...dependencies.settings };
   const manageTokens = given.manageTokens.concat(manageToken ?? []);
   const current = apps.createMetadApps({ ...dependencies, settings: { ...given, manageTokens } });
+  const handle = addRoutes(current.manage.app, dependencies.routes ?? []);
   const manage: OldManageHandler = (old, writer) => {
     const { request, answer, done } = currentExchange(old, writer, operatorOf);
     const stream = () => Promise.reject(new Error('a streamed answer needs manage.handle'));
-    current.manage.handle(request, { answer, stream, abort: done });
+    handle(request, { answer, stream, abort: done });
   };
   return {
     ...current,
-    manage: Object.assign(manage, current.manage),
+    manage: Object.assign(manage, current.manage, { handle }),
     manageListener: current.manage.listener,
     metadata(asked, writer) {
       if ('onDone' in asked) return current.metadata(asked, writer);
@@ -201,4 +217,187 @@ function currentExchange(old: OldRequest, writer: Pick<ResponseWriter, 'answer'>
     writer.answer(content, id);
   };
   return { request, answer, done };
+}
+
+interface RoutedRequest extends Omit<RequestVariables, 'exchange' | 'findWithdrawal'> {
+  readonly exchange: Pick<RequestVariables['exchange'], 'requestId' | 'startedAt' | 'isAudited'>;
+  /** The body, if the middleware has read it. */
+  readonly text?: string;
+}
+
+/** @deprecated Use `c.var` and `c.req.valid`. */
+export interface RouteRequest<Query = unknown, Headers = unknown, Body = unknown> extends RoutedRequest {
+  readonly query: Query;
+  readonly headers: Headers;
+  readonly body: Body;
+}
+
+/** @deprecated Use `createRoute` of @hono/zod-openapi. */
+export interface Route {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly path: string;
+  readonly tag: string;
+  readonly summary: string;
+  readonly scope: Scope | 'open';
+  readonly orScope?: Scope;
+  readonly checksPaths?: true;
+  readonly body?: z.ZodType;
+  readonly isBodyOptional?: boolean;
+  readonly answers: Readonly<Record<number, { readonly description: string; readonly content?: Content }>>;
+  readonly need: Need | null;
+  readonly query: ReturnType<typeof parametersOf>;
+  readonly headers: ReturnType<typeof parametersOf>;
+  readonly answer: (request: RoutedRequest, bodies: body.BodyLimits) => Result | Promise<Result>;
+}
+
+function parametersOf(source: 'query' | 'header', shape: z.ZodObject = z.object({})) {
+  const [names, schema] = [namesIn(shape), source === 'query' ? queryOf(shape) : shape];
+  const read = (find: (name: string) => unknown): Checked<Record<string, unknown>> => {
+    const given = Object.fromEntries(
+      names.map((name) => [name, find(name)]).filter(([, value]) => value !== undefined),
+    );
+    const parsed = schema.safeParse(given);
+    return parsed.success ? ok(parsed.data) : refuse(invalidParameter(parsed.error, given));
+  };
+  const oneOrAll = (values: string[] = []) => (values.length > 1 ? values : values[0]);
+  return {
+    source,
+    names,
+    shape,
+    readHeaders: read,
+    readQuery: (query: URLSearchParams | null) => read((name) => oneOrAll(query?.getAll(name))),
+    get listed() {
+      const [input, output] = (['input', 'output'] as const).map((io) =>
+        z.toJSONSchema(shape, { io, unrepresentable: 'any' }),
+      );
+      return names.map((name) => ({
+        name,
+        isRequired: input?.required?.includes(name) ?? false,
+        schema: Object(output?.properties?.[name]),
+      }));
+    },
+  };
+}
+
+/** @deprecated Use `app.openapi(createRoute(…), handler)`. */
+export function route<
+  Query extends z.ZodObject,
+  Headers extends z.ZodObject,
+  Body extends z.ZodType = z.ZodUndefined,
+>(
+  declared: Omit<Route, 'body' | 'need' | 'query' | 'headers' | 'answer'> & {
+    readonly query?: Query;
+    readonly headers?: Headers;
+    readonly body?: Body;
+    readonly handle: (
+      request: RouteRequest<z.output<Query>, z.output<Headers>, z.output<Body>>,
+    ) => Result | Promise<Result>;
+  },
+): Route {
+  const { handle, scope, orScope, checksPaths, body: schema, isBodyOptional = false } = declared;
+  const [query, headers] = [parametersOf('query', declared.query), parametersOf('header', declared.headers)];
+  const need =
+    scope === 'open' ? null : { scopes: [scope].concat(orScope ?? []), path: checksPaths ? null : '/' };
+  const answer: Route['answer'] = (request, bodies) => {
+    const [given, fields] = [
+      query.readQuery(request.search),
+      headers.readHeaders((name) => request.http.header(name)),
+    ];
+    if (given.type === 'problem') return given.problem;
+    if (fields.type === 'problem') return fields.problem;
+    const call = (body?: unknown) =>
+      handle({ ...request, query: given.value, headers: fields.value, body } as never);
+    if (schema === undefined) return call();
+    const reading = request.text === undefined ? body.readBody(request.http, bodies) : ok(request.text);
+    return Promise.resolve(reading).then((text) => {
+      if (text.type === 'problem') return text.problem;
+      const json = parseCurrent(isBodyOptional && text.value.trim() === '' ? 'null' : text.value);
+      const document = json.type === 'ok' ? checkDocument(json.value, schema) : json;
+      return document.type === 'ok' ? call(document.value) : document.problem;
+    });
+  };
+  return { ...declared, isBodyOptional, need, query, headers, answer };
+}
+
+/** @deprecated Declare a route with `security: []`. */
+export function healthRoute(): Route {
+  const [summary, answers] = ['Whether the process is running', { 200: { description: 'It is running' } }];
+  return route({
+    method: 'GET',
+    path: '/health',
+    tag: 'node',
+    summary,
+    scope: 'open',
+    answers,
+    handle: () => UP,
+  });
+}
+
+interface RouteWriter extends Pick<ResponseWriter, 'answer'> {
+  stream(answer: StreamedAnswer, requestId: string): Promise<void>;
+  abort(): void;
+}
+
+/** @deprecated Use `PortApp`. */
+export interface RouteApp {
+  readonly app: PortApp;
+  readonly listener: RequestListener;
+  /** @deprecated Use `app.fetch`. */
+  readonly handle: (http: ApiRequest, writer: RouteWriter) => void;
+}
+
+/** @deprecated Use `createPortApp` and `nodeListener`. */
+export function createRouteApp(options: PortOptions & { readonly routes: readonly Route[] }): RouteApp {
+  const app = createPortApp(options);
+  return { app, listener: nodeListener(app), handle: addRoutes(app, options.routes) };
+}
+
+const streamed = new WeakSet<ApiRequest>();
+
+function addRoutes(app: PortApp, routes: readonly Route[]): RouteApp['handle'] {
+  for (const { method, path, tag, summary, need, answers, query, headers, body, ...rest } of routes) {
+    const sent = body && { body: jsonBody(body, { required: !rest.isBodyOptional }) };
+    const responses = Object.entries(answers).map(([key, one]) => [
+      key,
+      response(one.description, one.content),
+    ]);
+    app.openAPIRegistry.registerPath({
+      ...{ method: method.toLowerCase() as Lowercase<typeof method>, path, tags: [tag], summary },
+      ...(need === null ? { security: [] } : needs(need.scopes, { byPath: need.path === null })),
+      request: { query: query.shape, headers: headers.shape, ...sent },
+      responses: Object.fromEntries(responses),
+    });
+    app.on(method, path, async (c) => {
+      const bodies = { maxBytes: c.var.port.limits.maxBodyBytes, budget: c.var.port.transfers.received };
+      const result = await rest.answer({ ...c.var, ...(body && { text: await c.req.text() }) }, bodies);
+      if ('stream' in result) streamed.add(c.var.http);
+      return respond(c, result);
+    });
+  }
+  return (http, writer) => void relay(app, http, writer).catch(() => writer.abort());
+}
+
+async function relay(app: PortApp, http: ApiRequest, writer: RouteWriter): Promise<void> {
+  // An ApiRequest can't list its headers. A Request refuses some methods, and Hono drops the body for HEAD.
+  const names = new Set(declarationsOf(app).flatMap(({ request }) => namesIn(request?.headers)));
+  const sent = [...names].flatMap((name) => [http.header(name) ?? []].flat().map((value) => [name, value]));
+  const method = http.method.replace(/^HEAD$/, 'GET').replace(/^(?:TRACE|CONNECT)$/, 'OPTIONS');
+  const reply = await app.request(urlOf(http), { method, headers: Object.fromEntries(sent) }, { http });
+  const all = Object.fromEntries([...reply.headers].map(([name, value]) => [spellingOf(name), value]));
+  const { [REQUEST_ID_HEADER]: id = '', ...fields } = all;
+  const {
+    'Content-Type': contentType = '',
+    'Content-Length': length,
+    [VERSION_HEADER]: at,
+    ...headers
+  } = fields;
+  if (streamed.has(http) && reply.ok && reply.body !== null)
+    return writer.stream({ headers: fields, stream: reply.body }, id);
+  const bytes = Buffer.from(await reply.arrayBuffer());
+  const content = {
+    contentType,
+    body: isUtf8(bytes) ? bytes.toString() : [bytes],
+    length: Number(length ?? bytes.length),
+  };
+  writer.answer({ ...content, status: reply.status, version: at ? version(Number(at)) : null, headers }, id);
 }

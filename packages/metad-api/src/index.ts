@@ -14,9 +14,11 @@ export {
   BodyText,
   createMetadApps,
   createPortGuard,
+  createRouteApp,
   createTokenCheck,
   DEFAULT_METAD_SETTINGS,
   endWith,
+  healthRoute,
   inviteBody,
   inviteOnRead,
   type MetadApps,
@@ -25,7 +27,11 @@ export {
   nodeBody,
   parseJsonBody,
   type RefusalReason,
+  type Route,
+  type RouteApp,
+  type RouteRequest,
   readBody,
+  route,
   webBody,
 } from './deprecated.ts';
 export { type Answer, answerOf } from './http/answer.ts';
@@ -49,21 +55,17 @@ export {
 } from './http/problem.ts';
 export { describePathExcess, findPathExcess, type PathLimits } from './http/target.ts';
 export { Transfers, type TransfersInUse } from './http/transfers.ts';
-export { healthRoute, type MetricsPage } from './manage/node-routes.ts';
+export type { MetricsPage } from './manage/node-routes.ts';
 export type { BudgetsInUse } from './metad-apps.ts';
 export type { Claimants } from './metadata/claimants.ts';
+export { createPortApp } from './middleware/port-app.ts';
 export { findServingProblem } from './read/freshness.ts';
 export type { BarrierOutcome, ProposeOutcome, Replica, ReplicaStatus } from './replica.ts';
+export type { Content, PortApp, PortOptions, ProblemForm, Result } from './routes/context.ts';
 export { createGuard, type GuardOptions } from './routes/guard.ts';
-export { CONSISTENCY } from './routes/parameters.ts';
-export {
-  type Content,
-  checkDocument,
-  type Result,
-  type Route,
-  type RouteRequest,
-  route,
-} from './routes/route.ts';
-export { createRouteApp, type ProblemForm, type RouteApp } from './routes/route-app.ts';
+export { checkDocument } from './routes/invalid.ts';
+export { nodeListener } from './routes/node-listener.ts';
+export { respond } from './routes/respond.ts';
+export { CONSISTENCY, needs } from './routes/schemas.ts';
 export type { ReadsWithoutToken } from './sessions/sessions.ts';
 export type { Clock } from './wait/deadlines.ts';

@@ -6,5 +6,17 @@
  */
 
 export { admitWrite } from './credentials/write-admission.ts';
+export { operatorOf } from './http/api-request.ts';
+export { NodeExchange } from './http/node-http.ts';
+export { INTERNAL_ERROR } from './http/problem.ts';
+export { readBody } from './http/read-body.ts';
+export { HEALTH, UP } from './manage/node-routes.ts';
+// The main entry wraps these in deprecated.ts, which would make each thread and metadctl load the whole package.
+export { createMetadApps, type MetadApps } from './metad-apps.ts';
+export type { RequestVariables } from './routes/context.ts';
+export { withdrawalBetween } from './routes/guard.ts';
+export { parseJsonBody } from './routes/json-body.ts';
 export { FEW_VALUES } from './routes/json-shape.ts';
+export { jsonBody, queryOf, response } from './routes/schemas.ts';
 export { restoredSessionSettings } from './sessions/policy.ts';
+export { DEFAULT_METAD_SETTINGS } from './settings.ts';

@@ -17,7 +17,6 @@ import { Freshness } from './read/freshness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
 import type { Replica } from './replica.ts';
 import type { GuardOptions } from './routes/guard.ts';
-import type { Route } from './routes/route.ts';
 import { OpenPasses } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
 import type { MetadSettings } from './settings.ts';
@@ -60,8 +59,6 @@ export interface MetadDependencies {
   readonly metrics?: MetricsPage;
   /** Returns the name in the verified certificate of a client of the manage port, or null. */
   readonly certificateOf?: GuardOptions['certificateOf'];
-  /** More routes for the manage port. */
-  readonly routes?: readonly Route[];
   /** Called after each answered request. Must not throw. */
   readonly onRequest?: (report: RequestReport) => void;
   /** Called for each request that failed with status 500. Default: logs the error to stderr. */
@@ -133,7 +130,6 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     observer,
     metrics: dependencies.metrics,
     certificateOf: dependencies.certificateOf,
-    routes: dependencies.routes ?? [],
   });
   const held = () => waits.used + catchUp.count + deliveries.count;
   return {

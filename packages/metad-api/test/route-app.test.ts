@@ -3,9 +3,8 @@ import { z } from 'zod';
 import { ADMIN } from '../src/credentials/credential.ts';
 import { Observer } from '../src/http/observer.ts';
 import { Transfers } from '../src/http/transfers.ts';
+import { createRouteApp, route } from '../src/index.ts';
 import { problemForm } from '../src/manage/common.ts';
-import { route } from '../src/routes/route.ts';
-import { createRouteApp } from '../src/routes/route-app.ts';
 import { listening } from './listening.ts';
 import { JSON_TYPE, TestNode } from './test-node.ts';
 

@@ -1,7 +1,10 @@
 import { onTestFinished, vi } from 'vitest';
+import { type Answer, wireFormOf } from '../src/http/answer.ts';
 import type { ApiRequest, ClaimantOf } from '../src/http/api-request.ts';
+import { REQUEST_ID_HEADER } from '../src/http/headers.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../src/metad-apps.ts';
-import { apiRequestOf, responseOf } from '../src/routes/web-exchange.ts';
+import { urlOf } from '../src/routes/node-listener.ts';
+import { apiRequestOf } from '../src/routes/web-exchange.ts';
 import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../src/settings.ts';
 import type { Clock } from '../src/wait/deadlines.ts';
 import { InProcessReplica } from './in-process-replica.ts';
@@ -147,11 +150,9 @@ export function askMetadata(apps: MetadApps, path: string, sent: Sent = {}): Pro
 
 function askManage(apps: MetadApps, path: string, sent: Sent): Promise<Response> {
   const { promise: answered, resolve, reject } = Promise.withResolvers<Response>();
-  apps.manage.handle(requestOf(path, { client: '127.0.0.1', ...sent }, { answered }), {
-    answer: (answer, requestId) => resolve(withoutBody(sent, responseOf(answer, requestId))),
-    stream: () => Promise.reject(new Error(`${path} is a stream`)),
-    abort: () => reject(new Error(`${path} was cut off`)),
-  });
+  const http = requestOf(path, { client: '127.0.0.1', ...sent }, { answered });
+  const { method = 'GET', headers = {} } = sent;
+  Promise.resolve(apps.manage.app.request(urlOf(http), { method, headers }, { http })).then(resolve, reject);
   return answered;
 }
 
@@ -179,4 +180,12 @@ function initOf({ method = 'GET', headers, body, rawBody, signal }: Sent): Reque
     ...(payload === undefined ? {} : { body: payload, duplex: 'half' }),
     ...(signal === undefined ? {} : { signal }),
   };
+}
+
+export function responseOf(answer: Answer, requestId: string): Response {
+  const { fields, body } = wireFormOf(answer);
+  const headers: [string, string][] = [[REQUEST_ID_HEADER, requestId]];
+  for (let i = 0; i + 1 < fields.length; i += 2) headers.push([fields[i] ?? '', fields[i + 1] ?? '']);
+  const bytes = Array.isArray(body) ? Buffer.concat(body) : body;
+  return new Response(answer.status === 304 ? null : bytes, { status: answer.status, headers });
 }

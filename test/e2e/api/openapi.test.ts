@@ -12,10 +12,14 @@ const cluster = useCluster();
 type Schema = Parameters<typeof z.fromJSONSchema>[0];
 
 interface Operation {
+  readonly operationId: string;
   readonly parameters: readonly { readonly name: string; readonly in: string; readonly required: boolean }[];
   readonly requestBody?: { readonly content: Readonly<Record<string, { readonly schema: Schema }>> };
   readonly responses: Readonly<
-    Record<string, { readonly content?: Readonly<Record<string, { readonly schema: Schema }>> }>
+    Record<
+      string,
+      { readonly headers?: object; readonly content?: Readonly<Record<string, { readonly schema: Schema }>> }
+    >
   >;
 }
 
@@ -174,6 +178,14 @@ describe.each(['manage', 'cluster'] as const)('the %s port', (port) => {
     expect(operations.sort()).toEqual(Object.keys(EXAMPLES[port]).sort());
   });
 
+  test('gives each operation an id of its own, and each parameter a type', () => {
+    const operations = Object.values(description.paths).flatMap((item) => Object.values(item));
+    expect(new Set(operations.flatMap(({ operationId }) => operationId ?? [])).size).toBe(operations.length);
+    for (const parameter of operations.flatMap(({ parameters }) => parameters))
+      expect(parameter).toMatchObject({ schema: { type: expect.any(String) } });
+    expect(JSON.stringify(description)).not.toContain('"items":false');
+  });
+
   test.each(Object.entries(EXAMPLES[port]))('%s answers as described', async (name, examples) => {
     const [method = '', path = ''] = name.split(' ');
     const operation = description.paths[path]?.[method.toLowerCase()];
@@ -224,7 +236,9 @@ function schemaOf(schema: Schema, { components }: Description): z.ZodType {
 }
 
 function checkAnswer(reply: Reply, responses: Operation['responses'], description: Description): void {
-  const { content = {} } = responses[reply.status] ?? responses.default ?? {};
+  const { content = {}, headers = {} } = responses[reply.status] ?? responses.default ?? {};
+  for (const name of reply.headerNames.filter((one) => /^(X-Metad-|Idempotency|ETag|Retry)/.test(one)))
+    expect(headers).toHaveProperty(name);
   const type = String(reply.headers['content-type'] ?? '');
   if (Object.keys(content).length === 0) {
     expect(reply.text).toBe('');

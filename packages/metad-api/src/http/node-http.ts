@@ -1,8 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { type Answer, CONNECTION_RESET, type StreamedAnswer, wireFormOf } from './answer.ts';
+import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
 import type { ApiRequest, ClaimantOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { Claimant } from './budget.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
@@ -22,10 +20,10 @@ export function createNodeListener(
 }
 
 /** A client that reads nothing of a large answer for this time is disconnected, as the answer takes memory. */
-const MAX_PAUSE_MS = 60_000;
+export const MAX_PAUSE_MS = 60_000;
 
 /** A request of `node:http` and its response. */
-class NodeExchange implements ApiRequest, ResponseWriter {
+export class NodeExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;
   readonly #incoming: IncomingMessage;
@@ -70,7 +68,8 @@ class NodeExchange implements ApiRequest, ResponseWriter {
   }
 
   onDone(listener: () => void): void {
-    this.#outgoing.once('close', listener);
+    if (this.#outgoing.closed) queueMicrotask(listener);
+    else this.#outgoing.once('close', listener);
   }
 
   answer(answer: Answer, requestId: string): void {
@@ -87,24 +86,6 @@ class NodeExchange implements ApiRequest, ResponseWriter {
     else if (typeof body === 'string' || Buffer.isBuffer(body)) this.#outgoing.end(body);
     else sendPieces(this.#outgoing, body);
     if (method !== 'GET' && method !== 'HEAD' && !this.#incoming.complete) dropRest(this.#incoming);
-  }
-
-  /** Resolves when the client has received everything or has disconnected. Rejects when producing the body fails. */
-  async stream({ headers, stream }: StreamedAnswer, requestId: string): Promise<void> {
-    this.#outgoing.writeHead(200, { ...headers, [REQUEST_ID_HEADER]: requestId });
-    const body = Readable.fromWeb(stream);
-    let failure: unknown = null;
-    // A client that disconnects makes the body fail too. Only a failure of the body itself is reported.
-    body.once('error', (error) => {
-      failure = this.#incoming.socket.destroyed ? null : error;
-    });
-    await pipeline(body, this.#outgoing).catch((error: unknown) => {
-      if (failure !== null) throw error;
-    });
-  }
-
-  abort(): void {
-    this.#outgoing.destroy();
   }
 
   open(opening: readonly string[], requestId: string): EventSink {

@@ -13,8 +13,6 @@ const DROPPED_MULTIPLE = 8;
 export interface BodyLimits {
   /** Maximum size of one body. */
   readonly maxBytes: number;
-  /** Maximum number of values in one write. The limits for the shape of a body follow it. */
-  readonly maxLeaves?: number | undefined;
   /** Total size of all bodies in memory. The first `FREE_BYTES` of each body do not count. */
   readonly budget: Budget;
 }

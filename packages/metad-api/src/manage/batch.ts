@@ -1,3 +1,4 @@
+import { createRoute } from '@hono/zod-openapi';
 import {
   type ContentCommand,
   isAtOrBelow,
@@ -9,9 +10,11 @@ import {
 import { z } from 'zod';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../http/target.ts';
+import type { PortApp } from '../routes/context.ts';
+import { checkDocument } from '../routes/invalid.ts';
 import type { JsonValue } from '../routes/json-body.ts';
-import { jsonDescribedBy } from '../routes/parameters.ts';
-import { checkDocument, type Route, route } from '../routes/route.ts';
+import { respond } from '../routes/respond.ts';
+import { jsonBody, jsonDescribedBy, needs } from '../routes/schemas.ts';
 import { inTurns, type Steps } from '../steps.ts';
 import { type ManageParts, notAnAddress, WRITE_QUERY } from './common.ts';
 import { deleteRules, setRules } from './rule-commands.ts';
@@ -22,7 +25,7 @@ import {
   type TreeKinds,
   writeTree,
 } from './tree-commands.ts';
-import { refuseConditions, WRITE_ANSWERS, WRITE_HEADERS, write } from './write.ts';
+import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 import { WriteSize } from './write-size.ts';
 
 /** Operations that are applied together, and their preconditions. */
@@ -61,13 +64,13 @@ const CONDITION = z
   .refine((item) => countOf(item.version, item.absent, item.present, item.equals) === 1, {
     error: 'expected exactly one of "version", "absent", "present" and "equals"',
   })
-  .meta({ oneOf: oneOf(['version'], ['absent'], ['present'], ['equals']) });
+  .meta({ id: 'Condition', description: 'Has exactly one of version, absent, present and equals' });
 const OPERATION = z
   .strictObject({
     put: TEXT.optional(),
     post: TEXT.optional(),
     delete: TEXT.optional(),
-    value: z.custom<JsonValue>((value) => value !== undefined).optional(),
+    value: (z.unknown() as z.ZodType<JsonValue>).optional(),
     subs: NAMES,
     hosts: NAMES,
   })
@@ -77,7 +80,7 @@ const OPERATION = z
   .refine((item) => (item.delete === undefined) === (item.value !== undefined), {
     error: '"put" and "post" need a "value", and "delete" must not have one',
   })
-  .meta({ oneOf: oneOf(['put', 'value'], ['post', 'value'], ['delete']) });
+  .meta({ id: 'Operation', description: 'Has either put or post with a value, or delete' });
 const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Item, operation: Other) =>
   z.strictObject(
     {
@@ -93,26 +96,31 @@ type ConditionItem = z.infer<typeof CONDITION>;
 type OperationItem = z.infer<typeof OPERATION>;
 
 /** `/v1/batch`: applies several operations as one write, at one version. */
-export function batchRoute(kinds: TreeKinds, parts: ManageParts): Route {
-  return route({
-    method: 'POST',
+export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'post',
     path: '/v1/batch',
-    tag: 'batch',
+    operationId: 'batch',
+    tags: ['batch'],
     summary: 'Write data, mappings and rules together: all operations are applied, or none',
-    scope: 'write',
-    orScope: 'rules',
-    checksPaths: true,
-    query: WRITE_QUERY,
-    headers: WRITE_HEADERS,
-    body: jsonDescribedBy(batchOf(CONDITION, OPERATION)),
-    answers: WRITE_ANSWERS,
-    async handle(request) {
-      const refusal = refuseConditions(request.http);
-      if (refusal !== null) return refusal;
-      const rules = { ...parts.settings, kinds, size: new WriteSize(parts.settings) };
-      const batch = await inTurns(readBatch(request.body, rules));
-      return batch.type === 'ok' ? write({ ...batch.value, listedAs: 'if' }, request, parts) : batch.problem;
+    ...needs(['write', 'rules'], { byPath: true }),
+    middleware: refuseConditions,
+    request: {
+      query: WRITE_QUERY,
+      headers: WRITE_HEADERS,
+      body: jsonBody(jsonDescribedBy(batchOf(CONDITION, OPERATION))),
     },
+    responses: WRITE_RESPONSES,
+  });
+  app.openapi(route, async (c) => {
+    const rules = { ...parts.settings, kinds, size: new WriteSize(parts.settings) };
+    const batch = await inTurns(readBatch(c.req.valid('json'), rules));
+    return respond(
+      c,
+      batch.type === 'ok'
+        ? await write({ ...batch.value, listedAs: 'if' }, { ...c.var, headers: c.req.valid('header') }, parts)
+        : batch.problem,
+    );
   });
 }
 
@@ -201,14 +209,6 @@ function* ruleOperation(item: OperationItem, rules: BatchRules): Steps<Checked<C
   if (item.value === undefined) return ok(yield* deleteRules(item.hosts ?? [], rules.size.steps));
   if (item.hosts !== undefined) return refuse(badRequest('"hosts" is only allowed with "delete"'));
   return yield* setRules(item.value, rules, rules.size.steps);
-}
-
-/** JSON Schema for objects with the members of exactly one of the lists. */
-function oneOf(...lists: readonly (readonly string[])[]) {
-  return lists.map((required) => {
-    const properties = Object.fromEntries(required.map((name) => [name, {}]));
-    return { type: 'object', properties, required };
-  });
 }
 
 function countOf(...members: readonly unknown[]): number {

@@ -1,3 +1,4 @@
+import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
@@ -6,7 +7,9 @@ import { type Checked, NOT_FOUND, ok } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
 import { documentOf, type Found } from '../render/read-result.ts';
-import { type Route, route } from '../routes/route.ts';
+import type { PortApp } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { needs, queryOf, REST, response } from '../routes/schemas.ts';
 import type { Steps } from '../steps.ts';
 import { type ClientProfile, profileAt } from '../view/client-profiles.ts';
 import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
@@ -33,16 +36,18 @@ const CLIENT = z.object({ ip: ADDRESS, ...READ_QUERY });
 
 const LEAF = z.looseObject({ path: z.string(), data: z.string(), visible: z.boolean() });
 const BRANCH = z.looseObject({ path: z.string(), data: z.string(), leaves: z.array(LEAF) });
-const EXPLANATION = z.object({
-  version: z.int(),
-  ip: z.string(),
-  path: z.string(),
-  rules: z.int().nullable(),
-  mapping: z.int().nullable(),
-  branches: z.array(BRANCH),
-  truncated: z.boolean(),
-  answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() }),
-});
+const EXPLANATION = z
+  .object({
+    version: z.int(),
+    ip: z.string(),
+    path: z.string(),
+    rules: z.int().nullable(),
+    mapping: z.int().nullable(),
+    branches: z.array(BRANCH),
+    truncated: z.boolean(),
+    answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() }),
+  })
+  .meta({ id: 'Explanation' });
 
 interface Question {
   readonly host: string;
@@ -51,60 +56,71 @@ interface Question {
 }
 
 /** Routes that show operators what a client sees. */
-export function clientRoutes(parts: ManageParts): Route[] {
-  return [explainRoute(parts), ...previewRoutes(parts)];
+export function clientRoutes(app: PortApp, parts: ManageParts): void {
+  explainRoute(app, parts);
+  previewRoute(app, '/v1/preview', 'previewRoot', parts);
+  previewRoute(app, `/v1/preview/${REST}`, 'preview', parts);
 }
 
-function explainRoute(parts: ManageParts): Route {
+function explainRoute(app: PortApp, parts: ManageParts): void {
   const { freshness, settings, trees } = parts;
-  return route({
-    method: 'GET',
+  const route = createRoute({
+    method: 'get',
     path: '/v1/explain',
-    tag: 'clients',
+    operationId: 'explain',
+    tags: ['clients'],
     summary: 'Explain which content a client sees at a path of the metadata port, and why',
-    scope: 'read',
-    orScope: 'rules',
-    query: CLIENT.extend({ path: z.string().default('/'), limit: LIMIT.optional() }),
-    answers: {
-      200: {
-        description: 'The branches that the path shows, and the rules that decide',
-        content: documentContent(EXPLANATION),
-      },
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(CLIENT.extend({ path: z.string().default('/'), limit: LIMIT.optional() })) },
+    responses: {
+      200: response(
+        'The branches that the path shows, and the rules that decide',
+        documentContent(EXPLANATION),
+      ),
     },
-    async handle({ http, query, search, form }) {
-      const path = canonicalPath(query.path.toWellFormed());
-      const problem =
-        findPathProblem(path, settings) ?? (await freshness.ensure(http, search, 'linearizable'));
-      if (problem !== null) return problem;
-      const host = clientOf(query);
-      const limit = Math.min(query.limit ?? LIMITS.standard, LIMITS.max);
-      return answerDocument(trees, { http, form }, `explain ${host} ${limit} ${path}`, (view) =>
+  });
+  app.openapi(route, async (c) => {
+    const { http, search, form } = c.var;
+    const query = c.req.valid('query');
+    const path = canonicalPath(query.path.toWellFormed());
+    const problem = findPathProblem(path, settings) ?? (await freshness.ensure(http, search, 'linearizable'));
+    if (problem !== null) return respond(c, problem);
+    const host = clientOf(query);
+    const limit = Math.min(query.limit ?? LIMITS.standard, LIMITS.max);
+    return respond(
+      c,
+      await answerDocument(trees, { http, form }, `explain ${host} ${limit} ${path}`, (view) =>
         report(view, clientProfile(host, view, parts), { host, path, limit }),
-      );
-    },
+      ),
+    );
   });
 }
 
 /** Answers exactly like the metadata port would answer the client. */
-function previewRoutes({ answers, freshness }: ManageParts): Route[] {
-  return ['/v1/preview', '/v1/preview/:path{[^]+}'].map((path) =>
-    route({
-      method: 'GET',
-      path,
-      tag: 'clients',
-      summary: 'Read a path of the metadata port as a client does',
-      scope: 'read',
-      orScope: 'rules',
-      query: CLIENT,
-      answers: { 200: { description: 'The answer that the client gets', content: contentOf(z.unknown()) } },
-      async handle({ http, path, query, search, form }) {
-        const problem = await freshness.ensure(http, search, 'linearizable');
-        if (problem !== null) return problem;
-        if (path === FAVICON) return NOT_FOUND;
-        return answers.answer({ host: clientOf(query), path, form }, http);
-      },
-    }),
-  );
+function previewRoute(
+  app: PortApp,
+  path: string,
+  operationId: string,
+  { answers, freshness }: ManageParts,
+): void {
+  const route = createRoute({
+    method: 'get',
+    path,
+    operationId,
+    tags: ['clients'],
+    summary: 'Read a path of the metadata port as a client does',
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(CLIENT) },
+    responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
+  });
+  app.openapi(route, async (c) => {
+    const { http, path, search, form } = c.var;
+    const query = c.req.valid('query');
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    if (path === FAVICON) return respond(c, NOT_FOUND);
+    return respond(c, await answers.answer({ host: clientOf(query), path, form }, http));
+  });
 }
 
 function clientOf({ ip }: z.output<typeof CLIENT>): string {

@@ -10,9 +10,8 @@ import type { TreeAnswers, TreeQuestion } from '../read/tree-answers.ts';
 import type { Document } from '../render/document.ts';
 import { nameOf, problemAnswer, renderDocument } from '../render/render.ts';
 import type { Replica } from '../replica.ts';
-import { CONSISTENCY, wholeNumber } from '../routes/parameters.ts';
-import type { Content, RoutedRequest } from '../routes/route.ts';
-import type { ProblemForm } from '../routes/route-app.ts';
+import type { Content, ProblemForm, RequestVariables } from '../routes/context.ts';
+import { CONSISTENCY, queryOf, wholeNumber } from '../routes/schemas.ts';
 import type { Sessions } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { Steps } from '../steps.ts';
@@ -42,7 +41,7 @@ export const FORMAT_QUERY = {
   pretty: z.string().optional().describe('Format JSON with line breaks; "false" turns it off'),
 };
 
-export const WRITE_QUERY = z.object(FORMAT_QUERY);
+export const WRITE_QUERY = queryOf(z.object(FORMAT_QUERY));
 
 export const VERSION = wholeNumber(
   { min: 0, max: Number.MAX_SAFE_INTEGER },
@@ -66,7 +65,7 @@ export const LIMIT = wholeNumber({ min: 1, max: 999_999_999 }, 'expected a numbe
 export const ADDRESS = z
   .string('expected an IP address')
   .refine((text) => canonicalAddress(text.trim()) !== null, 'expected an IP address')
-  .meta({ anyOf: [{ format: 'ipv4' }, { format: 'ipv6' }] });
+  .describe('An IPv4 or IPv6 address');
 
 /** For the first name in a path of a mapping, which must be a client's address. */
 export function notAnAddress(name = ''): Problem {
@@ -83,7 +82,9 @@ export function documentContent(document: z.ZodType): Content {
   return { [CONTENT_TYPE.json]: document, [CONTENT_TYPE.yaml]: document };
 }
 
-const PROBLEM = contentOf(z.object({ code: z.int(), message: z.string(), type: z.literal('ERROR') }));
+const PROBLEM = contentOf(
+  z.object({ code: z.int(), message: z.string(), type: z.literal('ERROR') }).meta({ id: 'Problem' }),
+);
 
 /**
  * The error format of the original API. Errors of `/v1` carry the current version. `TreeAnswers` renders the problems that
@@ -117,7 +118,7 @@ export function documentForm(form: Form): Form {
  */
 export function answerDocument(
   trees: TreeAnswers,
-  { http, form }: Pick<RoutedRequest, 'http' | 'form'>,
+  { http, form }: Pick<RequestVariables, 'http' | 'form'>,
   key: string,
   read: (view: StateView) => Steps<Checked<Document>>,
 ): Answer | Promise<Answer> {

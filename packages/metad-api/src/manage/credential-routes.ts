@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, ROOT, type Setting, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import {
@@ -12,8 +13,10 @@ import { type CredentialSetting, credentialsIn } from '../credentials/stored-cre
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findPathProblem, findWrittenExcess } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
+import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
-import { type Route, type RouteRequest, route } from '../routes/route.ts';
+import { respond } from '../routes/respond.ts';
+import { jsonBody, needs, queryOf, response } from '../routes/schemas.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Steps } from '../steps.ts';
 import {
@@ -24,7 +27,7 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from './common.ts';
-import { WRITE_ANSWERS, WRITE_HEADERS, write } from './write.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 /** Tokens begin with this, so that people and secret scanners recognise them. */
 const TOKEN_PREFIX = 'metad_';
@@ -37,15 +40,17 @@ const PATHS_FORM = 'expected true, or a list of paths that start with "/"';
 const PATHS = z.array(z.string().regex(/^\//, PATHS_FORM)).min(1, PATHS_FORM).max(MAX_PATHS);
 const ALL = z.literal(true, 'expected true');
 const LIMITED = z.union([ALL, PATHS], PATHS_FORM);
-const GIVEN_SCOPES = z.strictObject({
-  read: LIMITED.optional(),
-  write: LIMITED.optional(),
-  rules: ALL.optional(),
-  metrics: ALL.optional(),
-  backup: ALL.optional(),
-  membership: ALL.optional(),
-  admin: ALL.optional(),
-});
+const GIVEN_SCOPES = z
+  .strictObject({
+    read: LIMITED.optional(),
+    write: LIMITED.optional(),
+    rules: ALL.optional(),
+    metrics: ALL.optional(),
+    backup: ALL.optional(),
+    membership: ALL.optional(),
+    admin: ALL.optional(),
+  })
+  .meta({ id: 'Scopes' });
 
 const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
 const GIVEN = z.strictObject({
@@ -61,95 +66,127 @@ const SHOWN = {
   created: z.iso.datetime(),
   expires: z.iso.datetime().nullable(),
 };
-const LIST = z.object({ credentials: z.array(z.object(SHOWN)) });
-const MADE = z.object({ ...SHOWN, token: z.string().optional() });
+const LIST = z.object({ credentials: z.array(z.object(SHOWN).meta({ id: 'Credential' })) });
+const MADE = z.object({ ...SHOWN, token: z.string().optional() }).meta({ id: 'NewCredential' });
 
-const ONE = { path: '/v1/credentials/:name{[^]+}', tag: 'credentials', scope: 'admin' } as const;
+const ONE = '/v1/credentials/:name{[^]+}';
 
 /** `/v1/credentials`: who may use the manage and the cluster port, and for what. */
-export function credentialRoutes(parts: ManageParts, hasOwnToken: () => boolean): Route[] {
-  const { freshness, trees, feed } = parts;
-  return [
-    route({
-      method: 'GET',
-      path: '/v1/credentials',
-      tag: 'credentials',
-      scope: 'admin',
-      summary: 'List the credentials, without their tokens',
-      query: z.object(READ_QUERY),
-      answers: { 200: { description: 'All credentials, by name', content: documentContent(LIST) } },
-      async handle({ http, search, form }) {
-        const problem = await freshness.ensure(http, search, 'linearizable');
-        if (problem !== null) return problem;
-        return answerDocument(trees, { http, form }, 'credentials', listCredentials);
-      },
-    }),
-    route({
-      ...ONE,
-      method: 'PUT',
-      summary: 'Make a new token, or accept a client certificate. Earlier tokens of the name stay valid',
+export function credentialRoutes(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
+  listRoute(app, parts);
+  makeRoute(app, parts, hasOwnToken);
+  revokeRoute(app, parts);
+}
+
+function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/credentials',
+    operationId: 'listCredentials',
+    tags: ['credentials'],
+    summary: 'List the credentials, without their tokens',
+    ...needs(['admin']),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: { 200: response('All credentials, by name', documentContent(LIST)) },
+  });
+  app.openapi(route, async (c) => {
+    const { http, search, form } = c.var;
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    return respond(c, await answerDocument(trees, { http, form }, 'credentials', listCredentials));
+  });
+}
+
+function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
+  const route = createRoute({
+    method: 'put',
+    path: ONE,
+    operationId: 'createCredential',
+    tags: ['credentials'],
+    summary: 'Make a new token, or accept a client certificate. Earlier tokens of the name stay valid',
+    ...needs(['admin']),
+    request: {
       query: WRITE_QUERY,
       // Without an idempotency key: only the answer has the new token, so a repeated request must make another one.
       headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
-      body: GIVEN,
-      maxBodyValues: FEW_VALUES,
-      answers: {
-        200: {
-          description: 'The credential. Its token is never shown again',
-          content: documentContent(MADE),
-        },
-      },
-      async handle(request) {
-        const { body, identity } = request;
-        // The token of an administrator who has no name is this port's own, or the port is open.
-        if (identity.name === null && !hasOwnToken()) return LOCKED_OUT;
-        const checked = readCredential(request, parts);
-        if (checked.type === 'problem') return checked.problem;
-        const problem = await freshness.ensure(request.http, null, 'linearizable');
-        if (problem !== null) return problem;
-        const stored = feed.read(credentialsIn);
-        if (stored.length >= MAX_CREDENTIALS) return TOO_MANY;
-        const token = body.certificate
-          ? null
-          : `${TOKEN_PREFIX}${randomBytes(TOKEN_BYTES).toString('base64url')}`;
-        const credential = checked.value;
-        const setting = token === null ? settingOfCertificate(credential.name) : settingOfToken(token);
-        const made = storedCredential(setting, credential);
-        const document = record({
-          ...membersOf({ setting, credential }),
-          ...(token === null ? {} : { token }),
-        });
-        const operations = [
-          { type: 'setSettings', settings: [made, ...expiredOf(stored, credential)] },
-        ] as const;
-        return write({ operations, preconditions: [], document }, request, parts);
-      },
-    }),
-    route({
-      ...ONE,
-      method: 'DELETE',
-      summary: 'Revoke all credentials of a name, or with keep=newest only its older tokens',
-      query: z.object({
-        keep: z.literal('newest', 'expected "newest"').optional(),
-        ...FORMAT_QUERY,
-      }),
+      body: jsonBody(GIVEN),
+    },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('The credential. Its token is never shown again', documentContent(MADE)) },
+  });
+  app.openapi(route, async (c) => {
+    const { identity } = c.var;
+    const body = c.req.valid('json');
+    // The token of an administrator who has no name is this port's own, or the port is open.
+    if (identity.name === null && !hasOwnToken()) return respond(c, LOCKED_OUT);
+    const checked = readCredential(c.var.path, body, parts);
+    if (checked.type === 'problem') return respond(c, checked.problem);
+    const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const stored = parts.feed.read(credentialsIn);
+    if (stored.length >= MAX_CREDENTIALS) return respond(c, TOO_MANY);
+    const token = body.certificate
+      ? null
+      : `${TOKEN_PREFIX}${randomBytes(TOKEN_BYTES).toString('base64url')}`;
+    const credential = checked.value;
+    const setting = token === null ? settingOfCertificate(credential.name) : settingOfToken(token);
+    const made = storedCredential(setting, credential);
+    const document = record({
+      ...membersOf({ setting, credential }),
+      ...(token === null ? {} : { token }),
+    });
+    const operations = [{ type: 'setSettings', settings: [made, ...expiredOf(stored, credential)] }] as const;
+    return respond(
+      c,
+      await write(
+        { operations, preconditions: [], document },
+        { ...c.var, headers: c.req.valid('header') },
+        parts,
+      ),
+    );
+  });
+}
+
+function revokeRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'delete',
+    path: ONE,
+    operationId: 'revokeCredential',
+    tags: ['credentials'],
+    summary: 'Revoke all credentials of a name, or with keep=newest only its older tokens',
+    ...needs(['admin']),
+    request: {
+      query: queryOf(
+        z.object({
+          keep: z.literal('newest', 'expected "newest"').optional(),
+          ...FORMAT_QUERY,
+        }),
+      ),
       headers: WRITE_HEADERS,
-      answers: WRITE_ANSWERS,
-      async handle(request) {
-        const { path, query } = request;
-        // Tokens that were made on other nodes must be revoked, too.
-        const problem = await freshness.ensure(request.http, null, 'linearizable');
-        if (problem !== null) return problem;
-        const name = path.slice(1);
-        const own = feed.read(credentialsIn).filter(({ credential }) => credential.name === name);
-        if (own.length === 0)
-          return { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` };
-        const revoked = query.keep === undefined ? own : olderTokens(own);
-        const settings = revoked.map(({ setting }): Setting => [setting, '']);
-        return write({ operations: [{ type: 'setSettings', settings }], preconditions: [] }, request, parts);
-      },
-    }),
-  ];
+    },
+    responses: WRITE_RESPONSES,
+  });
+  app.openapi(route, async (c) => {
+    const { path } = c.var;
+    const query = c.req.valid('query');
+    // Tokens that were made on other nodes must be revoked, too.
+    const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const name = path.slice(1);
+    const own = parts.feed.read(credentialsIn).filter(({ credential }) => credential.name === name);
+    if (own.length === 0)
+      return respond(c, { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` });
+    const revoked = query.keep === undefined ? own : olderTokens(own);
+    const settings = revoked.map(({ setting }): Setting => [setting, '']);
+    return respond(
+      c,
+      await write(
+        { operations: [{ type: 'setSettings', settings }], preconditions: [] },
+        { ...c.var, headers: c.req.valid('header') },
+        parts,
+      ),
+    );
+  });
 }
 
 const LOCKED_OUT: Problem = {
@@ -165,7 +202,8 @@ const TOO_MANY: Problem = {
 };
 
 function readCredential(
-  { path, body }: RouteRequest<unknown, unknown, z.output<typeof GIVEN>>,
+  path: string,
+  body: z.output<typeof GIVEN>,
   { settings }: ManageParts,
 ): Checked<Credential> {
   const name = path.slice(1);

@@ -1,11 +1,14 @@
+import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, isAtOrBelow, ROOT, segmentsOf, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
 import { allows } from '../credentials/credential.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
+import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
-import { type Route, route } from '../routes/route.ts';
+import { respond } from '../routes/respond.ts';
+import { jsonBody, needs, queryOf, REST, response } from '../routes/schemas.ts';
 import {
   answerDocument,
   documentContent,
@@ -21,7 +24,7 @@ import { readDiff } from './history/diff.ts';
 import { readHistoryPage } from './history/history-page.ts';
 import { findReadLack } from './permissions.ts';
 import type { TreeKinds } from './tree-commands.ts';
-import { refuseConditions, WRITE_ANSWERS, WRITE_HEADERS, write } from './write.ts';
+import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 const STANDARD_PAGE = 100;
 const MAX_LIMIT = 1000;
@@ -33,113 +36,137 @@ const PARTIAL = z
   .describe('List the changes that the credential may read, even if it may not read the whole path');
 type TreeOption = z.output<typeof TREE>;
 
-const CHANGE = z.object({
-  kind: z.enum(['data', 'mapping', 'rule']),
-  path: z.string(),
-  before: z.unknown(),
-  after: z.unknown().optional(),
-});
-const VERSION_CHANGES = z.object({
-  version: z.int(),
-  time: z.iso.datetime(),
-  author: z.string(),
-  undo: z.boolean(),
-  changed: z.array(CHANGE).nullable(),
-  within: z.array(z.object({ kind: z.enum(['data', 'mapping']), path: z.string() })).optional(),
-});
+const CHANGE = z
+  .object({
+    kind: z.enum(['data', 'mapping', 'rule']),
+    path: z.string(),
+    before: z.unknown(),
+    after: z.unknown().optional(),
+  })
+  .meta({ id: 'Change' });
+const VERSION_CHANGES = z
+  .object({
+    version: z.int(),
+    time: z.iso.datetime(),
+    author: z.string(),
+    undo: z.boolean(),
+    changed: z.array(CHANGE).nullable(),
+    within: z.array(z.object({ kind: z.enum(['data', 'mapping']), path: z.string() })).optional(),
+  })
+  .meta({ id: 'HistoryEntry' });
 const HISTORY = z.object({ from: z.int(), changes: z.array(VERSION_CHANGES), next: z.int().nullable() });
 const DIFF = z.object({ from: z.int(), to: z.int(), changes: z.array(CHANGE), truncated: z.boolean() });
 
 /** Routes that list, compare and undo earlier versions. */
-export function historyRoutes(kinds: TreeKinds, parts: ManageParts): Route[] {
-  return [
-    historyRoute('/v1/history', kinds, parts),
-    historyRoute('/v1/history/:path{[^]+}', kinds, parts),
-    diffRoute(kinds, parts),
-    undoRoute(parts),
-  ];
+export function historyRoutes(app: PortApp, kinds: TreeKinds, parts: ManageParts): void {
+  historyRoute(app, ['/v1/history', 'getHistoryRoot'], kinds, parts);
+  historyRoute(app, [`/v1/history/${REST}`, 'getHistory'], kinds, parts);
+  diffRoute(app, kinds, parts);
+  undoRoute(app, parts);
 }
 
-function historyRoute(routePath: string, kinds: TreeKinds, { freshness, trees }: ManageParts): Route {
-  return route({
-    method: 'GET',
+function historyRoute(
+  app: PortApp,
+  [routePath, operationId]: readonly [string, string],
+  kinds: TreeKinds,
+  { freshness, trees }: ManageParts,
+): void {
+  const route = createRoute({
+    method: 'get',
     path: routePath,
-    tag: 'history',
+    operationId,
+    tags: ['history'],
     summary: 'List changes with their authors and times, newest first',
-    scope: 'read',
-    orScope: 'rules',
-    checksPaths: true,
-    query: z.object({
-      limit: LIMIT.optional(),
-      before: VERSION.optional(),
-      tree: TREE,
-      partial: PARTIAL,
-      ...READ_QUERY,
-    }),
-    answers: { 200: { description: 'A page of the history', content: documentContent(HISTORY) } },
-    async handle({ http, identity, path, query, search, form }) {
-      const lack = findReadLack(identity, query.tree ?? 'data', path);
-      if (lack !== null && query.partial !== 'true') return lack;
-      const scope = readScope(query.tree, path, kinds);
-      if (scope.type === 'problem') return scope.problem;
-      const isLimited = findReadLack(identity, 'mapping', ROOT) !== null;
-      const readable =
-        lack === null ? [path] : (identity.scopes.read ?? []).filter((one) => isAtOrBelow(one, path));
-      const branches = isLimited || lack !== null ? readable : null;
-      const covers: HistoryScope['covers'] = (change) =>
-        scope.value.covers(change) &&
-        (change.kind === 'data' ? allows(identity, 'read', change.path) : !isLimited);
-      const problem = await freshness.ensure(http, search, 'linearizable');
-      if (problem !== null) return problem;
-      const before = query.before === undefined ? null : versionOf(query.before);
-      const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
-      const key = `history ${isLimited} ${JSON.stringify(branches)} ${query.tree ?? ''} ${before} ${limit} ${path}`;
-      return answerDocument(trees, { http, form }, key, (view) =>
-        readHistoryPage(view, { scope: { covers }, before, limit, branches }),
-      );
+    ...needs(['read', 'rules'], { byPath: true }),
+    request: {
+      query: queryOf(
+        z.object({
+          limit: LIMIT.optional(),
+          before: VERSION.optional(),
+          tree: TREE,
+          partial: PARTIAL,
+          ...READ_QUERY,
+        }),
+      ),
     },
+    responses: { 200: response('A page of the history', documentContent(HISTORY)) },
+  });
+  app.openapi(route, async (c) => {
+    const { http, identity, path, search, form } = c.var;
+    const query = c.req.valid('query');
+    const lack = findReadLack(identity, query.tree ?? 'data', path);
+    if (lack !== null && query.partial !== 'true') return respond(c, lack);
+    const scope = readScope(query.tree, path, kinds);
+    if (scope.type === 'problem') return respond(c, scope.problem);
+    const isLimited = findReadLack(identity, 'mapping', ROOT) !== null;
+    const readable =
+      lack === null ? [path] : (identity.scopes.read ?? []).filter((one) => isAtOrBelow(one, path));
+    const branches = isLimited || lack !== null ? readable : null;
+    const covers: HistoryScope['covers'] = (change) =>
+      scope.value.covers(change) &&
+      (change.kind === 'data' ? allows(identity, 'read', change.path) : !isLimited);
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const before = query.before === undefined ? null : versionOf(query.before);
+    const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
+    const key = `history ${isLimited} ${JSON.stringify(branches)} ${query.tree ?? ''} ${before} ${limit} ${path}`;
+    return respond(
+      c,
+      await answerDocument(trees, { http, form }, key, (view) =>
+        readHistoryPage(view, { scope: { covers }, before, limit, branches }),
+      ),
+    );
   });
 }
 
-function diffRoute(kinds: TreeKinds, { freshness, settings, trees }: ManageParts): Route {
-  return route({
-    method: 'GET',
+function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
     path: '/v1/diff',
-    tag: 'history',
+    operationId: 'diff',
+    tags: ['history'],
     summary: 'Compare two versions',
-    scope: 'read',
-    orScope: 'rules',
-    checksPaths: true,
-    query: z.object({
-      from: VERSION,
-      to: VERSION.optional(),
-      path: z.string().default('/'),
-      tree: TREE,
-      limit: LIMIT.optional(),
-      ...READ_QUERY,
-    }),
-    answers: { 200: { description: 'Paths that differ', content: documentContent(DIFF) } },
-    async handle({ http, identity, query, search, form }) {
-      const path = canonicalPath(query.path.toWellFormed());
-      const lack = findReadLack(identity, query.tree ?? 'data', path);
-      if (lack !== null) return lack;
-      const excess = findPathProblem(path, settings);
-      if (excess !== null) return excess;
-      const scope = readScope(query.tree, path, kinds);
-      if (scope.type === 'problem') return scope.problem;
-      const from = versionOf(query.from);
-      const to = query.to === undefined ? null : versionOf(query.to);
-      if (to !== null && to < from) return badRequest(`to: version ${to} is older than "from" (${from})`);
-      const problem =
-        (await freshness.ensure(http, search, 'linearizable')) ??
-        (await freshness.ensureVersion(to ?? from, http, query.consistency ?? 'linearizable'));
-      if (problem !== null) return problem;
-      const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
-      const key = `diff ${query.tree ?? ''} ${from} ${to} ${limit} ${path}`;
-      return answerDocument(trees, { http, form }, key, (view) =>
-        readDiff(view, { scope: scope.value, from, to, limit }),
-      );
+    ...needs(['read', 'rules'], { byPath: true }),
+    request: {
+      query: queryOf(
+        z.object({
+          from: VERSION,
+          to: VERSION.optional(),
+          path: z.string().default('/'),
+          tree: TREE,
+          limit: LIMIT.optional(),
+          ...READ_QUERY,
+        }),
+      ),
     },
+    responses: { 200: response('Paths that differ', documentContent(DIFF)) },
+  });
+  app.openapi(route, async (c) => {
+    const { http, identity, search, form } = c.var;
+    const query = c.req.valid('query');
+    const path = canonicalPath(query.path.toWellFormed());
+    const lack = findReadLack(identity, query.tree ?? 'data', path);
+    if (lack !== null) return respond(c, lack);
+    const excess = findPathProblem(path, settings);
+    if (excess !== null) return respond(c, excess);
+    const scope = readScope(query.tree, path, kinds);
+    if (scope.type === 'problem') return respond(c, scope.problem);
+    const from = versionOf(query.from);
+    const to = query.to === undefined ? null : versionOf(query.to);
+    if (to !== null && to < from)
+      return respond(c, badRequest(`to: version ${to} is older than "from" (${from})`));
+    const problem =
+      (await freshness.ensure(http, search, 'linearizable')) ??
+      (await freshness.ensureVersion(to ?? from, http, query.consistency ?? 'linearizable'));
+    if (problem !== null) return respond(c, problem);
+    const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
+    const key = `diff ${query.tree ?? ''} ${from} ${to} ${limit} ${path}`;
+    return respond(
+      c,
+      await answerDocument(trees, { http, form }, key, (view) =>
+        readDiff(view, { scope: scope.value, from, to, limit }),
+      ),
+    );
   });
 }
 
@@ -176,31 +203,34 @@ const UNDO = z.strictObject(
 );
 
 /** `/v1/undo`: restores the content that a version replaced. This creates a new version, which can be undone too. */
-function undoRoute(parts: ManageParts): Route {
-  return route({
-    method: 'POST',
+function undoRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'post',
     path: '/v1/undo',
-    tag: 'history',
+    operationId: 'undo',
+    tags: ['history'],
     summary: 'Undo a version: restore the content that it removed or replaced',
-    scope: 'write',
-    orScope: 'rules',
-    checksPaths: true,
-    query: WRITE_QUERY,
-    headers: WRITE_HEADERS,
-    body: UNDO,
-    maxBodyValues: FEW_VALUES,
-    answers: WRITE_ANSWERS,
-    async handle(request) {
-      const refusal = refuseConditions(request.http);
-      if (refusal !== null) return refusal;
-      const { body } = request;
-      const undo = {
-        type: 'undo',
-        version: versionOf(body.version),
-        overwrites: body.overwrite,
-        exposes: body.expose,
-      } as const;
-      return write({ operations: [undo], preconditions: [] }, request, parts);
-    },
+    ...needs(['write', 'rules'], { byPath: true }),
+    middleware: refuseConditions,
+    request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(UNDO) },
+    'x-max-body-values': FEW_VALUES,
+    responses: WRITE_RESPONSES,
+  });
+  app.openapi(route, async (c) => {
+    const body = c.req.valid('json');
+    const undo = {
+      type: 'undo',
+      version: versionOf(body.version),
+      overwrites: body.overwrite,
+      exposes: body.expose,
+    } as const;
+    return respond(
+      c,
+      await write(
+        { operations: [undo], preconditions: [] },
+        { ...c.var, headers: c.req.valid('header') },
+        parts,
+      ),
+    );
   });
 }

@@ -1,10 +1,12 @@
+import type { RequestListener } from 'node:http';
 import { z } from 'zod';
 import { storedCredentials } from '../credentials/stored-credentials.ts';
 import type { Observer } from '../http/observer.ts';
 import type { Transfers } from '../http/transfers.ts';
+import { createPortApp } from '../middleware/port-app.ts';
+import type { PortApp } from '../routes/context.ts';
 import { createGuard, type GuardOptions } from '../routes/guard.ts';
-import type { Route } from '../routes/route.ts';
-import { createRouteApp, type RouteApp } from '../routes/route-app.ts';
+import { nodeListener } from '../routes/node-listener.ts';
 import { batchRoute } from './batch.ts';
 import { clientRoutes } from './client-routes.ts';
 import { type ManageParts, problemForm } from './common.ts';
@@ -23,7 +25,11 @@ const DATA_DOCUMENTS = {
   below: z.unknown(),
 };
 
-export interface ManageApp extends RouteApp {
+export interface ManageApp {
+  /** Takes more routes and middleware until its first request. */
+  readonly app: PortApp;
+  /** Serves the app on a `node:http` server. */
+  readonly listener: RequestListener;
   /** Changes the tokens that requests may have. Empty: none is needed. */
   setTokens(tokens: readonly string[]): void;
 }
@@ -35,14 +41,13 @@ export function createManageApp(options: {
   readonly observer: Observer;
   readonly metrics: MetricsPage | undefined;
   readonly certificateOf: GuardOptions['certificateOf'];
-  readonly routes: readonly Route[];
 }): ManageApp {
-  const { parts, transfers, observer, metrics, certificateOf, routes } = options;
+  const { parts, transfers, observer, metrics, certificateOf } = options;
   const { replica, feed, settings } = parts;
   const kinds = { data: dataTree(settings), mapping: mappingTree(settings) };
   const allowedHosts = new Set(settings.allowedHosts);
   let tokens = settings.manageTokens;
-  const app = createRouteApp({
+  const app = createPortApp({
     name: 'manage',
     observer,
     limits: settings,
@@ -55,21 +60,19 @@ export function createManageApp(options: {
       certificateOf,
       isOwnName: (name) => allowedHosts.has(name) || (replica.status().memberHosts?.includes(name) ?? false),
     }),
-    routes: [
-      ...treeRoutes(kinds.data, DATA_DOCUMENTS, parts),
-      ...treeRoutes(kinds.mapping, MAPPING_DOCUMENTS, parts),
-      ...ruleRoutes(parts),
-      batchRoute(kinds, parts),
-      ...clientRoutes(parts),
-      ...historyRoutes(kinds, parts),
-      ...sessionRoutes(parts),
-      ...credentialRoutes(parts, () => tokens.length > 0),
-      ...routes,
-      ...nodeRoutes(replica, metrics),
-    ],
   });
+  treeRoutes(app, kinds.data, DATA_DOCUMENTS, parts);
+  treeRoutes(app, kinds.mapping, MAPPING_DOCUMENTS, parts);
+  ruleRoutes(app, parts);
+  batchRoute(app, kinds, parts);
+  clientRoutes(app, parts);
+  historyRoutes(app, kinds, parts);
+  sessionRoutes(app, parts);
+  credentialRoutes(app, parts, () => tokens.length > 0);
+  nodeRoutes(app, replica, metrics);
   return {
-    ...app,
+    app,
+    listener: nodeListener(app),
     setTokens(next) {
       tokens = next;
     },

@@ -9,10 +9,10 @@ import { ADDRESS, notAnAddress } from './common.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 
-const TARGET = z.string().regex(/^\//);
 /** A mapping key is one name. */
 const KEY = z.string().regex(/^(?!\.{1,2}$)[^/]+$/);
-const NODE: z.ZodType = z.lazy(() => z.union([TARGET, z.record(KEY, NODE)])).meta({ id: 'MappingNode' });
+/** Not recursive, and without a type, because generators make unusable code of both. */
+const NODE = z.unknown().describe('A path of the data, or an object with more keys');
 const CLIENT = z.record(KEY, NODE);
 
 /** The documents that can be written to the root of the mappings, and below it. */

@@ -1,68 +1,61 @@
+import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import { answerOf } from '../http/answer.ts';
-import type { Form } from '../http/negotiate.ts';
-import { record } from '../render/document.ts';
-import { renderDocument } from '../render/render.ts';
+import { type Answer, answerOf } from '../http/answer.ts';
 import type { Replica } from '../replica.ts';
-import { type Route, route } from '../routes/route.ts';
+import type { PortApp } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { needs, response } from '../routes/schemas.ts';
 
 /** Renders the metrics of the node. */
 export type MetricsPage = () => Promise<{ readonly contentType: string; readonly body: string }>;
 
-const JSON_FORM: Form = { format: 'json', pretty: false };
+/** Unlike `c.json`, this gives the response to HEAD a length, too. */
+const jsonAnswer = (document: object, status = 200): Answer =>
+  answerOf({
+    status,
+    form: { format: 'json', pretty: false },
+    body: JSON.stringify(document),
+    version: null,
+  });
+
+export const UP = jsonAnswer({ status: 'up' });
+const READY = jsonAnswer({ status: 'ready' });
 const REASONS = z.object({ status: z.literal('notReady'), reasons: z.array(z.string()) });
 
 /** Routes about the node itself. */
-export function nodeRoutes(replica: Replica, metrics: MetricsPage | undefined): Route[] {
-  return [
-    healthRoute(),
-    route({
-      method: 'GET',
-      path: '/ready',
-      tag: 'node',
-      summary: 'Whether the node can serve requests',
-      scope: 'open',
-      answers: {
-        200: {
-          description: 'The node is ready',
-          content: { 'application/json': z.object({ status: z.literal('ready') }) },
-        },
-        503: {
-          description: 'The node is not ready, with the reasons',
-          content: { 'application/json': REASONS },
-        },
-      },
-      handle() {
-        const reasons = reasonsAgainst(replica);
-        const isReady = reasons.length === 0;
-        const document = isReady ? record({ status: 'ready' }) : record({ status: 'notReady', reasons });
-        const body = renderDocument(document, JSON_FORM);
-        return answerOf({ status: isReady ? 200 : 503, form: JSON_FORM, body, version: null });
-      },
-    }),
-    ...(metrics === undefined ? [] : [metricsRoute(metrics)]),
-  ];
+export function nodeRoutes(app: PortApp, replica: Replica, metrics: MetricsPage | undefined): void {
+  app.openapi(HEALTH, (c) => respond(c, UP));
+  const route = createRoute({
+    method: 'get',
+    path: '/ready',
+    operationId: 'getReady',
+    tags: ['node'],
+    summary: 'Whether the node can serve requests',
+    security: [],
+    responses: {
+      200: response('The node is ready', { 'application/json': z.object({ status: z.literal('ready') }) }),
+      503: response('The node is not ready, with the reasons', { 'application/json': REASONS }),
+    },
+  });
+  app.openapi(route, (c) => {
+    const reasons = reasonsAgainst(replica);
+    return respond(c, reasons.length === 0 ? READY : jsonAnswer({ status: 'notReady', reasons }, 503));
+  });
+  if (metrics !== undefined) metricsRoute(app, metrics);
 }
 
 /** `GET /health`, on both ports. */
-export function healthRoute(): Route {
-  const body = renderDocument(record({ status: 'up' }), JSON_FORM);
-  const answer = answerOf({ form: JSON_FORM, body, version: null });
-  return route({
-    method: 'GET',
-    path: '/health',
-    tag: 'node',
-    summary: 'Whether the process is running',
-    scope: 'open',
-    answers: {
-      200: {
-        description: 'The process is running',
-        content: { 'application/json': z.object({ status: z.literal('up') }) },
-      },
-    },
-    handle: () => answer,
-  });
-}
+export const HEALTH = createRoute({
+  method: 'get',
+  path: '/health',
+  operationId: 'getHealth',
+  tags: ['node'],
+  summary: 'Whether the process is running',
+  security: [],
+  responses: {
+    200: response('The process is running', { 'application/json': z.object({ status: z.literal('up') }) }),
+  },
+});
 
 function reasonsAgainst(replica: Replica): string[] {
   const { hasLeader, caughtUp, isStopping, isStuck, quarantine, removal, waitsFor, lackOfRoom } =
@@ -79,17 +72,25 @@ function reasonsAgainst(replica: Replica): string[] {
   ];
 }
 
-function metricsRoute(metrics: MetricsPage): Route {
-  return route({
-    method: 'GET',
+function metricsRoute(app: PortApp, metrics: MetricsPage): void {
+  const route = createRoute({
+    method: 'get',
     path: '/metrics',
-    tag: 'node',
+    operationId: 'getMetrics',
+    tags: ['node'],
     summary: 'Metrics in the text format of Prometheus',
-    scope: 'metrics',
-    answers: { 200: { description: 'Metrics', content: { 'text/plain': z.string() } } },
-    async handle() {
-      const { contentType, body } = await metrics();
-      return { status: 200, contentType, body, length: Buffer.byteLength(body), version: null, headers: {} };
-    },
+    ...needs(['metrics']),
+    responses: { 200: response('Metrics', { 'text/plain': z.string() }) },
+  });
+  app.openapi(route, async (c) => {
+    const { contentType, body } = await metrics();
+    return respond(c, {
+      status: 200,
+      contentType,
+      body,
+      length: Buffer.byteLength(body),
+      version: null,
+      headers: {},
+    });
   });
 }

@@ -10,10 +10,12 @@ import { ADDRESS, notAnAddress } from './common.ts';
 const MODE = z.literal([0, 1], {
   error: ({ input }) => `expected 0 or 1, not ${JSON.stringify(input)}`,
 });
-const RULE = z.object({ path: z.string(), mode: MODE.nullish() });
+/** The OpenAPI library would describe only the first value of the literal. */
+const DESCRIBED = { type: 'integer', enum: [0, 1], description: '1 allows; 0, null or none forbids' };
+const RULE = z.object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) }).meta({ id: 'Rule' });
 
 /** Lists of rules by client address. */
-export const RULES = z.record(ADDRESS, z.array(RULE).nullable());
+export const RULES = z.record(ADDRESS, z.array(RULE).nullable()).meta({ id: 'Rules' });
 
 /** Replaces the list of rules of each client in the document `{address: [{path, mode}]}`. */
 export function* setRules(

@@ -1,3 +1,4 @@
+import { createRoute } from '@hono/zod-openapi';
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
 import { answerOf } from '../http/answer.ts';
@@ -6,9 +7,9 @@ import { canonicalAddress } from '../http/ip-address.ts';
 import { type Checked, ok, refuse, tooLarge } from '../http/problem.ts';
 import type { TreeQuestion } from '../read/tree-answers.ts';
 import { nameOf, type RuleSets, renderRuleSets } from '../render/render.ts';
-import type { JsonValue } from '../routes/json-body.ts';
-import { jsonDescribedBy, NAMES } from '../routes/parameters.ts';
-import { type Result, type Route, type RouteRequest, route } from '../routes/route.ts';
+import type { PortApp, RequestVariables, Result } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, response } from '../routes/schemas.ts';
 import { compareUtf8 } from '../sort.ts';
 import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
 import type { ReadLimits } from '../view/leaf-reader.ts';
@@ -17,71 +18,66 @@ import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY, WRITE_QUERY } fr
 import { catchUpWithTags, findUnchanged } from './conditional-read.ts';
 import { deleteRules, RULES, setRules } from './rule-commands.ts';
 import { wholeTreeLimits } from './tree-reads.ts';
-import { refuseConditions, WRITE_ANSWERS, WRITE_HEADERS, write } from './write.ts';
+import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...READ_QUERY });
 
+const READ = createRoute({
+  method: 'get',
+  path: '/v1/rule',
+  operationId: 'getRules',
+  tags: ['rule'],
+  summary: 'Read the rules of all clients, or of some',
+  ...needs(['read', 'rules']),
+  request: { query: queryOf(RULE_QUERY) },
+  responses: {
+    200: response('Lists of rules by client', contentOf(RULES)),
+    304: response('Unchanged since the version in If-None-Match'),
+  },
+});
+const SET = createRoute({
+  ...READ,
+  method: 'put',
+  operationId: 'setRules',
+  summary: 'Replace the list of rules of each client in the body',
+  ...needs(['rules']),
+  middleware: refuseConditions,
+  request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(jsonDescribedBy(RULES)) },
+  responses: WRITE_RESPONSES,
+});
+const DELETE = createRoute({
+  ...SET,
+  method: 'delete',
+  operationId: 'deleteRules',
+  summary: 'Remove the rules of the clients that "hosts" names',
+  request: { query: queryOf(z.object({ hosts: NAMES.optional(), ...FORMAT_QUERY })), headers: WRITE_HEADERS },
+});
+
 /** `/v1/rule`: the rules that say which paths a client may read. */
-export function ruleRoutes(parts: ManageParts): Route[] {
-  const common = { path: '/v1/rule', tag: 'rule' };
-  const set = {
-    ...common,
-    summary: 'Replace the list of rules of each client in the body',
-    scope: 'rules' as const,
-    query: WRITE_QUERY,
-    headers: WRITE_HEADERS,
-    body: jsonDescribedBy(RULES),
-    answers: WRITE_ANSWERS,
-    async handle(request: RouteRequest<unknown, z.output<typeof WRITE_HEADERS>, JsonValue>): Promise<Result> {
-      const refusal = refuseConditions(request.http);
-      if (refusal !== null) return refusal;
-      const operation = await inTurns(setRules(request.body, parts.settings, new StepMeter()));
-      if (operation.type === 'problem') return operation.problem;
-      return write({ operations: [operation.value], preconditions: [] }, request, parts);
-    },
-  };
-  return [
-    route({
-      ...common,
-      method: 'GET',
-      summary: 'Read the rules of all clients, or of some',
-      scope: 'read',
-      orScope: 'rules',
-      query: RULE_QUERY,
-      answers: {
-        200: { description: 'Lists of rules by client', content: contentOf(RULES) },
-        304: { description: 'Unchanged since the version in If-None-Match' },
-      },
-      handle: (request) => readRules(request, parts),
-    }),
-    route({ ...set, method: 'POST' }),
-    route({ ...set, method: 'PUT' }),
-    route({
-      ...common,
-      method: 'DELETE',
-      summary: 'Remove the rules of the clients that "hosts" names',
-      scope: 'rules',
-      query: z.object({ hosts: NAMES.optional(), ...FORMAT_QUERY }),
-      headers: WRITE_HEADERS,
-      answers: WRITE_ANSWERS,
-      async handle(request) {
-        const { hosts } = request.query;
-        const plan = {
-          operations: [await inTurns(deleteRules(hosts ?? [], new StepMeter()))],
-          preconditions: [],
-        };
-        const noted = hosts === undefined ? { ...plan, note: NO_HOSTS } : plan;
-        return refuseConditions(request.http) ?? write(noted, request, parts);
-      },
-    }),
-  ];
+export function ruleRoutes(app: PortApp, parts: ManageParts): void {
+  app.openapi(READ, async (c) => respond(c, await readRules(c.var, c.req.valid('query'), parts)));
+  for (const route of [{ ...SET, method: 'post', operationId: 'postRules' } as const, SET]) {
+    app.openapi(route, async (c) => {
+      const operation = await inTurns(setRules(c.req.valid('json'), parts.settings, new StepMeter()));
+      if (operation.type === 'problem') return respond(c, operation.problem);
+      const plan = { operations: [operation.value], preconditions: [] };
+      return respond(c, await write(plan, { ...c.var, headers: c.req.valid('header') }, parts));
+    });
+  }
+  app.openapi(DELETE, async (c) => {
+    const { hosts } = c.req.valid('query');
+    const operations = [await inTurns(deleteRules(hosts ?? [], new StepMeter()))];
+    const plan = { operations, preconditions: [], ...(hosts === undefined ? { note: NO_HOSTS } : {}) };
+    return respond(c, await write(plan, { ...c.var, headers: c.req.valid('header') }, parts));
+  });
 }
 
 /** Like the original API, this is not an error. */
 const NO_HOSTS = 'no rules were removed; name the clients: hosts=IP,IP';
 
 async function readRules(
-  { http, query, search, form }: RouteRequest<z.output<typeof RULE_QUERY>>,
+  { http, search, form }: RequestVariables,
+  query: z.output<typeof RULE_QUERY>,
   { feed, freshness, catchUp, settings, trees }: ManageParts,
 ): Promise<Result> {
   const problem = await freshness.ensure(http, search, 'linearizable');

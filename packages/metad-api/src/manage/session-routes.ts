@@ -1,9 +1,12 @@
+import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { tooLarge } from '../http/problem.ts';
 import { record } from '../render/document.ts';
+import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
-import { type Route, route } from '../routes/route.ts';
+import { respond } from '../routes/respond.ts';
+import { jsonBody, needs, queryOf, response } from '../routes/schemas.ts';
 import { MODE, type PolicyChange, settingsFor } from '../sessions/policy.ts';
 import {
   ADDRESS,
@@ -13,18 +16,20 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from './common.ts';
-import { refuseConditions, WRITE_ANSWERS, WRITE_HEADERS, write } from './write.ts';
+import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 /** Each node keeps the modes of all clients in memory. */
 const MAX_CLIENTS = 10_000;
 
-const SESSIONS = z.object({
-  default: MODE,
-  clients: z.record(z.string(), MODE),
-  withoutToken: z
-    .array(z.object({ client: z.string(), requests: z.int(), lastSeen: z.iso.datetime() }))
-    .describe('Clients that this node has seen without a valid token, the latest first'),
-});
+const SESSIONS = z
+  .object({
+    default: MODE,
+    clients: z.record(z.string(), MODE),
+    withoutToken: z
+      .array(z.object({ client: z.string(), requests: z.int(), lastSeen: z.iso.datetime() }))
+      .describe('Clients that this node has seen without a valid token, the latest first'),
+  })
+  .meta({ id: 'Sessions' });
 const CHANGE = z.strictObject({
   default: MODE.optional().describe('The mode of all clients that are not in "clients"'),
   clients: z
@@ -37,54 +42,73 @@ const CHANGE = z.strictObject({
 });
 
 /** `/v1/sessions`: which clients of the metadata port need a session token. */
-export function sessionRoutes(parts: ManageParts): Route[] {
+export function sessionRoutes(app: PortApp, parts: ManageParts): void {
   const { freshness, sessions, feed } = parts;
-  const common = { path: '/v1/sessions', tag: 'sessions', scope: 'admin' } as const;
-  return [
-    route({
-      ...common,
-      method: 'GET',
-      summary: 'Show which clients need a session token, and which ones this node has seen without one',
-      query: z.object(READ_QUERY),
-      answers: { 200: { description: 'The modes and the clients', content: documentContent(SESSIONS) } },
-      async handle({ http, search, form }) {
-        const problem = await freshness.ensure(http, search, 'linearizable');
-        if (problem !== null) return problem;
-        const { standard, clients } = sessions.policy;
-        const withoutToken = sessions.clientsWithoutToken
-          .list()
-          .map((seen) => record({ ...seen, lastSeen: new Date(seen.lastSeen).toISOString() }));
-        return documentAnswer(record({ default: standard, clients, withoutToken }), form, {
-          version: feed.version,
-        });
-      },
-    }),
-    route({
-      ...common,
-      method: 'PUT',
-      summary: 'Change which clients need a session token',
+  const read = createRoute({
+    method: 'get',
+    path: '/v1/sessions',
+    operationId: 'getSessions',
+    tags: ['sessions'],
+    summary: 'Show which clients need a session token, and which ones this node has seen without one',
+    ...needs(['admin']),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: { 200: response('The modes and the clients', documentContent(SESSIONS)) },
+  });
+  app.openapi(read, async (c) => {
+    const { http, search, form } = c.var;
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const { standard, clients } = sessions.policy;
+    const withoutToken = sessions.clientsWithoutToken
+      .list()
+      .map((seen) => record({ ...seen, lastSeen: new Date(seen.lastSeen).toISOString() }));
+    return respond(
+      c,
+      documentAnswer(record({ default: standard, clients, withoutToken }), form, {
+        version: feed.version,
+      }),
+    );
+  });
+  const set = createRoute({
+    method: 'put',
+    path: '/v1/sessions',
+    operationId: 'setSessions',
+    tags: ['sessions'],
+    summary: 'Change which clients need a session token',
+    ...needs(['admin']),
+    middleware: refuseConditions,
+    request: {
       query: WRITE_QUERY,
       // Without an idempotency key: the same change can be sent again.
       headers: WRITE_HEADERS.pick({ 'x-metad-author': true }),
-      body: CHANGE,
-      maxBodyValues: MAX_CLIENTS + FEW_VALUES,
-      answers: WRITE_ANSWERS,
-      async handle(request) {
-        // This node may not know the present key yet. A second one would make all tokens invalid.
-        const problem =
-          refuseConditions(request.http) ?? (await freshness.ensure(request.http, null, 'linearizable'));
-        if (problem !== null) return problem;
-        const { key, clients } = sessions.policy;
-        const change = changeOf(request.body, { hasKey: key !== null });
-        const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
-        if (names.size > MAX_CLIENTS) {
-          return tooLarge(`at most ${MAX_CLIENTS} clients can have a mode of their own; change "default"`);
-        }
-        const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
-        return write({ operations: [operation], preconditions: [] }, request, parts);
-      },
-    }),
-  ];
+      body: jsonBody(CHANGE),
+    },
+    'x-max-body-values': MAX_CLIENTS + FEW_VALUES,
+    responses: WRITE_RESPONSES,
+  });
+  app.openapi(set, async (c) => {
+    // This node may not know the present key yet. A second one would make all tokens invalid.
+    const problem = await freshness.ensure(c.var.http, null, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const { key, clients } = sessions.policy;
+    const change = changeOf(c.req.valid('json'), { hasKey: key !== null });
+    const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
+    if (names.size > MAX_CLIENTS) {
+      return respond(
+        c,
+        tooLarge(`at most ${MAX_CLIENTS} clients can have a mode of their own; change "default"`),
+      );
+    }
+    const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
+    return respond(
+      c,
+      await write(
+        { operations: [operation], preconditions: [] },
+        { ...c.var, headers: c.req.valid('header') },
+        parts,
+      ),
+    );
+  });
 }
 
 function changeOf(

@@ -20,7 +20,7 @@ import type { Reading, TreeQuestion } from '../read/tree-answers.ts';
 import { type Document, record } from '../render/document.ts';
 import { foundIn } from '../render/read-result.ts';
 import { nameOf } from '../render/render.ts';
-import type { Result, RouteRequest } from '../routes/route.ts';
+import type { RequestVariables, Result } from '../routes/context.ts';
 import { finish } from '../steps.ts';
 import { LeafReader, type ReadLimits } from '../view/leaf-reader.ts';
 import type { NamedChange } from '../wait/change-window.ts';
@@ -41,7 +41,7 @@ export const TREE_QUERY = z.object({
   ...READ_QUERY,
 });
 
-type ReadRequest = RouteRequest<z.output<typeof TREE_QUERY>>;
+type ReadRequest = RequestVariables & { readonly query: z.output<typeof TREE_QUERY> };
 
 interface Page {
   readonly limit: number;

@@ -1,13 +1,16 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { ContentCommand } from '@metad/kv-store';
 import { z } from 'zod';
-import type { JsonValue } from '../routes/json-body.ts';
+import type { Checked } from '../http/problem.ts';
+import type { PortApp, PortContext } from '../routes/context.ts';
 import { shapeLimits } from '../routes/json-shape.ts';
-import { jsonDescribedBy, NAMES } from '../routes/parameters.ts';
-import { type Result, type Route, type RouteRequest, route } from '../routes/route.ts';
-import { inTurns } from '../steps.ts';
+import { respond } from '../routes/respond.ts';
+import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, REST, response } from '../routes/schemas.ts';
+import { inTurns, type Steps } from '../steps.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from './common.ts';
 import { deleteFromTree, type TreeKind, writeTree } from './tree-commands.ts';
 import { TREE_QUERY, TreeReads } from './tree-reads.ts';
-import { CONDITIONAL_HEADERS, readConditions, WRITE_ANSWERS, write } from './write.ts';
+import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from './write.ts';
 import { WriteSize } from './write-size.ts';
 
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
@@ -23,82 +26,101 @@ interface TreeDocuments {
 
 /** A mapping opens data to a client. So changing it takes more than writing data. */
 const NEEDED = {
-  data: {
-    reading: { scope: 'read', checksPaths: true },
-    writing: { scope: 'write', checksPaths: true },
-  },
-  mapping: { reading: { scope: 'read', orScope: 'rules' }, writing: { scope: 'rules' } },
-} as const;
+  data: { reading: needs(['read'], { byPath: true }), writing: needs(['write'], { byPath: true }) },
+  mapping: { reading: needs(['read', 'rules']), writing: needs(['rules']) },
+};
 
-/** The routes of `/v1/data` or `/v1/mapping`, and of all paths below. */
-export function treeRoutes(kind: TreeKind, documents: TreeDocuments, parts: ManageParts): Route[] {
-  const root = `/v1/${kind.tree}`;
-  return [
-    ...routesAt(root, kind, jsonDescribedBy(documents.root), parts),
-    ...routesAt(`${root}/:path{[^]+}`, kind, jsonDescribedBy(documents.below), parts),
-  ];
+const WRITES = [
+  { method: 'post', how: 'replace', summary: 'Replace the content of a path' },
+  { method: 'put', how: 'merge', summary: 'Merge a document into a path' },
+] as const;
+
+/** The root of a tree, or all paths below it. */
+interface Place {
+  readonly kind: TreeKind;
+  readonly path: string;
+  /** The end of the operation ids. */
+  readonly name: string;
+  readonly document: z.ZodType;
 }
 
-function routesAt(path: string, kind: TreeKind, body: z.ZodType<JsonValue>, parts: ManageParts): Route[] {
+/** The routes of `/v1/data` or `/v1/mapping`, and of all paths below. */
+export function treeRoutes(app: PortApp, kind: TreeKind, documents: TreeDocuments, parts: ManageParts): void {
+  const name = kind.tree === 'data' ? 'Data' : 'Mapping';
+  for (const place of [
+    { kind, path: `/v1/${kind.tree}`, name: `${name}Root`, document: documents.root },
+    { kind, path: `/v1/${kind.tree}/${REST}`, name, document: documents.below },
+  ]) {
+    readRoute(app, place, parts);
+    writeRoutes(app, place, parts);
+  }
+}
+
+function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts): void {
   const reads = new TreeReads(kind, parts);
-  const common = { path, tag: kind.tree };
-  const put = (how: 'merge' | 'replace') => {
-    return async (request: RouteRequest<unknown, Headers, JsonValue>): Promise<Result> => {
-      const conditions = readConditions(request.headers, kind, request.path);
-      if (conditions.type === 'problem') return conditions.problem;
-      const operation = await inTurns(
-        writeTree(kind, how, { path: request.path, document: request.body }, new WriteSize(parts.settings)),
-      );
-      if (operation.type === 'problem') return operation.problem;
-      return write({ operations: [operation.value], preconditions: conditions.value }, request, parts);
-    };
+  const route = createRoute({
+    method: 'get',
+    path,
+    operationId: `get${name}`,
+    tags: [kind.tree],
+    summary: 'Read a path, at the current or an earlier version, as a whole or in pages',
+    ...NEEDED[kind.tree].reading,
+    request: { query: queryOf(TREE_QUERY) },
+    // Not in the schema: other routes ignore it, and any value is allowed.
+    parameters: [
+      { name: 'wait', in: 'query', description: 'Long poll; see 304', schema: { type: 'boolean' } },
+    ],
+    responses: {
+      200: response('All leaves at and below the path, or a page of them', SHOWN),
+      304: response(
+        'Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change',
+      ),
+    },
+  });
+  app.openapi(route, async (c) => respond(c, await reads.get({ ...c.var, query: c.req.valid('query') })));
+}
+
+function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts: ManageParts): void {
+  const common = { path, tags: [kind.tree], ...NEEDED[kind.tree].writing, responses: WRITE_RESPONSES };
+  const change = async (
+    c: PortContext,
+    headers: Headers,
+    planning: Steps<Checked<ContentCommand>>,
+  ): Promise<Response> => {
+    const conditions = readConditions(headers, kind, c.get('path'));
+    if (conditions.type === 'problem') return respond(c, conditions.problem);
+    const operation = await inTurns(planning);
+    if (operation.type === 'problem') return respond(c, operation.problem);
+    const plan = { operations: [operation.value], preconditions: conditions.value };
+    return respond(c, await write(plan, { ...c.var, headers }, parts));
   };
-  const needed = NEEDED[kind.tree];
-  const written = {
+  for (const { method, how, summary } of WRITES) {
+    const route = createRoute({
+      ...common,
+      method,
+      operationId: `${how}${name}`,
+      summary,
+      request: {
+        query: WRITE_QUERY,
+        headers: CONDITIONAL_HEADERS,
+        body: jsonBody(jsonDescribedBy(document)),
+      },
+      'x-max-body-values': shapeLimits(parts.settings).maxMembers,
+    });
+    app.openapi(route, (c) => {
+      const written = { path: c.get('path'), document: c.req.valid('json') };
+      return change(c, c.req.valid('header'), writeTree(kind, how, written, new WriteSize(parts.settings)));
+    });
+  }
+  const route = createRoute({
     ...common,
-    ...needed.writing,
-    query: WRITE_QUERY,
-    headers: CONDITIONAL_HEADERS,
-    body,
-    maxBodyValues: shapeLimits(parts.settings).maxMembers,
-    answers: WRITE_ANSWERS,
-  };
-  return [
-    route({
-      ...common,
-      ...needed.reading,
-      method: 'GET',
-      summary: 'Read a path, at the current or an earlier version, as a whole or in pages',
-      query: TREE_QUERY,
-      answers: {
-        200: { description: 'All leaves at and below the path, or a page of them', content: SHOWN },
-        304: {
-          description:
-            'Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change',
-        },
-      },
-      handle: (request) => reads.get(request),
-    }),
-    route({ ...written, method: 'POST', summary: 'Replace the content of a path', handle: put('replace') }),
-    route({ ...written, method: 'PUT', summary: 'Merge a document into a path', handle: put('merge') }),
-    route({
-      ...common,
-      ...needed.writing,
-      method: 'DELETE',
-      summary: 'Remove a path, or some of its children',
-      query: DELETE_QUERY,
-      headers: CONDITIONAL_HEADERS,
-      answers: WRITE_ANSWERS,
-      async handle(request) {
-        const conditions = readConditions(request.headers, kind, request.path);
-        if (conditions.type === 'problem') return conditions.problem;
-        const names = request.query.subs ?? null;
-        const operation = await inTurns(
-          deleteFromTree(kind, { path: request.path, names }, new WriteSize(parts.settings)),
-        );
-        if (operation.type === 'problem') return operation.problem;
-        return write({ operations: [operation.value], preconditions: conditions.value }, request, parts);
-      },
-    }),
-  ];
+    method: 'delete',
+    operationId: `delete${name}`,
+    summary: 'Remove a path, or some of its children',
+    request: { query: queryOf(DELETE_QUERY), headers: CONDITIONAL_HEADERS },
+  });
+  app.openapi(route, (c) => {
+    const deleted = { path: c.get('path'), names: c.req.valid('query').subs ?? null };
+    return change(c, c.req.valid('header'), deleteFromTree(kind, deleted, new WriteSize(parts.settings)));
+  });
 }

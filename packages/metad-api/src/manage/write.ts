@@ -12,19 +12,21 @@ import {
   writeOf,
 } from '@metad/kv-store';
 import { assert, unreachable } from '@metad/raft-core';
+import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
 import { authorOf } from '../credentials/author.ts';
 import type { Identity } from '../credentials/credential.ts';
 import { admitWrite } from '../credentials/write-admission.ts';
 import { answerOf } from '../http/answer.ts';
-import type { ApiRequest } from '../http/api-request.ts';
 import { readEtags } from '../http/etag.ts';
 import { UNDO_HEADER } from '../http/headers.ts';
 import { badRequest, type Checked, ok, type Problem, refuse, unknownOutcome } from '../http/problem.ts';
 import type { Document } from '../render/document.ts';
 import { renderConfirmation } from '../render/render.ts';
 import type { ProposeOutcome } from '../replica.ts';
-import type { Result, RouteDescription, RouteRequest } from '../routes/route.ts';
+import type { PortEnv, RequestVariables, Result } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { response } from '../routes/schemas.ts';
 import { contentOf, documentAnswer, type ManageParts, notAnAddress } from './common.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
 import type { TreeKind } from './tree-commands.ts';
@@ -44,25 +46,23 @@ export const WRITE_HEADERS = z.object({
 
 /** The headers of a write to one path, which may have conditions. */
 export const CONDITIONAL_HEADERS = WRITE_HEADERS.extend({
-  'if-match': z
-    .string()
-    .meta({ anyOf: [{ const: '*' }, { pattern: '^"[0-9]{1,15}(?:\\.(?:text|json|yaml))?"$' }] })
-    .optional(),
+  'if-match': z.string().describe('"*", or the ETag of an earlier response').optional(),
   'if-none-match': z.literal('*', 'expected "*"').optional(),
 });
 
-export type WriteRequest = Pick<
-  RouteRequest<unknown, z.output<typeof WRITE_HEADERS>>,
-  'http' | 'identity' | 'headers' | 'form' | 'exchange' | 'findWithdrawal'
->;
+export interface WriteRequest extends RequestVariables {
+  readonly headers: z.output<typeof WRITE_HEADERS>;
+}
 
-export const WRITE_ANSWERS: RouteDescription['answers'] = {
-  200: {
-    description: 'Committed, and applied on this node',
-    content: contentOf(
-      z.object({ code: z.literal(200), type: z.literal('OK'), message: z.string().optional() }),
+export const WRITE_RESPONSES = {
+  200: response(
+    'Committed, and applied on this node',
+    contentOf(
+      z
+        .object({ code: z.literal(200), type: z.literal('OK'), message: z.string().optional() })
+        .meta({ id: 'Confirmation' }),
     ),
-  },
+  ),
 };
 
 /** A write that is ready to be proposed. */
@@ -228,12 +228,13 @@ export function readConditions(
 }
 
 /** Refuses conditions where they are not supported. Ignoring them could overwrite changes that the client wants to keep. */
-export function refuseConditions(http: ApiRequest): Problem | null {
-  const hasAny = http.header('if-match') !== undefined || http.header('if-none-match') !== undefined;
-  return hasAny
-    ? badRequest('If-Match and If-None-Match are only supported for single paths of /v1/data and /v1/mapping')
-    : null;
-}
+export const refuseConditions: MiddlewareHandler<PortEnv> = async (c, next) => {
+  if ((c.req.header('if-match') ?? c.req.header('if-none-match')) === undefined) return await next();
+  return respond(
+    c,
+    badRequest('If-Match and If-None-Match are only supported for single paths of /v1/data and /v1/mapping'),
+  );
+};
 
 function readMatch(header: string, at: Pick<Precondition, 'tree' | 'path'>): Checked<Precondition> {
   const list = readEtags(header);

@@ -1,6 +1,13 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
-import { ADMIN, type Identity, settingOfCertificate, settingOfToken } from '../credentials/credential.ts';
+import {
+  ADMIN,
+  allows,
+  type Identity,
+  SCOPES,
+  settingOfCertificate,
+  settingOfToken,
+} from '../credentials/credential.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Problem } from '../http/problem.ts';
 
@@ -116,4 +123,18 @@ function createTokenCheck(): (given: string, tokens: readonly string[]) => boole
 
 function digest(text: string): Buffer {
   return createHash('sha256').update(text).digest();
+}
+
+const NARROWED: Problem = {
+  reason: 'forbidden',
+  message: 'the credential has lost a scope since this request began; send it again',
+};
+
+/** Compares what the guard says now with the identity that it found at the start of the request. */
+export function withdrawalBetween(first: Identity, now: Identity | Problem): Problem | null {
+  if ('reason' in now) return now;
+  const keepsAll =
+    now === first ||
+    SCOPES.every((scope) => (first.scopes[scope] ?? []).every((path) => allows(now, scope, path)));
+  return keepsAll ? null : NARROWED;
 }

@@ -1,131 +1,97 @@
+import { createRoute, OpenAPIHono, type RouteConfig } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { answerOf } from '../http/answer.ts';
+import { ERROR_HEADER, REQUEST_ID_HEADER, UNDO_HEADER, VERSION_HEADER } from '../http/headers.ts';
+import type { PortApp, PortOptions } from './context.ts';
+import { basePathOf, declarationsOf } from './endpoints.ts';
+import { respond } from './respond.ts';
+import { descriptionOf, jsonBody, namesIn, needs, response } from './schemas.ts';
 
-import { descriptionOf, type ParameterSchema } from './parameters.ts';
-import { basePathOf, type Content, type Route, type RouteDescription, route } from './route.ts';
-import type { RouteAppOptions } from './route-app.ts';
+const PATH = '/openapi.json';
 
-type Json = Readonly<Record<string, unknown>>;
-
-const VERSION = '3.1.0';
-
-type Api = Pick<RouteAppOptions, 'name' | 'routes' | 'problems'>;
-
-/** `GET /openapi.json`. The document is made from the declarations of the routes. */
-export function openApiRoute(api: Api): Route {
+/** `GET /openapi.json`. The document is made from the declarations of the routes, when it is first asked for. */
+export function openApiRoute(app: PortApp, port: PortOptions): void {
   let text: string | null = null;
-  const own: Route = route({
-    method: 'GET',
-    path: '/openapi.json',
-    tag: 'node',
+  const route = createRoute({
+    method: 'get',
+    path: PATH,
+    operationId: 'getOpenApi',
+    tags: ['node'],
     summary: 'This document',
-    scope: 'read',
-    checksPaths: true,
-    answers: { 200: { description: 'OpenAPI 3.1', content: { 'application/json': z.looseObject({}) } } },
-    handle() {
-      text ??= JSON.stringify(openApiDocument({ ...api, routes: [...api.routes, own] }));
-      return answerOf({ form: { format: 'json', pretty: false }, body: text, version: null });
-    },
+    ...needs(['read'], { byPath: true }),
+    responses: { 200: response('OpenAPI 3.1', { 'application/json': z.looseObject({}) }) },
   });
-  return own;
-}
-
-function openApiDocument({ name, routes, problems }: Api): Json {
-  const paths: Record<string, Record<string, Json>> = {};
-  for (const one of routes) {
-    const path = templateOf(one.path);
-    const operation = operationOf(one, problems.contentAt(basePathOf(one)));
-    paths[path] = { ...paths[path], [one.method.toLowerCase()]: operation };
-  }
-  const schemas: Record<string, unknown> = {};
-  return {
-    openapi: VERSION,
-    info: { title: `metad: ${name} port`, version: '1' },
-    paths: withNamedSchemas(paths, schemas),
-    components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
-  };
-}
-
-/** Moves the `$defs` of all schemas to the components, where OpenAPI expects named schemas. */
-function withNamedSchemas(document: Json, schemas: Record<string, unknown>): Json {
-  const text = JSON.stringify(document).replaceAll('"#/$defs/', '"#/components/schemas/');
-  return JSON.parse(text, function hoist(this: unknown, key, value) {
-    if (key !== '$defs') return value;
-    Object.assign(schemas, value);
-    return undefined;
+  app.openapi(route, (c) => {
+    text ??= JSON.stringify(documentOf(app, port));
+    return respond(c, answerOf({ form: { format: 'json', pretty: false }, body: text, version: null }));
   });
 }
 
-/** Turns Hono's `/v1/data/:path{[^]+}` into OpenAPI's `/v1/data/{path}`. */
-function templateOf(path: string): string {
-  return path.replace(/:(\w+)(?:\{.*\})?/gs, '{$1}');
+function documentOf(app: PortApp, port: PortOptions): object {
+  const described = new OpenAPIHono();
+  const registry = described.openAPIRegistry;
+  registry.registerComponent('securitySchemes', 'token', { type: 'http', scheme: 'bearer' });
+  const rank = ({ path }: RouteConfig): number => (path === PATH ? 1 : -Number(path.startsWith('/v1/')));
+  for (const route of declarationsOf(app).sort((a, b) => rank(a) - rank(b)))
+    registry.registerPath(completed(route, port));
+  return described.getOpenAPI31Document({
+    openapi: '3.1.0',
+    info: { title: `metad: ${port.name} port`, version: '1' },
+  });
 }
 
-function operationOf(one: Route, problem: Content): Json {
-  const {
-    tag,
-    summary,
-    need,
-    checksPaths = false,
-    answers,
-    query,
-    headers,
-    body,
-    isBodyOptional = false,
-  } = one;
-  const parameters = [
-    ...[...one.path.matchAll(/:(\w+)/g)].map(([, name]) => pathParameter(name ?? '')),
-    ...[query, headers].flatMap(({ source, listed }) => listed.map((each) => parameterOf(source, each))),
-  ];
-  const content = { 'application/json': { schema: schemaOf(body, 'input') } };
+/** Adds what all routes have in common, and turns Hono's `/v1/data/:path{[^]+}` into `/v1/data/{path}`. */
+function completed(route: RouteConfig, { name, problems }: PortOptions): RouteConfig {
+  const request = { ...route.request };
+  const names = [...route.path.matchAll(/:(\w+)/g)].map(([, name]) => [name, z.string().min(1)]);
+  request.params ??= z.object(Object.fromEntries(names));
+  const { schema } = Object(request.body?.content['application/json']);
+  if (schema instanceof z.ZodType)
+    request.body = jsonBody(descriptionOf(schema), { required: request.body?.required ?? false });
+  const isRead = namesIn(request.query).includes('min_version');
+  const headers = {
+    ...EVERY_RESPONSE,
+    ...(isRead ? { ETag: header('For If-Match and If-None-Match, if the response has one') } : {}),
+    ...(namesIn(request.headers).includes('idempotency-key') ? WRITTEN : {}),
+  };
+  const responses = Object.entries(route.responses).map(([status, one]) => [status, { headers, ...one }]);
+  const problem = {
+    ...response('A problem', problems.contentAt(basePathOf(route.path))),
+    headers: { ...REFUSED, ...(name === 'cluster' ? { [ERROR_HEADER]: header('The message') } : {}) },
+  };
   return {
-    tags: [tag],
-    summary,
-    ...securityOf(need),
-    ...(checksPaths ? { 'x-limited-to-paths': true } : {}),
-    parameters,
-    ...(body === undefined ? {} : { requestBody: { required: !isBodyOptional, content } }),
-    responses: { ...responsesOf(answers), default: responseOf('A problem', problem) },
+    ...route,
+    path: route.path.replace(/:(\w+)(?:\{.*\})?/gs, '{$1}'),
+    request,
+    parameters: [
+      ...((route.parameters ?? []) as never[]),
+      ...(name === 'manage' ? [ACCEPT] : []),
+      ...('304' in route.responses ? [sent('If-None-Match', 'The ETag of an earlier response')] : []),
+      ...(isRead ? [sent(VERSION_HEADER, 'Same as min_version')] : []),
+    ],
+    responses: { default: problem, ...Object.fromEntries(responses) },
   };
 }
 
-/**
- * The scopes, each of which is enough. The empty alternative stands for a port without a token. An open route needs nothing
- * in any case.
- */
-function securityOf(need: Route['need']): Json {
-  return { security: need === null ? [] : [{}, ...need.scopes.map((scope) => ({ token: [scope] }))] };
-}
+const header = (description: string) => ({ description, schema: { type: 'string' as const } });
+const sent = (name: string, description: string) => ({ name, in: 'header' as const, ...header(description) });
 
-/** The parameter takes a whole path. Its slashes need no escape. */
-function pathParameter(name: string): Json {
-  return { name, in: 'path', required: true, schema: { type: 'string', minLength: 1 } };
-}
+/** OpenAPI needs no such parameter. But generated clients don't send the header by themselves, and would get text. */
+const ACCEPT = {
+  ...sent('Accept', 'The format of the response. Without this header it is text'),
+  schema: { type: 'string' as const, default: 'application/json' },
+};
 
-function parameterOf(source: 'query' | 'header', { name, isRequired, schema }: ParameterSchema): Json {
-  const style = source === 'query' && schema.type === 'array' ? { style: 'form', explode: false } : {};
-  return { name, in: source, required: isRequired, schema, ...style };
-}
-
-function responsesOf(answers: RouteDescription['answers']): Json {
-  return Object.fromEntries(
-    Object.entries(answers).map(([status, { description, content = {} }]) => [
-      status,
-      responseOf(description, content),
-    ]),
-  );
-}
-
-function responseOf(description: string, content: Content): Json {
-  const shown = Object.entries(content).map(([type, schema]) => [
-    type,
-    { schema: schemaOf(schema, 'output') },
-  ]);
-  return { description, ...(shown.length === 0 ? {} : { content: Object.fromEntries(shown) }) };
-}
-
-function schemaOf(schema: z.ZodType | undefined, io: 'input' | 'output'): Json {
-  if (schema === undefined) return {};
-  const { $schema: _, ...json } = z.toJSONSchema(descriptionOf(schema), { io, unrepresentable: 'any' });
-  return json;
-}
+const EVERY_RESPONSE = {
+  [REQUEST_ID_HEADER]: header('Names the request in the audit, error and debug log'),
+  [VERSION_HEADER]: header('The version of the state that the response shows or has made, if any'),
+};
+const WRITTEN = {
+  'Idempotency-Replayed': header('"true" if an earlier request with this key made the write'),
+  [UNDO_HEADER]: header('"none" if the write cannot be undone'),
+};
+const REFUSED = {
+  ...EVERY_RESPONSE,
+  'Retry-After': header('Seconds after which a retry may succeed'),
+  'WWW-Authenticate': header('With status 401'),
+};

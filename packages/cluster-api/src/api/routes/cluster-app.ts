@@ -1,14 +1,20 @@
+import type { RequestListener } from 'node:http';
 import type { NodeIdentity, Store } from '@metad/kv-store';
 import {
   type AuditEntry,
   createGuard,
-  createRouteApp,
+  createPortApp,
+  nodeListener,
   Observer,
+  type PortApp,
+  type PortOptions,
   type RequestReport,
-  type RouteApp,
+  respond,
   storedCredentials,
   type Transfers,
+  unavailable,
 } from '@metad/metad-api';
+import { HEALTH, UP } from '@metad/metad-api/internal';
 import { findExposures } from '../../base/config/exposures.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
@@ -19,7 +25,7 @@ import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
 import type { DiskReports } from '../../node/disk/disk-watch.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
-import { clusterHealthRoute } from './health-route.ts';
+import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
 import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
@@ -41,12 +47,17 @@ export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>
   readonly onError: (error: unknown, requestId: string) => void;
 }
 
+export interface ClusterApp {
+  readonly app: PortApp;
+  readonly listener: RequestListener;
+}
+
 /** The KV and cluster API, on the cluster port. */
-export function createClusterApp(deps: ClusterAppDeps): RouteApp {
+export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   const credentials = storedCredentials({ state: deps.state });
   const { hasCredentials } = credentials;
   const run: RunTask = (task, signal) => runNodeTask(task, deps, signal);
-  return createRouteApp({
+  const port: PortOptions = {
     name: 'cluster',
     observer: new Observer(deps),
     limits: deps.limits,
@@ -59,14 +70,21 @@ export function createClusterApp(deps: ClusterAppDeps): RouteApp {
       certificateOf: ({ socket }) => clientNameOf(socket),
       isOwnName: deps.isOwnName,
     }),
-    routes: [
-      clusterHealthRoute(),
-      ...kvRoutes(deps),
-      joinRoute({ ...deps, hasCredentials }),
-      statusRoute('/metrics', run),
-      ...operatorRoutes(run),
-    ],
+  };
+  const app = createPortApp(port);
+  // This also speaks for the HTTP thread, whose own ports are silent while it is stuck.
+  app.openapi(HEALTH, (c) => {
+    const [stuck] = stuckThreads();
+    return respond(
+      c,
+      stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`),
+    );
   });
+  kvRoutes(app, deps);
+  joinRoute(app, { ...deps, hasCredentials });
+  statusRoute(app, '/metrics', run);
+  app.route('/', operatorRoutes(run));
+  return { app, listener: withFastWrite(nodeListener(app), port, deps) };
 }
 
 type PassedDeps = Pick<
@@ -102,7 +120,7 @@ export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'sec
 }
 
 /** Creates the app for a running node. */
-export function clusterAppOf(parts: ClusterParts): RouteApp {
+export function clusterAppOf(parts: ClusterParts): ClusterApp {
   const { node, config } = parts;
   return createClusterApp({
     ...parts,

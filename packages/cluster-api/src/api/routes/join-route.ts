@@ -1,12 +1,13 @@
+import { createRoute } from '@hono/zod-openapi';
 import {
   checkDocument,
   createGuard,
+  type PortApp,
   type Problem,
-  parseJsonBody,
   type Result,
-  type Route,
-  route,
+  respond,
 } from '@metad/metad-api';
+import { parseJsonBody } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { JOIN, JOINED } from '../../node/membership/join-loop.ts';
 import {
@@ -35,44 +36,57 @@ const REQUEST_ID = 'x-metad-requestid';
  * `POST /join`: adds the node that sends the request, like `POST /add-learner`. The node signs the request with the cluster
  * token instead of sending the token, because the address that it uses may be wrong. Only signed headers count.
  */
-export function joinRoute({ clusterToken, router, hasCredentials }: JoinDeps): Route {
+export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }: JoinDeps): void {
   // Refuses browsers, which send an Origin header with each POST. A joining node may use any host name for this node.
   const checkOrigin = createGuard({ port: 'cluster', tokens: () => [], isOwnName: () => true });
   const header = z.string().optional();
-  return route({
-    method: 'POST',
+  const route = createRoute({
+    method: 'post',
     path: '/join',
-    tag: 'members',
+    operationId: 'join',
+    tags: ['members'],
     summary: 'Add the node that sends this request, signed with the cluster token',
-    scope: 'open',
-    headers: z.object({
-      [JOIN]: header.meta({ pattern: '^(?:\\[[1-9][0-9]{0,3},"[a-z]{1,9}:[1-9][0-9]{0,3}"\\])?$' }),
-      [CHALLENGE]: header,
-      [NONCE]: header,
-      [PROOF]: header,
-    }),
-    answers: MEMBERSHIP_CHANGED,
-    async handle({ http, headers, exchange }) {
-      const sender = checkOrigin(http);
-      if ('reason' in sender) return sender;
-      const { gate } = clusterToken;
-      if (headers[CHALLENGE] === ASK) {
-        if (gate === null) return unauthorized(`this node has no cluster token: ${TOKEN_ADVICE}`);
-        return { ...unauthorized('sign this challenge'), headers: { [CHALLENGE]: gate.challenge() } };
-      }
-      // A node that joins gets all data.
-      if (gate === null && hasCredentials())
-        return unauthorized(`a cluster with credentials needs a cluster token, too: ${TOKEN_ADVICE}`);
-      const sign: SignAnswer | null = gate === null ? (answer) => answer : gate.open(headers);
-      if (sign === null) return unauthorized(`the cluster token is missing or wrong: ${TOKEN_ADVICE}`);
-      const joining = headers[JOIN] ?? '';
-      if (joining === '') return unauthorized(`expected ${JOIN}: [ID, "HOST:PORT"] of the node that joins`);
-      const result = await addLearner(joining, router);
-      // The signature covers all x-metad headers of the answer. The request id is one of them, and is added later.
-      const answered = { [JOINED]: 'reason' in result ? 'no' : 'yes', [REQUEST_ID]: exchange.requestId };
-      const { [REQUEST_ID]: _, ...signed } = sign(answered);
-      return { ...result, headers: { ...result.headers, ...signed } };
+    security: [],
+    request: {
+      headers: z.object({
+        [JOIN]: header.describe('[ID, "HOST:PORT"] of the node that joins'),
+        [CHALLENGE]: header,
+        [NONCE]: header,
+        [PROOF]: header,
+      }),
     },
+    responses: MEMBERSHIP_CHANGED,
+  });
+  app.openapi(route, async (c) => {
+    const { http, exchange } = c.var;
+    const headers = c.req.valid('header');
+    const sender = checkOrigin(http);
+    if ('reason' in sender) return respond(c, sender);
+    const { gate } = clusterToken;
+    if (headers[CHALLENGE] === ASK) {
+      if (gate === null) return respond(c, unauthorized(`this node has no cluster token: ${TOKEN_ADVICE}`));
+      return respond(c, {
+        ...unauthorized('sign this challenge'),
+        headers: { [CHALLENGE]: gate.challenge() },
+      });
+    }
+    // A node that joins gets all data.
+    if (gate === null && hasCredentials())
+      return respond(
+        c,
+        unauthorized(`a cluster with credentials needs a cluster token, too: ${TOKEN_ADVICE}`),
+      );
+    const sign: SignAnswer | null = gate === null ? (answer) => answer : gate.open(headers);
+    if (sign === null)
+      return respond(c, unauthorized(`the cluster token is missing or wrong: ${TOKEN_ADVICE}`));
+    const joining = headers[JOIN] ?? '';
+    if (joining === '')
+      return respond(c, unauthorized(`expected ${JOIN}: [ID, "HOST:PORT"] of the node that joins`));
+    const result = await addLearner(joining, router);
+    // The signature covers all x-metad headers of the answer. The request id is one of them, and is added later.
+    const answered = { [JOINED]: 'reason' in result ? 'no' : 'yes', [REQUEST_ID]: exchange.requestId };
+    const { [REQUEST_ID]: _, ...signed } = sign(answered);
+    return respond(c, { ...result, headers: { ...result.headers, ...signed } });
   });
 }
 

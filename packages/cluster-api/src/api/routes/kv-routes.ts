@@ -1,3 +1,4 @@
+import { createRoute } from '@hono/zod-openapi';
 import {
   type ContentCommand,
   encodeCommand,
@@ -16,17 +17,24 @@ import {
   describePathExcess,
   findLack,
   findPathExcess,
+  needs,
   ok,
   type PathLimits,
+  type PortApp,
   type Problem,
-  type Result,
-  type Route,
   refuse,
-  route,
+  respond,
   tooLarge,
   unavailable,
 } from '@metad/metad-api';
-import { admitWrite, FEW_VALUES } from '@metad/metad-api/internal';
+import {
+  admitWrite,
+  FEW_VALUES,
+  jsonBody,
+  queryOf,
+  type RequestVariables,
+  response,
+} from '@metad/metad-api/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { NodeLimits } from '../../base/config/node-config.ts';
@@ -49,7 +57,7 @@ export interface KvDeps {
 const KV_KEY = z
   .string('expected a key as a JSON string')
   .meta({ pattern: '^/?(?!\\.{1,2}(?:/|$))[^/]+(?:/(?!\\.{1,2}(?:/|$))[^/]+)*$' });
-const WRITE = z.union(
+export const WRITE = z.union(
   [
     z.strictObject({ Put: z.strictObject({ key: KV_KEY, value: z.string() }) }),
     z.strictObject({ Del: z.strictObject({ key: KV_KEY }) }),
@@ -64,94 +72,131 @@ const KEY = z
 export const READ_QUERY = z.object({ consistency: CONSISTENCY.default('linearizable') });
 
 /** The KV API: all values of the tree as a flat list of keys. */
-export function kvRoutes(deps: KvDeps): Route[] {
-  const { limits, node, state } = deps;
+export function kvRoutes(app: PortApp, deps: KvDeps): void {
+  writeRoute(app, deps);
+  readRoute(app, deps);
+  readAllRoute(app, deps);
+}
+
+function writeRoute(app: PortApp, deps: KvDeps): void {
+  const route = createRoute({
+    method: 'post',
+    path: WRITE_PATH,
+    operationId: 'writeKey',
+    tags: ['kv'],
+    summary: 'Put or delete one key',
+    ...needs(['write'], { byPath: true }),
+    request: { headers: z.object({ 'idempotency-key': KEY.optional() }), body: jsonBody(WRITE) },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('Done', { 'application/json': z.literal('OK') }) },
+  });
+  app.openapi(route, async (c) => {
+    return respond(
+      c,
+      await writeKey(deps, c.var, c.req.valid('json'), c.req.valid('header')['idempotency-key']),
+    );
+  });
+}
+
+function readRoute(app: PortApp, { limits, node, state }: KvDeps): void {
+  const route = createRoute({
+    method: 'post',
+    path: '/read',
+    operationId: 'readKey',
+    tags: ['kv'],
+    summary: 'Read one key. The value of a missing key is ""',
+    ...needs(['read'], { byPath: true }),
+    request: { query: queryOf(READ_QUERY), body: jsonBody(KV_KEY) },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('The value', { 'application/json': z.object({ OK: z.string() }) }) },
+  });
+  app.openapi(route, async (c) => {
+    const { identity, findWithdrawal } = c.var;
+    const query = c.req.valid('query');
+    const body = c.req.valid('json');
+    const path = parseKvKey(body, limits);
+    if (path.type === 'problem') return respond(c, path.problem);
+    const lack = findLack(identity, { scopes: ['read'], path: path.value });
+    if (lack !== null) return respond(c, lack);
+    const problem = (await findStaleness(query, node)) ?? findWithdrawal();
+    if (problem !== null) return respond(c, problem);
+    return respond(
+      c,
+      state.read((view) =>
+        jsonAnswer({ OK: view.value('data', path.value) ?? '' }, { version: view.version() }),
+      ),
+    );
+  });
+}
+
+function readAllRoute(app: PortApp, { node, state }: KvDeps): void {
   const readAll = new ReadAll(state);
-  return [
-    route({
-      method: 'POST',
-      path: WRITE_PATH,
-      tag: 'kv',
-      summary: 'Put or delete one key',
-      scope: 'write',
-      checksPaths: true,
-      headers: z.object({ 'idempotency-key': KEY.optional() }),
-      body: WRITE,
-      maxBodyValues: FEW_VALUES,
-      answers: { 200: { description: 'Done', content: { 'application/json': z.literal('OK') } } },
-      async handle({ http, identity, headers, body, exchange, findWithdrawal }) {
-        const path = parseKvKey('Put' in body ? body.Put.key : body.Del.key, limits);
-        if (path.type === 'problem') return path.problem;
-        const lack = findLack(identity, { scopes: ['write'], path: path.value });
-        if (lack !== null) return lack;
-        const operation = operationOf(body, path.value, limits);
-        if (operation.type === 'problem') return operation.problem;
-        const author = authorOf({ identity, http });
-        const operations = [operation.value];
-        let idempotencyKey = headers['idempotency-key'] ?? '';
-        if (identity.name !== null) {
-          // Another node may have revoked the credential.
-          const refusal = (await findStaleness({ consistency: 'linearizable' }, node)) ?? findWithdrawal();
-          if (refusal !== null) return refusal;
-          const key = state.read((view) => admitWrite(view, identity, { operations, idempotencyKey }));
-          if (key.type === 'problem') return key.problem;
-          idempotencyKey = key.value;
-        }
-        const command = encodeCommand(writeOf(operations, { author, idempotencyKey }));
-        deps.trace.begin(command, { stage: 'http', since: exchange.startedAt });
-        return deps.router.execute({ type: 'propose', command }).then((outcome) => {
-          deps.trace.answered(command);
-          return outcome.type === 'done' ? writeAnswer(outcome.result) : problemOf(outcome);
-        });
-      },
-    }),
-    route({
-      method: 'POST',
-      path: '/read',
-      tag: 'kv',
-      summary: 'Read one key. The value of a missing key is ""',
-      scope: 'read',
-      checksPaths: true,
-      query: READ_QUERY,
-      body: KV_KEY,
-      maxBodyValues: FEW_VALUES,
-      answers: {
-        200: { description: 'The value', content: { 'application/json': z.object({ OK: z.string() }) } },
-      },
-      async handle({ identity, query, body, findWithdrawal }) {
-        const path = parseKvKey(body, limits);
-        if (path.type === 'problem') return path.problem;
-        const lack = findLack(identity, { scopes: ['read'], path: path.value });
-        if (lack !== null) return lack;
-        const problem = (await findStaleness(query, node)) ?? findWithdrawal();
-        if (problem !== null) return problem;
-        return state.read((view) =>
-          jsonAnswer({ OK: view.value('data', path.value) ?? '' }, { version: view.version() }),
-        );
-      },
-    }),
-    route({
-      method: 'GET',
-      path: '/read-all',
-      tag: 'kv',
-      summary: 'Read all keys and values of one version',
-      scope: 'read',
-      query: READ_QUERY,
-      answers: { 200: { description: 'Keys and values', content: { 'application/json': ALL_KEYS } } },
-      async handle({ http, query }) {
-        const problem = await findStaleness(query, node);
-        if (problem !== null) return problem;
-        if (http.method === 'HEAD') return state.read((view) => jsonAnswer('', { version: view.version() }));
-        const all = readAll.open();
-        if (all === null) return unavailable('too many clients are reading all keys: try again later');
-        const headers = { 'Content-Type': 'application/json', 'X-Metad-Version': String(all.version) };
-        return { headers, stream: all.body };
-      },
-    }),
-  ];
+  const route = createRoute({
+    method: 'get',
+    path: '/read-all',
+    operationId: 'readAll',
+    tags: ['kv'],
+    summary: 'Read all keys and values of one version',
+    ...needs(['read']),
+    request: { query: queryOf(READ_QUERY) },
+    responses: { 200: response('Keys and values', { 'application/json': ALL_KEYS }) },
+  });
+  app.openapi(route, async (c) => {
+    const { http } = c.var;
+    const query = c.req.valid('query');
+    const problem = await findStaleness(query, node);
+    if (problem !== null) return respond(c, problem);
+    if (http.method === 'HEAD')
+      return respond(
+        c,
+        state.read((view) => jsonAnswer('', { version: view.version() })),
+      );
+    const all = readAll.open();
+    if (all === null)
+      return respond(c, unavailable('too many clients are reading all keys: try again later'));
+    const headers = { 'Content-Type': 'application/json', 'X-Metad-Version': String(all.version) };
+    return respond(c, { headers, stream: all.body });
+  });
 }
 
 const ALL_KEYS = z.object({ OK: z.array(z.object({ k: z.string(), v: z.string() })) });
+
+export async function writeKey(
+  deps: KvDeps,
+  {
+    http,
+    identity,
+    exchange,
+    findWithdrawal,
+  }: Pick<RequestVariables, 'http' | 'identity' | 'exchange' | 'findWithdrawal'>,
+  body: z.output<typeof WRITE>,
+  sentKey = '',
+): Promise<Answer | Problem> {
+  const { limits, node, state } = deps;
+  const path = parseKvKey('Put' in body ? body.Put.key : body.Del.key, limits);
+  if (path.type === 'problem') return path.problem;
+  const lack = findLack(identity, { scopes: ['write'], path: path.value });
+  if (lack !== null) return lack;
+  const operation = operationOf(body, path.value, limits);
+  if (operation.type === 'problem') return operation.problem;
+  const author = authorOf({ identity, http });
+  const operations = [operation.value];
+  let idempotencyKey = sentKey;
+  if (identity.name !== null) {
+    // Another node may have revoked the credential.
+    const refusal = (await findStaleness({ consistency: 'linearizable' }, node)) ?? findWithdrawal();
+    if (refusal !== null) return refusal;
+    const key = state.read((view) => admitWrite(view, identity, { operations, idempotencyKey }));
+    if (key.type === 'problem') return key.problem;
+    idempotencyKey = key.value;
+  }
+  const command = encodeCommand(writeOf(operations, { author, idempotencyKey }));
+  deps.trace.begin(command, { stage: 'http', since: exchange.startedAt });
+  return deps.router.execute({ type: 'propose', command }).then((outcome) => {
+    deps.trace.answered(command);
+    return outcome.type === 'done' ? writeAnswer(outcome.result) : problemOf(outcome);
+  });
+}
 
 function operationOf(
   write: z.infer<typeof WRITE>,
@@ -180,7 +225,7 @@ export function parseKvKey(key: string, limits: PathLimits): Checked<string> {
     : refuse(badRequest(`invalid key: ${describePathExcess(excess, limits)}`));
 }
 
-function writeAnswer(result: WriteResult): Result {
+function writeAnswer(result: WriteResult): Answer | Problem {
   assert(result.type !== 'undoRefused', 'the KV API has no undo');
   switch (result.type) {
     case 'applied':

@@ -1,5 +1,5 @@
 import { FIRST_FEATURE_LEVEL } from '@metad/kv-store';
-import { parseJsonBody } from '@metad/metad-api';
+import { parseJsonBody } from '@metad/metad-api/internal';
 import { isVoter, type NodeId } from '@metad/raft-core';
 import type { Node } from '../../node/consensus/node.ts';
 import { readStart, sendRequest } from '../../peers/client-request.ts';

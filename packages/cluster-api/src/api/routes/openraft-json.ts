@@ -7,6 +7,7 @@ import {
   type ProblemForm,
   STATUS_OF,
 } from '@metad/metad-api';
+import { response } from '@metad/metad-api/internal';
 import {
   type LogId,
   type Membership,
@@ -37,7 +38,7 @@ export function stringifyBigJson(value: BigJson): string {
   return `{${members.join(',')}}`;
 }
 
-const JSON_FORM: Parameters<typeof answerOf>[0]['form'] = { format: 'json', pretty: false };
+export const JSON_FORM: Parameters<typeof answerOf>[0]['form'] = { format: 'json', pretty: false };
 
 export function jsonAnswer(
   document: BigJson,
@@ -60,10 +61,7 @@ const MEMBERSHIP = z.object({
 const CHANGED = z.object({ log_id: LOG_ID, data: z.object({ value: z.null() }), membership: MEMBERSHIP });
 
 export const MEMBERSHIP_CHANGED = {
-  200: {
-    description: 'Done, with the new membership',
-    content: { 'application/json': z.object({ Ok: CHANGED }) },
-  },
+  200: response('Done, with the new membership', { 'application/json': z.object({ Ok: CHANGED }) }),
 };
 
 export const SNAPSHOT = z.object({

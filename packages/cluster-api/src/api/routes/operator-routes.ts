@@ -1,5 +1,6 @@
-import { CONSISTENCY, type Result, type Route, route } from '@metad/metad-api';
-import { FEW_VALUES } from '@metad/metad-api/internal';
+import { createRoute, OpenAPIHono } from '@hono/zod-openapi';
+import { CONSISTENCY, needs, type PortApp, type Result, respond } from '@metad/metad-api';
+import { FEW_VALUES, jsonBody, queryOf, response } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { readNodeAddress } from '../../base/config/address.ts';
@@ -28,7 +29,7 @@ const NODE_ID = z
 const ADDRESS = z
   .string()
   .refine((text) => readNodeAddress(text) !== null, 'an address is HOST:PORT, one that other nodes can reach')
-  .meta({ pattern: '^[A-Za-z][A-Za-z0-9]{0,60}:[1-9][0-9]{0,3}$' });
+  .describe('HOST:PORT');
 export const LEARNER = z.union(
   [
     z.tuple([NODE_ID, ADDRESS]),
@@ -49,126 +50,148 @@ const ACCEPTED = { 'application/json': z.object({ Ok: z.null() }) };
 export const BACKUP_TYPE = 'application/vnd.sqlite3';
 
 /** Routes with which operators manage the cluster and its nodes. The cluster and the manage port have them. */
-export function operatorRoutes(run: RunTask): Route[] {
-  return [
-    callRoute(
-      '/add-learner',
-      'Add a node that receives the log but does not vote',
-      LEARNER,
-      run,
-      ([node, addr]) => ({ type: 'addLearner', node, addr }),
-    ),
-    callRoute('/remove-learner', 'Remove a node that does not vote', NODE_ID, run, (node) => ({
-      type: 'removeLearner',
-      node,
-    })),
-    callRoute('/change-membership', 'Set the nodes that vote', VOTERS, run, (voters) => ({
-      type: 'changeMembership',
-      voters,
-    })),
-    callRoute(
-      '/transfer-leader',
-      'Make another node the leader',
-      z.union([NODE_ID, z.null()], 'expected a node id or null'),
-      run,
-      (to) => ({ type: 'transferLeader', to }),
-    ),
-    // This works without a leader: when all nodes have new addresses, there can't be one.
-    route({
-      method: 'POST',
-      path: '/moved',
-      tag: 'members',
-      summary: 'Tell this node new addresses of members. The leader records them, as soon as there is one',
-      scope: 'membership',
-      body: MOVED,
-      maxBodyValues: FEW_VALUES,
-      answers: { 200: { description: 'Accepted', content: ACCEPTED } },
-      handle: ({ body }) => run({ type: 'moved', addresses: body }),
-    }),
-    route({
-      method: 'POST',
-      path: '/found',
-      tag: 'members',
-      summary: 'Let the members in initial_cluster found their cluster. Leave out the members in "without"',
-      scope: 'membership',
-      query: z.object({ without: WITHOUT }),
-      answers: {
-        200: { description: 'Allowed. They found it as soon as all of them answer', content: ACCEPTED },
+export function operatorRoutes(run: RunTask): PortApp {
+  const app: PortApp = new OpenAPIHono();
+  callRoutes(app, run);
+  foundingRoutes(app, run);
+  copyRoutes(app, run);
+  return app;
+}
+
+/** Routes whose body becomes a call to the leader. */
+function callRoutes(app: PortApp, run: RunTask): void {
+  const add = <Body extends z.ZodType>(
+    path: string,
+    summary: string,
+    body: Body,
+    toCall: (body: z.output<Body>) => Call,
+  ): void => {
+    const route = createRoute({
+      method: 'post',
+      path,
+      operationId: path.slice(1).replace(/-(.)/, (_, letter: string) => letter.toUpperCase()),
+      tags: ['members'],
+      summary,
+      ...needs(['membership']),
+      request: {
+        body: jsonBody<z.ZodType<Call>>(body.transform(toCall), { required: !body.safeParse(null).success }),
       },
-      handle: ({ query }) => run({ type: 'found', without: query.without ?? [] }),
-    }),
-    route({
-      method: 'POST',
-      path: '/snapshot',
-      tag: 'node',
-      summary: 'Take a snapshot of the state of this node',
-      scope: 'membership',
-      answers: {
-        200: {
-          description: 'The position and size of the snapshot',
-          content: { 'application/json': SNAPSHOT },
-        },
-      },
-      handle: () => run({ type: 'snapshot' }),
-    }),
-    route({
-      method: 'GET',
-      path: '/backup',
-      tag: 'node',
-      summary:
-        'Download a backup. With consistency=local, the state of this node as it is, which needs no quorum',
-      scope: 'backup',
-      query: z.object({ consistency: CONSISTENCY.default('linearizable') }),
-      answers: {
-        200: { description: 'A backup for metadctl restore', content: { [BACKUP_TYPE]: z.string() } },
-      },
-      async handle({ http, query }) {
-        // Without a body there is no need to copy the state.
-        if (http.method === 'HEAD')
-          return { status: 200, contentType: BACKUP_TYPE, body: '', length: 0, version: null, headers: {} };
-        const client = new AbortController();
-        const unsubscribe = http.onGone(() => client.abort());
-        return run({ type: 'backup', consistency: query.consistency }, client.signal).finally(unsubscribe);
-      },
-    }),
-  ];
+      'x-max-body-values': FEW_VALUES,
+      responses: MEMBERSHIP_CHANGED,
+    });
+    app.openapi(route, async (c) => respond(c, await run({ type: 'call', call: c.req.valid('json') })));
+  };
+  add('/add-learner', 'Add a node that receives the log but does not vote', LEARNER, ([node, addr]) => ({
+    type: 'addLearner',
+    node,
+    addr,
+  }));
+  add('/remove-learner', 'Remove a node that does not vote', NODE_ID, (node) => ({
+    type: 'removeLearner',
+    node,
+  }));
+  add('/change-membership', 'Set the nodes that vote', VOTERS, (voters) => ({
+    type: 'changeMembership',
+    voters,
+  }));
+  const successor = z
+    .union([NODE_ID, z.null()], 'expected a node id or null')
+    .meta({ type: 'integer', description: 'Without a body, or with null, the leader chooses' });
+  add('/transfer-leader', 'Make another node the leader', successor, (to) => ({
+    type: 'transferLeader',
+    to,
+  }));
+}
+
+function foundingRoutes(app: PortApp, run: RunTask): void {
+  // This works without a leader: when all nodes have new addresses, there can't be one.
+  const moved = createRoute({
+    method: 'post',
+    path: '/moved',
+    operationId: 'moveMembers',
+    tags: ['members'],
+    summary: 'Tell this node new addresses of members. The leader records them, as soon as there is one',
+    ...needs(['membership']),
+    request: { body: jsonBody(MOVED) },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('Accepted', ACCEPTED) },
+  });
+  app.openapi(moved, async (c) => respond(c, await run({ type: 'moved', addresses: c.req.valid('json') })));
+  const found = createRoute({
+    method: 'post',
+    path: '/found',
+    operationId: 'found',
+    tags: ['members'],
+    summary: 'Let the members in initial_cluster found their cluster. Leave out the members in "without"',
+    ...needs(['membership']),
+    request: { query: queryOf(z.object({ without: WITHOUT })) },
+    responses: { 200: response('Allowed. They found it as soon as all of them answer', ACCEPTED) },
+  });
+  app.openapi(found, async (c) =>
+    respond(c, await run({ type: 'found', without: c.req.valid('query').without ?? [] })),
+  );
+}
+
+function copyRoutes(app: PortApp, run: RunTask): void {
+  const snapshot = createRoute({
+    method: 'post',
+    path: '/snapshot',
+    operationId: 'takeSnapshot',
+    tags: ['node'],
+    summary: 'Take a snapshot of the state of this node',
+    ...needs(['membership']),
+    responses: { 200: response('The position and size of the snapshot', { 'application/json': SNAPSHOT }) },
+  });
+  app.openapi(snapshot, async (c) => respond(c, await run({ type: 'snapshot' })));
+  const backup = createRoute({
+    method: 'get',
+    path: '/backup',
+    operationId: 'getBackup',
+    tags: ['node'],
+    summary:
+      'Download a backup. With consistency=local, the state of this node as it is, which needs no quorum',
+    ...needs(['backup']),
+    request: { query: queryOf(z.object({ consistency: CONSISTENCY.default('linearizable') })) },
+    responses: {
+      200: response('A backup for metadctl restore', {
+        [BACKUP_TYPE]: z.string().meta({ format: 'binary' }),
+      }),
+    },
+  });
+  app.openapi(backup, async (c) => {
+    const { http } = c.var;
+    const query = c.req.valid('query');
+    // Without a body there is no need to copy the state.
+    if (http.method === 'HEAD')
+      return respond(c, {
+        status: 200,
+        contentType: BACKUP_TYPE,
+        body: '',
+        length: 0,
+        version: null,
+        headers: {},
+      });
+    const client = new AbortController();
+    const unsubscribe = http.onGone(() => client.abort());
+    return respond(
+      c,
+      await run({ type: 'backup', consistency: query.consistency }, client.signal).finally(unsubscribe),
+    );
+  });
 }
 
 /** Shows the status of a node. The cluster port has it as `/metrics`. */
-export function statusRoute(path: string, run: RunTask): Route {
-  return route({
-    method: 'GET',
+export function statusRoute(app: PortApp, path: string, run: RunTask): void {
+  const route = createRoute({
+    method: 'get',
     path,
-    tag: 'node',
+    operationId: 'getStatus',
+    tags: ['node'],
     summary: 'Show the status of this node and its view of the cluster, in the form of openraft',
-    scope: 'metrics',
-    answers: {
-      200: {
-        description: 'Metrics',
-        content: { 'application/json': z.object({ Ok: z.looseObject({}) }).loose() },
-      },
+    ...needs(['metrics']),
+    responses: {
+      200: response('Metrics', { 'application/json': z.object({ Ok: z.looseObject({}) }).loose() }),
     },
-    handle: () => run({ type: 'status' }),
   });
-}
-
-function callRoute<Body extends z.ZodType>(
-  path: string,
-  summary: string,
-  body: Body,
-  run: RunTask,
-  toCall: (body: z.output<Body>) => Call,
-): Route {
-  return route({
-    method: 'POST',
-    path,
-    tag: 'members',
-    summary,
-    scope: 'membership',
-    body,
-    maxBodyValues: FEW_VALUES,
-    isBodyOptional: body.safeParse(null).success,
-    answers: MEMBERSHIP_CHANGED,
-    handle: (request) => run({ type: 'call', call: toCall(request.body) }),
-  });
+  app.openapi(route, async (c) => respond(c, await run({ type: 'status' })));
 }

@@ -1,4 +1,6 @@
-import { type Route, route } from '@metad/metad-api';
+import { createRoute } from '@hono/zod-openapi';
+import { needs, type PortApp, respond } from '@metad/metad-api';
+import { response } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { operatorRoutes, type RunTask, statusRoute } from '../routes/operator-routes.ts';
 
@@ -8,28 +10,26 @@ const PREFIX = '/v1/cluster';
  * Routes of the cluster port that the manage port has too, so that operators need one address and one credential. The
  * declarations are the same. The consensus thread does the work.
  */
-export function clusterRoutes(run: RunTask): Route[] {
-  return [
-    statusRoute(`${PREFIX}/status`, run),
-    membersRoute(run),
-    ...operatorRoutes(run).map((route) => ({ ...route, path: PREFIX + route.path })),
-  ];
+export function clusterRoutes(app: PortApp, run: RunTask): void {
+  statusRoute(app, `${PREFIX}/status`, run);
+  membersRoute(app, run);
+  app.route(PREFIX, operatorRoutes(run));
 }
 
 /** Only operators need this: a program that watches the cluster asks each node for itself. */
-function membersRoute(run: RunTask): Route {
-  return route({
-    method: 'GET',
+function membersRoute(app: PortApp, run: RunTask): void {
+  const route = createRoute({
+    method: 'get',
     path: `${PREFIX}/members`,
-    tag: 'members',
+    operationId: 'getMembers',
+    tags: ['members'],
     summary: 'Show the status of this node, then of each member that answers it',
-    scope: 'metrics',
-    answers: {
-      200: {
-        description: 'The status of each, as in /v1/cluster/status',
-        content: { 'application/json': z.object({ Ok: z.array(z.looseObject({ id: z.int() })) }) },
-      },
+    ...needs(['metrics']),
+    responses: {
+      200: response('The status of each, as in /v1/cluster/status', {
+        'application/json': z.object({ Ok: z.array(z.looseObject({ id: z.int() })) }),
+      }),
     },
-    handle: () => run({ type: 'members' }),
   });
+  app.openapi(route, async (c) => respond(c, await run({ type: 'members' })));
 }

@@ -1,13 +1,8 @@
 import type { RequestListener } from 'node:http';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
-import {
-  type Claimants,
-  claimantAt,
-  createMetadApps,
-  findServingProblem,
-  type MetadApps,
-} from '@metad/metad-api';
+import { type Claimants, claimantAt, findServingProblem } from '@metad/metad-api';
+import { createMetadApps, type MetadApps } from '@metad/metad-api/internal';
 import { metadSettings, type NodeConfig } from '../../base/config/node-config.ts';
 import type { TlsConfig } from '../../base/config/tls.ts';
 import { entryBytesLimit } from '../../base/config/wire-limits.ts';
@@ -195,7 +190,6 @@ function createApps(
       return { contentType: metrics.contentType, body: `${await replica.consensusMetrics()}${own}` };
     },
     certificateOf: ({ socket }) => clientNameOf(socket),
-    routes: clusterRoutes((task, signal) => replica.runTask(task, signal)),
     onRequest: (request) => {
       metrics.observe(request);
       logger.debug(request, 'request');
@@ -210,6 +204,7 @@ function createApps(
       else logger.error({ err, requestId }, 'a request failed');
     },
   });
+  clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   return apps;
 }
 

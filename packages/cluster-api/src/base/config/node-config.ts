@@ -1,5 +1,6 @@
 import type { NodeIdentity } from '@metad/kv-store';
-import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '@metad/metad-api';
+import type { MetadSettings } from '@metad/metad-api';
+import { DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { DEFAULT_RAFT_LIMITS, type NodeId, type RaftConfig } from '@metad/raft-core';
 import type { ListenAddress } from './address.ts';
 import type { ConnectionLimits } from './connection-limits.ts';

@@ -1,0 +1,66 @@
+import type { RequestListener } from 'node:http';
+import { isIdempotencyKey } from '@metad/kv-store';
+import {
+  type Answer,
+  checkDocument,
+  findLack,
+  type Identity,
+  type PortOptions,
+  type Problem,
+  STATUS_OF,
+} from '@metad/metad-api';
+import {
+  FEW_VALUES,
+  INTERNAL_ERROR,
+  NodeExchange,
+  operatorOf,
+  parseJsonBody,
+  readBody,
+  withdrawalBetween,
+} from '@metad/metad-api/internal';
+import { type KvDeps, WRITE, writeKey } from './kv-routes.ts';
+import { JSON_FORM, WRITE_PATH } from './openraft-json.ts';
+
+/**
+ * Answers a small `POST /write` of a permitted sender in front of Hono, because it shares its thread with consensus. It uses
+ * the same guard, schema and handler as the route. All other requests go to `app`.
+ */
+export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvDeps): RequestListener {
+  const { guard, observer, problems } = port;
+  const bodies = { maxBytes: port.limits.maxBodyBytes, budget: port.transfers.received };
+  const serve = async (http: NodeExchange, identity: Identity, key: string | undefined): Promise<void> => {
+    const exchange = observer.begin(port.name, http.method);
+    const findWithdrawal = () => withdrawalBetween(identity, guard(http));
+    let result: Answer | Problem = INTERNAL_ERROR;
+    try {
+      const text = await readBody(http, bodies);
+      const json = text.type === 'ok' ? parseJsonBody(text.value) : text;
+      const body = json.type === 'ok' ? checkDocument(json.value, WRITE) : json;
+      const request = { http, identity, exchange, findWithdrawal };
+      result =
+        body.type === 'ok'
+          ? (findWithdrawal() ?? (await writeKey(deps, request, body.value, key)))
+          : body.problem;
+    } catch (error) {
+      exchange.fail(error);
+    }
+    const answer =
+      'reason' in result ? problems.render(result, { basePath: WRITE_PATH, form: JSON_FORM }) : result;
+    const { status } = answer;
+    exchange.end(WRITE_PATH, status);
+    if (status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden)
+      exchange.audit({ name: identity.name, address: http.peerAddress ?? null, path: WRITE_PATH, status });
+    http.answer(answer, exchange.requestId);
+  };
+  return (incoming, outgoing) => {
+    if (incoming.url !== WRITE_PATH || incoming.method !== 'POST') return app(incoming, outgoing);
+    const http = new NodeExchange(incoming, outgoing, operatorOf);
+    const [sender, key] = [guard(http), http.header('idempotency-key')];
+    // A body has fewer values than bytes.
+    const isPlain =
+      Number(http.header('content-length')) <= FEW_VALUES && (key === undefined || isIdempotencyKey(key));
+    if (!isPlain || 'reason' in sender || findLack(sender, { scopes: ['write'], path: null }) !== null)
+      return app(incoming, outgoing);
+    void serve(http, sender, key);
+  };
+}

@@ -1,0 +1,56 @@
+import type { MiddlewareHandler } from 'hono';
+import { findLack } from '../credentials/permission.ts';
+import { INTERNAL_ERROR, type Problem } from '../http/problem.ts';
+import type { PortEnv } from '../routes/context.ts';
+import { withdrawalBetween } from '../routes/guard.ts';
+import { respond } from '../routes/respond.ts';
+
+/** How soon a request that is only waiting learns of a withdrawal. Nothing is sent to it in between. */
+const CHECK_INTERVAL_MS = 200;
+
+/** Finds out who sends the request, unless its route is open. */
+export const authenticate: MiddlewareHandler<PortEnv> = async (c, next) => {
+  const [{ guard }, http] = [c.get('port'), c.get('http')];
+  const isOpen = c.get('endpoint').need === null;
+  const sender = isOpen ? c.get('identity') : guard(http);
+  if ('reason' in sender) return respond(c, sender);
+  c.set('identity', sender);
+  c.set('findWithdrawal', () => (isOpen ? null : withdrawalBetween(sender, guard(http))));
+  return await next();
+};
+
+/** Refuses a sender without the scope that the route declares. */
+export const authorize: MiddlewareHandler<PortEnv> = async (c, next) => {
+  const { need, miss } = c.get('endpoint');
+  const lack = need === null || miss !== undefined ? null : findLack(c.get('identity'), need);
+  return lack === null ? await next() : respond(c, lack);
+};
+
+/**
+ * Refuses a read, or cuts its response, as soon as the sender loses a right. A write that has taken effect gets its response,
+ * even if it revoked its own credential.
+ */
+export const endOnWithdrawal: MiddlewareHandler<PortEnv> = async (c, next) => {
+  if (c.req.method !== 'GET' && c.req.method !== 'HEAD') return await next();
+  const { findWithdrawal, exchange, http } = c.var;
+  const withdrawn = Promise.withResolvers<Problem>();
+  const end = (problem: Problem | null): void => {
+    if (problem === null) return;
+    withdrawn.resolve(problem);
+    if (c.finalized) c.env?.outgoing?.destroy();
+  };
+  const timer = setInterval(() => {
+    try {
+      end(findWithdrawal());
+    } catch (error) {
+      exchange.fail(error);
+      end(INTERNAL_ERROR);
+    }
+  }, CHECK_INTERVAL_MS).unref();
+  http.onDone(() => clearInterval(timer));
+  const problem = await Promise.race([next().then(findWithdrawal), withdrawn.promise]);
+  if (problem === null) return;
+  // Without the first step, Hono would keep the headers of the replaced response.
+  c.res = undefined;
+  c.res = respond(c, problem);
+};

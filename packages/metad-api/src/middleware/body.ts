@@ -1,0 +1,34 @@
+import type { MiddlewareHandler } from 'hono';
+import { readBody } from '../http/read-body.ts';
+import type { PortEnv } from '../routes/context.ts';
+import { shapeLimits } from '../routes/json-shape.ts';
+import { parseInSteps } from '../routes/large-json.ts';
+import { respond } from '../routes/respond.ts';
+import { inTurns } from '../steps.ts';
+
+const JSON_TYPE = 'application/json';
+
+/**
+ * Reads the body, which must be UTF-8, within the limits and the client's budget. Then `c.req.text()` and `c.req.json()` have
+ * it. A declared JSON body is parsed in steps and keeps the digits of its numbers; `x-max-body-values` lowers its limit.
+ */
+export const limitBody: MiddlewareHandler<PortEnv> = async (c, next) => {
+  const { declared, miss } = c.get('endpoint');
+  const body = declared?.request?.body;
+  const isExpected = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
+  if (miss !== undefined || !isExpected) return await next();
+  const { limits, transfers } = c.get('port');
+  const text = await readBody(c.get('http'), { maxBytes: limits.maxBodyBytes, budget: transfers.received });
+  if (text.type === 'problem') return respond(c, text.problem);
+  Object.assign(c.req.bodyCache, { text: Promise.resolve(text.value) });
+  if (body?.content[JSON_TYPE] !== undefined) {
+    const sent = !body.required && text.value.trim() === '' ? 'null' : text.value;
+    const json = await inTurns(parseInSteps(sent, shapeLimits(limits, declared?.['x-max-body-values'])));
+    if (json.type === 'problem') return respond(c, json.problem);
+    c.req.json = async <T>() => json.value as T;
+    // `curl -d` calls its body a form, which Hono's validator would refuse.
+    if (c.req.header('content-type') !== JSON_TYPE) c.req.raw.headers.set('content-type', JSON_TYPE);
+  }
+  const withdrawal = c.get('findWithdrawal')();
+  return withdrawal === null ? await next() : respond(c, withdrawal);
+};

@@ -1,0 +1,51 @@
+import { OpenAPIHono } from '@hono/zod-openapi';
+import { HTTPException } from 'hono/http-exception';
+import { INTERNAL_ERROR, NOT_FOUND } from '../http/problem.ts';
+import { splitTarget } from '../http/target.ts';
+import type { PortApp, PortEnv, PortOptions } from '../routes/context.ts';
+import { Endpoints } from '../routes/endpoints.ts';
+import { invalidDocument, invalidParameter } from '../routes/invalid.ts';
+import { openApiRoute } from '../routes/openapi.ts';
+import { respond } from '../routes/respond.ts';
+import { authenticate, authorize, endOnWithdrawal } from './access.ts';
+import { limitBody } from './body.ts';
+import { describeRequest, observe } from './observe.ts';
+import { checkTarget } from './target.ts';
+
+/**
+ * A Hono app with the middleware of the manage and the cluster port. Add routes and middleware as to any other. A route
+ * without a declared `security` needs the scope `admin`.
+ *
+ * @example
+ * const app = createPortApp(options);
+ * app.get('/v1/me', (c) => c.json({ name: c.var.identity.name }));
+ * createServer(nodeListener(app));
+ */
+export function createPortApp(options: PortOptions): PortApp {
+  const app = new OpenAPIHono<PortEnv>({
+    getPath: (request, context?: { env?: PortEnv['Bindings'] | undefined }) =>
+      routingPath(context?.env?.http?.target ?? request.url),
+    defaultHook(result, c) {
+      if (result.success) return undefined;
+      const { target, error, data = {} } = result as typeof result & { data?: Record<string, unknown> };
+      return respond(c, target === 'json' ? invalidDocument(error) : invalidParameter(error, data));
+    },
+  });
+  const endpoints = new Endpoints(app);
+  app.use(describeRequest(options, endpoints), observe);
+  app.use(authenticate, authorize, checkTarget(endpoints), limitBody, endOnWithdrawal);
+  app.notFound((c) => respond(c, c.get('endpoint').miss ?? NOT_FOUND));
+  app.onError((error, c) => {
+    if (error instanceof HTTPException) return error.getResponse();
+    c.get('exchange').fail(error);
+    return respond(c, INTERNAL_ERROR);
+  });
+  openApiRoute(app, options);
+  return app;
+}
+
+/** Routes by the canonical path, in which `%2F` is a slash. Hono decodes parameters once more, so `%` stays escaped. */
+function routingPath(target: string): string {
+  const split = splitTarget(target);
+  return (split.type === 'ok' ? split.value.path : target.replace(/[?].*$/s, '')).replaceAll('%', '%25');
+}

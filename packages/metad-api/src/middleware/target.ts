@@ -1,0 +1,62 @@
+import { ROOT } from '@metad/kv-store';
+import type { MiddlewareHandler } from 'hono';
+import { badRequest, type Problem } from '../http/problem.ts';
+import { findPathProblem, splitTarget } from '../http/target.ts';
+import type { Endpoint, PortEnv } from '../routes/context.ts';
+import type { Endpoints } from '../routes/endpoints.ts';
+import { respond } from '../routes/respond.ts';
+import { namesIn } from '../routes/schemas.ts';
+
+/** Every route accepts this parameter. */
+const PRETTY = 'pretty';
+
+/** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
+export function checkTarget(endpoints: Endpoints): MiddlewareHandler<PortEnv> {
+  return async (c, next) => {
+    const [endpoint, sent] = [c.get('endpoint'), c.get('http').target];
+    const target = splitTarget(sent);
+    if (target.type === 'problem') return respond(c, target.problem);
+    if (endpoint.miss !== undefined) return await next();
+    const { path, query } = target.value;
+    const below = path.slice(endpoint.basePath.length) || ROOT;
+    c.set('path', below);
+    const problem =
+      findPathProblem(below, c.get('port').limits) ??
+      findEscape(sent, endpoint, endpoints) ??
+      findUnsupported(query, endpoint, endpoints);
+    return problem === null ? await next() : respond(c, problem);
+  };
+}
+
+/**
+ * Finds a path that begins at one route and leaves it through "..", such as `/health/%2e%2e/v1/data`. A proxy that allows
+ * only `/health` would let it pass.
+ */
+function findEscape(target: string, { basePath }: Endpoint, endpoints: Endpoints): Problem | null {
+  if (target.startsWith(basePath)) return null;
+  const dots = /(?:\/|%2f)(?:\.|%2e){2}(?:[/?]|%2f|$)/i.exec(target);
+  if (dots === null) return null;
+  const before = splitTarget(target.slice(0, dots.index));
+  const start = before.type === 'ok' ? endpoints.above(before.value.path) : undefined;
+  if (start === undefined || start === basePath) return null;
+  return badRequest(`the path leads out of ${start} through ".."; request ${basePath} directly`);
+}
+
+/**
+ * Finds a parameter that this route does not have, but another one does. The client relies on it: a DELETE that ignored
+ * `subs` would delete too much. Parameters that no route has are ignored.
+ */
+function findUnsupported(
+  query: URLSearchParams | null,
+  { declared, need, basePath }: Endpoint,
+  endpoints: Endpoints,
+): Problem | null {
+  if (query === null || need === null || declared === undefined) return null;
+  const own = namesIn(declared.request?.query);
+  const name = [...query.keys()].find(
+    (one) => one !== PRETTY && endpoints.hasParameter(one) && !own.includes(one),
+  );
+  return name === undefined
+    ? null
+    : badRequest(`${declared.method.toUpperCase()} ${basePath} has no parameter "${name}"`);
+}

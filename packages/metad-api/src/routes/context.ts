@@ -1,0 +1,80 @@
+import type { HttpBindings } from '@hono/node-server';
+import type { OpenAPIHono, RouteConfig } from '@hono/zod-openapi';
+import type { Context } from 'hono';
+import type { z } from 'zod';
+import type { Identity } from '../credentials/credential.ts';
+import type { Need } from '../credentials/permission.ts';
+import type { Answer, StreamedAnswer } from '../http/answer.ts';
+import type { ApiRequest } from '../http/api-request.ts';
+import type { Form } from '../http/negotiate.ts';
+import type { Exchange, Observer } from '../http/observer.ts';
+import type { Problem } from '../http/problem.ts';
+import type { PathLimits } from '../http/target.ts';
+import type { Transfers } from '../http/transfers.ts';
+import type { Guard } from './guard.ts';
+
+/** The result of a request, which can cross threads and be shared by clients. `respond` makes a Response of it. */
+export type Result = Answer | StreamedAnswer | Problem;
+
+/** Schemas of a body, by media type. */
+export type Content = Readonly<Record<string, z.ZodType>>;
+
+/** The format of a port's errors. `basePath` is the path of the route, without its parameter. */
+export interface ProblemForm {
+  render(problem: Problem, request: { readonly basePath: string; readonly form: Form }): Answer;
+  /** Describes the result of `render`, for the OpenAPI document. */
+  contentAt(basePath: string): Content;
+}
+
+/** The differences between the manage API and the cluster API. */
+export interface PortOptions {
+  readonly name: 'manage' | 'cluster';
+  readonly problems: ProblemForm;
+  readonly guard: Guard;
+  readonly observer: Observer;
+  readonly limits: PathLimits & { readonly maxBodyBytes: number; readonly maxLeaves?: number };
+  readonly transfers: Transfers;
+}
+
+/** The route of a request, as the middleware sees it. */
+export interface Endpoint {
+  /** The path without its parameter: `/v1/data`. "unknown" if no route has the path. */
+  readonly basePath: string;
+  /** Null for an open route. */
+  readonly need: Need | null;
+  /** Absent for a route that is not in the OpenAPI document. */
+  readonly declared?: RouteConfig | undefined;
+  /** Set if no route has this path and method: 404 or 405. */
+  readonly miss?: Problem;
+}
+
+/** The middleware puts these into `c.var`. */
+export interface RequestVariables {
+  /** The request with its connection, as the code that the metadata port shares expects it. */
+  http: ApiRequest;
+  /** The sender. It may use the route, but not every path if the route is declared `byPath`. */
+  identity: Identity;
+  /** The part after the route's base path, decoded and canonical: `/a` for `/v1/data/a`, `/` for `/v1/data`. */
+  path: string;
+  /** The unchecked query. Null if there is none. */
+  search: URLSearchParams | null;
+  /** The format that the client accepts. */
+  form: Form;
+  exchange: Exchange;
+  /** Returns a problem if the sender has lost a right. A handler that has waited calls it before it changes something. */
+  findWithdrawal: () => Problem | null;
+}
+
+export interface PortEnv {
+  /** `app.request()` has none of them. */
+  Bindings: Partial<HttpBindings> & { http?: ApiRequest };
+  Variables: RequestVariables & {
+    port: PortOptions;
+    endpoint: Endpoint;
+    /** Resolves when a streamed response has ended, to the status for the metrics. */
+    streamed?: Promise<number> | undefined;
+  };
+}
+
+export type PortApp = OpenAPIHono<PortEnv>;
+export type PortContext = Context<PortEnv>;

@@ -1,0 +1,81 @@
+import type { RouteConfig } from '@hono/zod-openapi';
+import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import type { RouterRoute } from 'hono/types';
+import { SCOPES } from '../credentials/credential.ts';
+import type { Need } from '../credentials/permission.ts';
+import { methodNotAllowed, NOT_FOUND } from '../http/problem.ts';
+import type { Endpoint, PortApp } from './context.ts';
+import { namesIn } from './schemas.ts';
+
+/** A route that declares no scope must not be open to every credential. */
+const UNDECLARED: Need = { scopes: ['admin'], path: ROOT };
+const UNKNOWN: Endpoint = { basePath: 'unknown', need: { scopes: [], path: ROOT }, miss: NOT_FOUND };
+const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
+
+export function declarationsOf(app: PortApp): RouteConfig[] {
+  return app.openAPIRegistry.definitions.flatMap((one) => (one.type === 'route' ? [one.route] : []));
+}
+
+/** The path of a route without its parameter: `/v1/data` for `/v1/data/:path{[^]+}`. */
+export function basePathOf(path: string): string {
+  return path.replace(/\/[:{*].*$/s, '');
+}
+
+/** Joins the routes that Hono matches with their OpenAPI declarations, so that the document and the checks can't differ. */
+export class Endpoints {
+  readonly #app: PortApp;
+  readonly #known = new Map<RouterRoute, Endpoint>();
+  #parameters: ReadonlySet<string> | null = null;
+
+  constructor(app: PortApp) {
+    this.#app = app;
+  }
+
+  find(method: string, path: string): Endpoint {
+    const own = this.#match(method === 'HEAD' ? 'GET' : method, path);
+    if (own !== null) return own;
+    const methods = METHODS.filter((other) => this.#match(other, path) !== null);
+    const other = this.#match(methods[0] ?? method, path);
+    if (other === null) return UNKNOWN;
+    const allowed = [...(methods.includes('GET') ? ['HEAD'] : []), ...methods];
+    return { ...other, miss: methodNotAllowed(allowed.join(', ')) };
+  }
+
+  /** The base path of the declared route at or above a path. */
+  above(path: string): string | undefined {
+    return declarationsOf(this.#app)
+      .map((route) => basePathOf(route.path))
+      .find((basePath) => isAtOrBelow(path, basePath));
+  }
+
+  /** Whether any route has this query parameter. */
+  hasParameter(name: string): boolean {
+    this.#parameters ??= new Set(declarationsOf(this.#app).flatMap(({ request }) => namesIn(request?.query)));
+    return this.#parameters.has(name);
+  }
+
+  #match(method: string, path: string): Endpoint | null {
+    for (const [[, route]] of this.#app.router.match(method, path)[0]) {
+      // Like Hono itself, takes a handler with a `next` parameter for middleware.
+      if (route.method === 'ALL' && route.handler.length > 1) continue;
+      const endpoint = this.#known.get(route) ?? this.#describe(route);
+      this.#known.set(route, endpoint);
+      return endpoint;
+    }
+    return null;
+  }
+
+  #describe({ method, path }: RouterRoute): Endpoint {
+    const declared = declarationsOf(this.#app).find(
+      (one) => one.method.toUpperCase() === method && one.path.replace(/\/{(.+?)}/g, '/:$1') === path,
+    );
+    return { basePath: basePathOf(path), need: needOf(declared), declared };
+  }
+}
+
+function needOf(route: RouteConfig | undefined): Need | null {
+  if (route?.security === undefined) return UNDECLARED;
+  if (route.security.length === 0) return null;
+  const scopes = route.security.flatMap(({ token = [] }) => SCOPES.filter((scope) => token.includes(scope)));
+  return { scopes, path: route['x-limited-to-paths'] ? null : ROOT };
+}

@@ -1,0 +1,71 @@
+import type { StatusCode } from 'hono/utils/http-status';
+import { type Answer, type StreamedAnswer, wireFormOf } from '../http/answer.ts';
+import { MAX_PAUSE_MS } from '../http/node-http.ts';
+import { type Problem, STATUS_OF } from '../http/problem.ts';
+import { FREE_BYTES } from '../http/transfers.ts';
+import { nextTurn } from '../steps.ts';
+import type { PortContext, Result } from './context.ts';
+
+const NOT_MODIFIED = 304;
+
+/**
+ * Makes the Response for a result. A problem gets the error format of the port, and a large body counts against the client's
+ * budget.
+ *
+ * @example
+ * app.get('/v1/things', (c) => respond(c, badRequest('expected a name')));
+ */
+export function respond(c: PortContext, result: Result): Response {
+  if ('stream' in result) return c.body(streamOf(c, result), 200, result.headers);
+  const made = 'reason' in result ? render(c, result) : result;
+  const excess = c.get('port').transfers.admit(made, c.get('http'));
+  const answer = excess === null ? made : render(c, excess);
+  const { fields, body } = wireFormOf(answer);
+  const headers: Record<string, string> = {};
+  for (let i = 0; i < fields.length; i += 2) headers[fields[i] ?? ''] = fields[i + 1] ?? '';
+  if (answer.length > FREE_BYTES) c.env?.outgoing?.setTimeout(MAX_PAUSE_MS);
+  const data = typeof body === 'string' ? body : ReadableStream.from(inPieces([body].flat()));
+  return c.newResponse(answer.status === NOT_MODIFIED ? null : data, answer.status as StatusCode, headers);
+}
+
+function render(c: PortContext, problem: Problem): Answer {
+  return c
+    .get('port')
+    .problems.render(problem, { basePath: c.get('endpoint').basePath, form: c.get('form') });
+}
+
+/** One piece in each turn of the event loop, so that a fast client doesn't delay the others. */
+async function* inPieces(pieces: readonly Buffer[]): AsyncGenerator<Buffer> {
+  for (const piece of pieces) {
+    yield piece;
+    await nextTurn();
+  }
+}
+
+/** Passes a stream on while its receiver keeps its rights. Otherwise, or if the stream fails, the connection is closed. */
+function streamOf(c: PortContext, { stream }: StreamedAnswer): ReadableStream<Uint8Array> {
+  const { exchange, http, findWithdrawal } = c.var;
+  const outgoing = c.env?.outgoing;
+  const reader = stream.getReader();
+  const { promise, resolve: end } = Promise.withResolvers<number>();
+  c.set('streamed', promise);
+  const fail = (error: unknown): void => {
+    exchange.fail(error);
+    end(STATUS_OF.internal);
+  };
+  reader.closed.then(() => end(200), fail);
+  const cancel = async (): Promise<void> => void (await Promise.allSettled([reader.cancel()]));
+  // A response to HEAD, or to a client that is gone, is never read.
+  if (outgoing !== undefined) http.onDone(() => void cancel());
+  return new ReadableStream({
+    cancel,
+    async pull(controller) {
+      const [next] = await Promise.allSettled([reader.read()]);
+      if (next.status === 'fulfilled' && findWithdrawal() === null)
+        return next.value.done ? controller.close() : controller.enqueue(next.value.value);
+      if (outgoing === undefined) controller.error(new Error('the response was cut off'));
+      else outgoing.destroy();
+      await cancel();
+    },
+  });
+}
