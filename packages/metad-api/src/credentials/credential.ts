@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { isAtOrBelow, type Setting, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
 
@@ -33,7 +33,7 @@ export const ADMIN: Identity = { name: null, scopes: { admin: ['/'] } };
 
 /** Only a hash of a token is stored: a copy of the state opens nothing. */
 export function settingOfToken(token: string): string {
-  return `credential/token/${createHash('sha256').update(token).digest('hex')}`;
+  return `credential/token/${hash('sha256', token)}`;
 }
 
 /** The setting of a client that shows a certificate with this name; see `clientUri`. */

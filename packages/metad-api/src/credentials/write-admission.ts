@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { isAtOrBelow, type Operations, parentOf, type StateView } from '@metad/kv-store';
 import { type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { allows, type Identity } from './credential.ts';
@@ -22,7 +22,7 @@ export function admitWrite(
  */
 function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
   if (name === null || key === '' || !view.separatesKeys()) return key;
-  const own = `credential:${createHash('sha256').update(`${name} ${key}`).digest('base64url')}`;
+  const own = `credential:${hash('sha256', `${name} ${key}`, 'base64url')}`;
   // The first attempt may be from before the feature level rose. If in doubt it is, because a write must not happen twice.
   const shared = view.request(key);
   if (shared === undefined || view.request(own) !== undefined) return own;

@@ -1,4 +1,4 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { hash, timingSafeEqual } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
 import {
   ADMIN,
@@ -122,7 +122,7 @@ function createTokenCheck(): (given: string, tokens: readonly string[]) => boole
 }
 
 function digest(text: string): Buffer {
-  return createHash('sha256').update(text).digest();
+  return Buffer.from(hash('sha256', text), 'latin1');
 }
 
 const NARROWED: Problem = {
