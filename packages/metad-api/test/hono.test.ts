@@ -119,3 +119,36 @@ test('a route and a caller written for 0.2.0 work', async () => {
   expect(await post(['x'])).toMatchObject({ status: 400 });
   apps.stop();
 });
+
+test('no handler runs under the scope of another route, or under none', async () => {
+  const { app, ask, make } = await serve();
+  const declared = { method: 'get', responses: { 200: { description: 'Text' } } } as const;
+  app.use('/files/*', async (c, _next) => c.text('file'));
+  app.openapi({ ...declared, path: '/t/{id}', security: [] }, (c, next) => next().then(() => c.res));
+  app.get('/t/secret', (c) => c.text('secret'));
+  app.openapi({ ...declared, path: '/both', security: [{ token: ['read', 'backup'] }] }, (c) =>
+    c.text('both'),
+  );
+  app.get('/tagged', etag());
+  app.openapi({ ...declared, path: '/tagged', ...needs(['read']) }, (c) => c.text('tagged'));
+  const statuses = (token: string) =>
+    Promise.all(
+      ['/files/a', '/t/secret', '/both', '/tagged'].map(async (path) => (await ask(path, {}, token)).status),
+    );
+  expect(await statuses(await make({ read: true }))).toEqual([404, 403, 403, 200]);
+  expect(await statuses('own')).toEqual([200, 200, 200, 200]);
+});
+
+test('a route can read the raw request, and return a fetched response', async () => {
+  const { app, ask } = await serve();
+  app.post('/relay', async (c) => ask(await c.req.raw.text()));
+  expect(await (await ask('/relay', { method: 'POST', body: '/health' })).json()).toEqual({ status: 'up' });
+});
+
+test('a doubled question mark does not make a DELETE lose its subs', async () => {
+  const { app, ask } = await serve();
+  await ask('/v1/data/a', { method: 'PUT', body: '{"b":1,"c":2}' });
+  await ask('/v1/data/a??subs=b', { method: 'DELETE' });
+  await app.request('/v1/data/a??subs=b', { method: 'DELETE', headers: { authorization: 'Bearer own' } });
+  expect(await (await ask('/v1/data/a')).text()).toBe('/c\t2\n');
+});

@@ -26,7 +26,7 @@ const DATA_DOCUMENTS = {
 };
 
 export interface ManageApp {
-  /** Takes more routes and middleware until its first request. */
+  /** Takes more routes until its first request. As always in Hono, middleware applies to the routes that follow it. */
   readonly app: PortApp;
   /** Serves the app on a `node:http` server. */
   readonly listener: RequestListener;

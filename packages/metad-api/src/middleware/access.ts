@@ -47,8 +47,10 @@ export const endOnWithdrawal: MiddlewareHandler<PortEnv> = async (c, next) => {
       end(INTERNAL_ERROR);
     }
   }, CHECK_INTERVAL_MS).unref();
-  http.onDone(() => clearInterval(timer));
-  const problem = await Promise.race([next().then(findWithdrawal), withdrawn.promise]);
+  const problem = await Promise.race([next().then(findWithdrawal), withdrawn.promise]).finally(() => {
+    if (c.env?.outgoing === undefined) clearInterval(timer);
+    else http.onDone(() => clearInterval(timer));
+  });
   if (problem === null) return;
   // Without the first step, Hono would keep the headers of the replaced response.
   c.res = undefined;

@@ -7,21 +7,29 @@ import { respond } from '../routes/respond.ts';
 import { inTurns } from '../steps.ts';
 
 const JSON_TYPE = 'application/json';
+const NO_BODY = Promise.resolve('');
 
 /**
  * Reads the body, which must be UTF-8, within the limits and the client's budget. Then `c.req.text()` and `c.req.json()` have
- * it. A declared JSON body is parsed in steps and keeps the digits of its numbers; `x-max-body-values` lowers its limit.
+ * it. A declared JSON body is parsed in steps; `x-max-body-values` lowers its limit. A number such as `1.10` is a
+ * `SentNumber` in it, and an omitted optional body is null.
  */
 export const limitBody: MiddlewareHandler<PortEnv> = async (c, next) => {
   const { declared, miss } = c.get('endpoint');
   const body = declared?.request?.body;
   const isExpected = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
-  if (miss !== undefined || !isExpected) return await next();
+  if (miss !== undefined || !isExpected) {
+    Object.assign(c.req.bodyCache, { text: NO_BODY });
+    return await next();
+  }
   const { limits, transfers } = c.get('port');
   const text = await readBody(c.get('http'), { maxBytes: limits.maxBodyBytes, budget: transfers.received });
   if (text.type === 'problem') return respond(c, text.problem);
   Object.assign(c.req.bodyCache, { text: Promise.resolve(text.value) });
-  if (body?.content[JSON_TYPE] !== undefined) {
+  if (declared === undefined) {
+    const { url, method, headers, signal } = c.req.raw;
+    c.req.raw = new Request(url, { method, headers, signal, body: text.value });
+  } else if (body?.content[JSON_TYPE] !== undefined) {
     const sent = !body.required && text.value.trim() === '' ? 'null' : text.value;
     const json = await inTurns(parseInSteps(sent, shapeLimits(limits, declared?.['x-max-body-values'])));
     if (json.type === 'problem') return respond(c, json.problem);

@@ -8,7 +8,7 @@ import { isPretty, isWait } from '../http/query-options.ts';
 import { splitTarget } from '../http/target.ts';
 import type { PortContext, PortEnv, PortOptions } from '../routes/context.ts';
 import type { Endpoints } from '../routes/endpoints.ts';
-import { apiRequestOf } from '../routes/web-exchange.ts';
+import { apiRequestOf, targetOf } from '../routes/web-exchange.ts';
 
 /** Stands for a client that is not identified. */
 const ANYBODY: Identity = { name: null, scopes: {} };
@@ -21,7 +21,8 @@ const REFUSALS: ReadonlySet<number> = new Set([STATUS_OF.unauthorized, STATUS_OF
 export function describeRequest(port: PortOptions, endpoints: Endpoints): MiddlewareHandler<PortEnv> {
   return (c, next) => {
     const ended = c.env?.http === undefined ? Promise.withResolvers<void>() : undefined;
-    const http = c.env?.http ?? apiRequestOf(c.req.raw, { target: c.req.url, answered: ended?.promise });
+    const http =
+      c.env?.http ?? apiRequestOf(c.req.raw, { target: targetOf(c.req.raw), answered: ended?.promise });
     const target = splitTarget(http.target);
     const search = target.type === 'ok' ? target.value.query : null;
     c.set('port', port);
@@ -41,7 +42,12 @@ export const observe: MiddlewareHandler<PortEnv> = async (c, next) => {
   exchange.isAudited = c.get('endpoint').need?.scopes.some((scope) => AUDITED.has(scope)) ?? false;
   c.set('exchange', exchange);
   await next();
-  c.res.headers.set(REQUEST_ID_HEADER, exchange.requestId);
+  try {
+    c.res.headers.set(REQUEST_ID_HEADER, exchange.requestId);
+  } catch {
+    // The headers of a fetched response are immutable. This copies the response, which is too slow for all.
+    c.header(REQUEST_ID_HEADER, exchange.requestId);
+  }
   const streamed = c.get('streamed');
   if (streamed === undefined || !c.res.ok) report(c, c.res.status);
   else void streamed.then((status) => report(c, status));

@@ -7,6 +7,7 @@ import { Endpoints } from '../routes/endpoints.ts';
 import { invalidDocument, invalidParameter } from '../routes/invalid.ts';
 import { openApiRoute } from '../routes/openapi.ts';
 import { respond } from '../routes/respond.ts';
+import { targetOf } from '../routes/web-exchange.ts';
 import { authenticate, authorize, endOnWithdrawal } from './access.ts';
 import { limitBody } from './body.ts';
 import { describeRequest, observe } from './observe.ts';
@@ -24,7 +25,7 @@ import { checkTarget } from './target.ts';
 export function createPortApp(options: PortOptions): PortApp {
   const app = new OpenAPIHono<PortEnv>({
     getPath: (request, context?: { env?: PortEnv['Bindings'] | undefined }) =>
-      routingPath(context?.env?.http?.target ?? request.url),
+      routingPath(context?.env?.http?.target ?? targetOf(request)),
     defaultHook(result, c) {
       if (result.success) return undefined;
       const { target, error, data = {} } = result as typeof result & { data?: Record<string, unknown> };

@@ -1,5 +1,6 @@
 import { ROOT } from '@metad/kv-store';
 import type { MiddlewareHandler } from 'hono';
+import { allows } from '../credentials/credential.ts';
 import { badRequest, type Problem } from '../http/problem.ts';
 import { findPathProblem, splitTarget } from '../http/target.ts';
 import type { Endpoint, PortEnv } from '../routes/context.ts';
@@ -16,6 +17,10 @@ export function checkTarget(endpoints: Endpoints): MiddlewareHandler<PortEnv> {
     const [endpoint, sent] = [c.get('endpoint'), c.get('http').target];
     const target = splitTarget(sent);
     if (target.type === 'problem') return respond(c, target.problem);
+    // Hono would take the second mark for a part of the name, and a DELETE would miss its `subs`.
+    if (/^[^?]*\?\?/.test(c.req.url)) return respond(c, badRequest('the query begins with "?"'));
+    // Middleware may answer what no route has. Like a route without a scope, it does so only for an admin.
+    if (endpoint.miss !== undefined && !allows(c.get('identity'), 'admin')) return respond(c, endpoint.miss);
     if (endpoint.miss !== undefined) return await next();
     const { path, query } = target.value;
     const below = path.slice(endpoint.basePath.length) || ROOT;
@@ -52,7 +57,10 @@ function findUnsupported(
   endpoints: Endpoints,
 ): Problem | null {
   if (query === null || need === null || declared === undefined) return null;
-  const own = namesIn(declared.request?.query);
+  const own = [
+    ...namesIn(declared.request?.query),
+    ...(declared.parameters ?? []).map((one) => Object(one).name),
+  ];
   const name = [...query.keys()].find(
     (one) => one !== PRETTY && endpoints.hasParameter(one) && !own.includes(one),
   );

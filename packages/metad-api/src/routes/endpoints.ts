@@ -7,7 +7,7 @@ import { methodNotAllowed, NOT_FOUND } from '../http/problem.ts';
 import type { Endpoint, PortApp } from './context.ts';
 import { namesIn } from './schemas.ts';
 
-/** A route that declares no scope must not be open to every credential. */
+/** A route that declares no scope, or several at once, must not be open to every credential. */
 const UNDECLARED: Need = { scopes: ['admin'], path: ROOT };
 const UNKNOWN: Endpoint = { basePath: 'unknown', need: { scopes: [], path: ROOT }, miss: NOT_FOUND };
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
@@ -54,15 +54,20 @@ export class Endpoints {
     return this.#parameters.has(name);
   }
 
+  /** Like Hono itself, takes a handler with a `next` parameter for middleware. */
   #match(method: string, path: string): Endpoint | null {
+    let passed: Endpoint | null = null;
     for (const [[, route]] of this.#app.router.match(method, path)[0]) {
-      // Like Hono itself, takes a handler with a `next` parameter for middleware.
-      if (route.method === 'ALL' && route.handler.length > 1) continue;
+      const isMiddleware = route.handler.length > 1;
+      if (isMiddleware && route.method === 'ALL') continue;
       const endpoint = this.#known.get(route) ?? this.#describe(route);
       this.#known.set(route, endpoint);
-      return endpoint;
+      // A route that passes a request on must not lend its scope to the next one.
+      if (passed?.declared && passed.declared !== endpoint.declared) return { ...passed, need: UNDECLARED };
+      if (!isMiddleware) return endpoint;
+      passed = endpoint;
     }
-    return null;
+    return passed;
   }
 
   #describe({ method, path }: RouterRoute): Endpoint {
@@ -74,7 +79,8 @@ export class Endpoints {
 }
 
 function needOf(route: RouteConfig | undefined): Need | null {
-  if (route?.security === undefined) return UNDECLARED;
+  if (route?.security === undefined || route.security.some(({ token = [] }) => token.length > 1))
+    return UNDECLARED;
   if (route.security.length === 0) return null;
   const scopes = route.security.flatMap(({ token = [] }) => SCOPES.filter((scope) => token.includes(scope)));
   return { scopes, path: route['x-limited-to-paths'] ? null : ROOT };

@@ -10,7 +10,8 @@ export function invalidParameter(
 ): Problem {
   const name = String(issue?.path[0]);
   const value = given[name];
-  if (Array.isArray(value)) return badRequest(`${name}: given ${value.length} times; pass it once`);
+  if (Array.isArray(value) && issue?.path.length === 1)
+    return badRequest(`${name}: given ${value.length} times; pass it once`);
   const found = value === undefined ? 'but it is missing' : `not ${JSON.stringify(value)}`;
   return badRequest(`${name}: ${issue?.message ?? 'expected another value'}, ${found}`);
 }

@@ -21,11 +21,11 @@ export function nodeListener(app: PortApp): RequestListener {
     if (!PLAIN_TARGET.test(http.target) || !PLAIN_HOST.test(http.header('host') ?? ''))
       incoming.url = urlOf(http);
     spellHeaders(outgoing);
-    void listener(incoming, outgoing).then(() => dropUnread(incoming));
+    void listener(incoming, outgoing).then(() => incoming.complete || dropRest(incoming));
   };
 }
 
-const PLAIN_TARGET = /^\/[\w/.,:?&=-]*$/;
+const PLAIN_TARGET = /^\/[\w/.,:-]*(?:\?[\w/.,:&=-]*)?$/;
 const PLAIN_HOST =
   /^(?:localhost|(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)):[1-5]?\d{1,4}$/;
 
@@ -40,10 +40,6 @@ export function urlOf(http: Pick<ApiRequest, 'target' | 'header' | 'socket'>): s
   if (target.type === 'problem') return origin;
   const { path, query } = target.value;
   return `${origin}${path.toWellFormed().split('/').map(encodeURIComponent).join('/')}${query === null ? '' : `?${query}`}`;
-}
-
-function dropUnread(incoming: IncomingMessage): void {
-  if (!incoming.complete) dropRest(incoming);
 }
 
 /** A Web Response has its header names in lower case, but scripts search the output of curl for `X-Metad-Version`. */

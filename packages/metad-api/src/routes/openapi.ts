@@ -31,6 +31,8 @@ function documentOf(app: PortApp, port: PortOptions): object {
   const described = new OpenAPIHono();
   const registry = described.openAPIRegistry;
   registry.registerComponent('securitySchemes', 'token', { type: 'http', scheme: 'bearer' });
+  for (const one of app.openAPIRegistry.definitions)
+    if (one.type === 'component') registry.registerComponent(one.componentType, one.name, one.component);
   const rank = ({ path }: RouteConfig): number => (path === PATH ? 1 : -Number(path.startsWith('/v1/')));
   for (const route of declarationsOf(app).sort((a, b) => rank(a) - rank(b)))
     registry.registerPath(completed(route, port));
@@ -61,7 +63,7 @@ function completed(route: RouteConfig, { name, problems }: PortOptions): RouteCo
   };
   return {
     ...route,
-    path: route.path.replace(/:(\w+)(?:\{.*\})?/gs, '{$1}'),
+    path: route.path.replace(/:(\w+)(?:\{.*?\}(?=\/|$))?/gs, '{$1}'),
     request,
     parameters: [
       ...((route.parameters ?? []) as never[]),

@@ -6,7 +6,7 @@ import { FREE_BYTES } from '../http/transfers.ts';
 import { nextTurn } from '../steps.ts';
 import type { PortContext, Result } from './context.ts';
 
-const NOT_MODIFIED = 304;
+const WITHOUT_BODY = [204, 205, 304];
 
 /**
  * Makes the Response for a result. A problem gets the error format of the port, and a large body counts against the client's
@@ -25,7 +25,11 @@ export function respond(c: PortContext, result: Result): Response {
   for (let i = 0; i < fields.length; i += 2) headers[fields[i] ?? ''] = fields[i + 1] ?? '';
   if (answer.length > FREE_BYTES) c.env?.outgoing?.setTimeout(MAX_PAUSE_MS);
   const data = typeof body === 'string' ? body : ReadableStream.from(inPieces([body].flat()));
-  return c.newResponse(answer.status === NOT_MODIFIED ? null : data, answer.status as StatusCode, headers);
+  return c.newResponse(
+    WITHOUT_BODY.includes(answer.status) ? null : data,
+    answer.status as StatusCode,
+    headers,
+  );
 }
 
 function render(c: PortContext, problem: Problem): Answer {
@@ -56,7 +60,7 @@ function streamOf(c: PortContext, { stream }: StreamedAnswer): ReadableStream<Ui
   reader.closed.then(() => end(200), fail);
   const cancel = async (): Promise<void> => void (await Promise.allSettled([reader.cancel()]));
   // A response to HEAD, or to a client that is gone, is never read.
-  if (outgoing !== undefined) http.onDone(() => void cancel());
+  if (outgoing !== undefined || c.req.method === 'HEAD') http.onDone(() => void cancel());
   return new ReadableStream({
     cancel,
     async pull(controller) {

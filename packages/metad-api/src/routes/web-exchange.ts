@@ -46,3 +46,8 @@ export function webBody(request: Request): BodySource {
     },
   };
 }
+
+export function targetOf({ url }: Request): string {
+  const { pathname, search } = new URL(url);
+  return pathname + search;
+}
