@@ -22,6 +22,7 @@ import { parseJsonBody as parseCurrent } from './routes/json-body.ts';
 import { nodeListener, spellingOf, urlOf } from './routes/node-listener.ts';
 import { respond } from './routes/respond.ts';
 import { jsonBody, namesIn, needs, queryOf, response } from './routes/schemas.ts';
+import { webBody as currentWebBody } from './routes/web-exchange.ts';
 import * as settings from './settings.ts';
 
 /** @deprecated Use `Reason`. */
@@ -94,8 +95,9 @@ export interface BodySource {
 }
 
 /** @deprecated Use `createPortApp`, which reads bodies itself. */
-export function nodeBody(incoming: IncomingMessage): BodySource {
-  const source = currentNodeBody(incoming);
+export const nodeBody = (incoming: IncomingMessage): BodySource => oldBody(currentNodeBody(incoming));
+
+function oldBody(source: body.BodySource): BodySource {
   return {
     announced: source.announced,
     isHeldBack: source.awaitsContinue,
@@ -104,16 +106,7 @@ export function nodeBody(incoming: IncomingMessage): BodySource {
 }
 
 /** @deprecated Use `createPortApp`, which reads bodies itself. */
-export function webBody(request: Request): BodySource {
-  return {
-    announced: Number(request.headers.get('content-length') ?? 0),
-    isHeldBack: false,
-    async read(take) {
-      for await (const chunk of request.body ?? []) if (!take(chunk)) break;
-      return 'read';
-    },
-  };
-}
+export const webBody = (request: Request): BodySource => oldBody(currentWebBody(request));
 
 /** @deprecated Use `createPortApp`, which reads bodies itself. */
 export async function readBody(source: BodySource, maxBytes: number): Promise<StatusChecked<string>> {

@@ -11,6 +11,7 @@ export { NodeExchange } from './http/node-http.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';
 export { HEALTH, UP } from './manage/node-routes.ts';
+export { WRITE_HEADERS } from './manage/write.ts';
 // The main entry wraps these in deprecated.ts, which would make each thread and metadctl load the whole package.
 export { createMetadApps, type MetadApps } from './metad-apps.ts';
 export type { RequestVariables } from './routes/context.ts';

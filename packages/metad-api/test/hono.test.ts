@@ -124,7 +124,7 @@ test('no handler runs under the scope of another route, or under none', async ()
   const { app, ask, make } = await serve();
   const declared = { method: 'get', responses: { 200: { description: 'Text' } } } as const;
   app.use('/files/*', async (c, _next) => c.text('file'));
-  app.openapi({ ...declared, path: '/t/{id}', security: [] }, (c, next) => next().then(() => c.res));
+  app.openapi({ ...declared, path: '/t/{id}', security: [] }, (_, next) => next() as never);
   app.get('/t/secret', (c) => c.text('secret'));
   app.openapi({ ...declared, path: '/both', security: [{ token: ['read', 'backup'] }] }, (c) =>
     c.text('both'),

@@ -6,9 +6,6 @@ import { z } from 'zod';
 export const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membership', 'admin'] as const;
 export type Scope = (typeof SCOPES)[number];
 
-/** The scopes that can be limited to parts of the data. */
-export type LimitedScope = 'read' | 'write';
-
 /** Who sends a request, and what it may do. */
 export interface Identity {
   /** Stands in the history and in the audit log. null: the port needs no token, or the token of its settings was used. */

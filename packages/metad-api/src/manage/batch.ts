@@ -115,12 +115,8 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
   app.openapi(route, async (c) => {
     const rules = { ...parts.settings, kinds, size: new WriteSize(parts.settings) };
     const batch = await inTurns(readBatch(c.req.valid('json'), rules));
-    return respond(
-      c,
-      batch.type === 'ok'
-        ? await write({ ...batch.value, listedAs: 'if' }, { ...c.var, headers: c.req.valid('header') }, parts)
-        : batch.problem,
-    );
+    if (batch.type === 'problem') return respond(c, batch.problem);
+    return write(c, { ...batch.value, listedAs: 'if' }, parts);
   });
 }
 

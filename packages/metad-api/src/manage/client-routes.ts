@@ -80,18 +80,15 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     },
   });
   app.openapi(route, async (c) => {
-    const { http, search, form } = c.var;
+    const { http, search } = c.var;
     const query = c.req.valid('query');
     const path = canonicalPath(query.path.toWellFormed());
     const problem = findPathProblem(path, settings) ?? (await freshness.ensure(http, search, 'linearizable'));
     if (problem !== null) return respond(c, problem);
     const host = clientOf(query);
     const limit = Math.min(query.limit ?? LIMITS.standard, LIMITS.max);
-    return respond(
-      c,
-      await answerDocument(trees, { http, form }, `explain ${host} ${limit} ${path}`, (view) =>
-        report(view, clientProfile(host, view, parts), { host, path, limit }),
-      ),
+    return answerDocument(c, trees, `explain ${host} ${limit} ${path}`, (view) =>
+      report(view, clientProfile(host, view, parts), { host, path, limit }),
     );
   });
 }

@@ -10,7 +10,8 @@ import type { TreeAnswers, TreeQuestion } from '../read/tree-answers.ts';
 import type { Document } from '../render/document.ts';
 import { nameOf, problemAnswer, renderDocument } from '../render/render.ts';
 import type { Replica } from '../replica.ts';
-import type { Content, ProblemForm, RequestVariables } from '../routes/context.ts';
+import type { Content, PortContext, ProblemForm } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
 import { CONSISTENCY, queryOf, wholeNumber } from '../routes/schemas.ts';
 import type { Sessions } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
@@ -116,12 +117,13 @@ export function documentForm(form: Form): Form {
  * Answers with a document that `read` makes from the state. It is read in steps and rendered in one. Requests with equal
  * keys share the answer.
  */
-export function answerDocument(
+export async function answerDocument(
+  c: PortContext,
   trees: TreeAnswers,
-  { http, form }: Pick<RequestVariables, 'http' | 'form'>,
   key: string,
   read: (view: StateView) => Steps<Checked<Document>>,
-): Answer | Promise<Answer> {
+): Promise<Response> {
+  const { http, form } = c.var;
   const ask = (view: StateView, version: Version): TreeQuestion => ({
     key: `${nameOf(form)} ${key}`,
     form,
@@ -132,5 +134,5 @@ export function answerDocument(
       return { type: 'made', answer: documentAnswer(document.value, form, { version }) };
     },
   });
-  return trees.answer(ask, form, http);
+  return respond(c, await trees.answer(ask, form, http));
 }

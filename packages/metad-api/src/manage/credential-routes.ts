@@ -90,10 +90,10 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
     responses: { 200: response('All credentials, by name', documentContent(LIST)) },
   });
   app.openapi(route, async (c) => {
-    const { http, search, form } = c.var;
+    const { http, search } = c.var;
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
-    return respond(c, await answerDocument(trees, { http, form }, 'credentials', listCredentials));
+    return answerDocument(c, trees, 'credentials', listCredentials);
   });
 }
 
@@ -136,14 +136,7 @@ function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean)
       ...(token === null ? {} : { token }),
     });
     const operations = [{ type: 'setSettings', settings: [made, ...expiredOf(stored, credential)] }] as const;
-    return respond(
-      c,
-      await write(
-        { operations, preconditions: [], document },
-        { ...c.var, headers: c.req.valid('header') },
-        parts,
-      ),
-    );
+    return write(c, { operations, document }, parts);
   });
 }
 
@@ -178,14 +171,7 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
       return respond(c, { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` });
     const revoked = query.keep === undefined ? own : olderTokens(own);
     const settings = revoked.map(({ setting }): Setting => [setting, '']);
-    return respond(
-      c,
-      await write(
-        { operations: [{ type: 'setSettings', settings }], preconditions: [] },
-        { ...c.var, headers: c.req.valid('header') },
-        parts,
-      ),
-    );
+    return write(c, { operations: [{ type: 'setSettings', settings }] }, parts);
   });
 }
 

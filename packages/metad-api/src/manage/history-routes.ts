@@ -34,6 +34,9 @@ const PARTIAL = z
   .enum(['true', 'false'], 'expected "true" or "false"')
   .optional()
   .describe('List the changes that the credential may read, even if it may not read the whole path');
+const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
+const HISTORY_QUERY = QUERY.extend({ before: VERSION.optional(), partial: PARTIAL });
+const DIFF_QUERY = QUERY.extend({ from: VERSION, to: VERSION.optional(), path: z.string().default('/') });
 type TreeOption = z.output<typeof TREE>;
 
 const CHANGE = z
@@ -78,21 +81,11 @@ function historyRoute(
     tags: ['history'],
     summary: 'List changes with their authors and times, newest first',
     ...needs(['read', 'rules'], { byPath: true }),
-    request: {
-      query: queryOf(
-        z.object({
-          limit: LIMIT.optional(),
-          before: VERSION.optional(),
-          tree: TREE,
-          partial: PARTIAL,
-          ...READ_QUERY,
-        }),
-      ),
-    },
+    request: { query: queryOf(HISTORY_QUERY) },
     responses: { 200: response('A page of the history', documentContent(HISTORY)) },
   });
   app.openapi(route, async (c) => {
-    const { http, identity, path, search, form } = c.var;
+    const { http, identity, path, search } = c.var;
     const query = c.req.valid('query');
     const lack = findReadLack(identity, query.tree ?? 'data', path);
     if (lack !== null && query.partial !== 'true') return respond(c, lack);
@@ -110,11 +103,8 @@ function historyRoute(
     const before = query.before === undefined ? null : versionOf(query.before);
     const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
     const key = `history ${isLimited} ${JSON.stringify(branches)} ${query.tree ?? ''} ${before} ${limit} ${path}`;
-    return respond(
-      c,
-      await answerDocument(trees, { http, form }, key, (view) =>
-        readHistoryPage(view, { scope: { covers }, before, limit, branches }),
-      ),
+    return answerDocument(c, trees, key, (view) =>
+      readHistoryPage(view, { scope: { covers }, before, limit, branches }),
     );
   });
 }
@@ -127,22 +117,11 @@ function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees 
     tags: ['history'],
     summary: 'Compare two versions',
     ...needs(['read', 'rules'], { byPath: true }),
-    request: {
-      query: queryOf(
-        z.object({
-          from: VERSION,
-          to: VERSION.optional(),
-          path: z.string().default('/'),
-          tree: TREE,
-          limit: LIMIT.optional(),
-          ...READ_QUERY,
-        }),
-      ),
-    },
+    request: { query: queryOf(DIFF_QUERY) },
     responses: { 200: response('Paths that differ', documentContent(DIFF)) },
   });
   app.openapi(route, async (c) => {
-    const { http, identity, search, form } = c.var;
+    const { http, identity, search } = c.var;
     const query = c.req.valid('query');
     const path = canonicalPath(query.path.toWellFormed());
     const lack = findReadLack(identity, query.tree ?? 'data', path);
@@ -161,12 +140,7 @@ function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees 
     if (problem !== null) return respond(c, problem);
     const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
     const key = `diff ${query.tree ?? ''} ${from} ${to} ${limit} ${path}`;
-    return respond(
-      c,
-      await answerDocument(trees, { http, form }, key, (view) =>
-        readDiff(view, { scope: scope.value, from, to, limit }),
-      ),
-    );
+    return answerDocument(c, trees, key, (view) => readDiff(view, { scope: scope.value, from, to, limit }));
   });
 }
 
@@ -224,13 +198,6 @@ function undoRoute(app: PortApp, parts: ManageParts): void {
       overwrites: body.overwrite,
       exposes: body.expose,
     } as const;
-    return respond(
-      c,
-      await write(
-        { operations: [undo], preconditions: [] },
-        { ...c.var, headers: c.req.valid('header') },
-        parts,
-      ),
-    );
+    return write(c, { operations: [undo] }, parts);
   });
 }

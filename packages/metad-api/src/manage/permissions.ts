@@ -30,7 +30,7 @@ export function findReadLack(
 
 interface SentWrite {
   readonly operations: Operations;
-  readonly preconditions: readonly Precondition[];
+  readonly preconditions?: readonly Precondition[];
   /** See `Plan`. */
   readonly listedAs?: string;
 }
@@ -42,7 +42,7 @@ interface SentWrite {
 export function findWriteLack(
   view: StateView,
   identity: Identity,
-  { operations, preconditions, listedAs }: SentWrite,
+  { operations, preconditions = [], listedAs }: SentWrite,
 ): Problem | null {
   if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
   if (identity.scopes.admin !== undefined) return null;

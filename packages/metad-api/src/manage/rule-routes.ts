@@ -60,15 +60,15 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
     app.openapi(route, async (c) => {
       const operation = await inTurns(setRules(c.req.valid('json'), parts.settings, new StepMeter()));
       if (operation.type === 'problem') return respond(c, operation.problem);
-      const plan = { operations: [operation.value], preconditions: [] };
-      return respond(c, await write(plan, { ...c.var, headers: c.req.valid('header') }, parts));
+      const plan = { operations: [operation.value] };
+      return write(c, plan, parts);
     });
   }
   app.openapi(DELETE, async (c) => {
     const { hosts } = c.req.valid('query');
     const operations = [await inTurns(deleteRules(hosts ?? [], new StepMeter()))];
-    const plan = { operations, preconditions: [], ...(hosts === undefined ? { note: NO_HOSTS } : {}) };
-    return respond(c, await write(plan, { ...c.var, headers: c.req.valid('header') }, parts));
+    const plan = { operations, ...(hosts === undefined ? { note: NO_HOSTS } : {}) };
+    return write(c, plan, parts);
   });
 }
 

@@ -62,12 +62,8 @@ export function sessionRoutes(app: PortApp, parts: ManageParts): void {
     const withoutToken = sessions.clientsWithoutToken
       .list()
       .map((seen) => record({ ...seen, lastSeen: new Date(seen.lastSeen).toISOString() }));
-    return respond(
-      c,
-      documentAnswer(record({ default: standard, clients, withoutToken }), form, {
-        version: feed.version,
-      }),
-    );
+    const document = record({ default: standard, clients, withoutToken });
+    return respond(c, documentAnswer(document, form, { version: feed.version }));
   });
   const set = createRoute({
     method: 'put',
@@ -94,20 +90,13 @@ export function sessionRoutes(app: PortApp, parts: ManageParts): void {
     const change = changeOf(c.req.valid('json'), { hasKey: key !== null });
     const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
     if (names.size > MAX_CLIENTS) {
-      return respond(
-        c,
-        tooLarge(`at most ${MAX_CLIENTS} clients can have a mode of their own; change "default"`),
+      const excess = tooLarge(
+        `at most ${MAX_CLIENTS} clients can have a mode of their own; change "default"`,
       );
+      return respond(c, excess);
     }
     const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
-    return respond(
-      c,
-      await write(
-        { operations: [operation], preconditions: [] },
-        { ...c.var, headers: c.req.valid('header') },
-        parts,
-      ),
-    );
+    return write(c, { operations: [operation] }, parts);
   });
 }
 

@@ -92,7 +92,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts:
     const operation = await inTurns(planning);
     if (operation.type === 'problem') return respond(c, operation.problem);
     const plan = { operations: [operation.value], preconditions: conditions.value };
-    return respond(c, await write(plan, { ...c.var, headers }, parts));
+    return write(c, plan, parts);
   };
   for (const { method, how, summary } of WRITES) {
     const route = createRoute({

@@ -24,7 +24,7 @@ import { badRequest, type Checked, ok, type Problem, refuse, unknownOutcome } fr
 import type { Document } from '../render/document.ts';
 import { renderConfirmation } from '../render/render.ts';
 import type { ProposeOutcome } from '../replica.ts';
-import type { PortEnv, RequestVariables, Result } from '../routes/context.ts';
+import type { PortContext, PortEnv, RequestVariables, Result } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
 import { contentOf, documentAnswer, type ManageParts, notAnAddress } from './common.ts';
@@ -50,7 +50,7 @@ export const CONDITIONAL_HEADERS = WRITE_HEADERS.extend({
   'if-none-match': z.literal('*', 'expected "*"').optional(),
 });
 
-export interface WriteRequest extends RequestVariables {
+interface WriteRequest extends RequestVariables {
   readonly headers: z.output<typeof WRITE_HEADERS>;
 }
 
@@ -68,7 +68,7 @@ export const WRITE_RESPONSES = {
 /** A write that is ready to be proposed. */
 export interface Plan {
   readonly operations: Operations;
-  readonly preconditions: readonly Precondition[];
+  readonly preconditions?: readonly Precondition[];
   /** The member of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
   readonly listedAs?: string;
   /** Replaces the confirmation in the answer. */
@@ -77,10 +77,14 @@ export interface Plan {
   readonly note?: string;
 }
 
-/** Replicates a write and returns its outcome. The version of the answer includes the write. */
-export async function write(plan: Plan, request: WriteRequest, parts: ManageParts): Promise<Result> {
+/** Replicates a write, for a route that has validated `WRITE_HEADERS`. The version of the response includes the write. */
+export async function write(c: PortContext, plan: Plan, parts: ManageParts): Promise<Response> {
+  return respond(c, await propose(plan, { ...c.var, headers: c.req.valid('header' as never) }, parts));
+}
+
+async function propose(plan: Plan, request: WriteRequest, parts: ManageParts): Promise<Result> {
   const { form, headers, exchange } = request;
-  const { operations, preconditions } = plan;
+  const { operations, preconditions = [] } = plan;
   if (isAdministrative(operations)) exchange.isAudited = true;
   const isPlain = request.identity.name === null && !isUndo(operations);
   // Another node may have revoked the credential, or made the version to undo.
@@ -177,7 +181,7 @@ function nameOfChanged({ kind, name }: Extract<Obstacle, { type: 'overwrites' }>
 }
 
 function describeFailed(
-  { preconditions, listedAs }: Plan,
+  { preconditions = [], listedAs }: Plan,
   { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
 ): string {
   const condition = preconditions[index];

@@ -1,4 +1,4 @@
-import type { IncomingMessage, OutgoingHttpHeaders, RequestListener, ServerResponse } from 'node:http';
+import type { OutgoingHttpHeaders, RequestListener, ServerResponse } from 'node:http';
 import { getRequestListener } from '@hono/node-server';
 import { type ApiRequest, operatorOf } from '../http/api-request.ts';
 import { REQUEST_ID_HEADER } from '../http/headers.ts';

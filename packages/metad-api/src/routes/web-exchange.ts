@@ -41,7 +41,11 @@ export function webBody(request: Request): BodySource {
     announced: Number(request.headers.get('content-length') ?? 0),
     awaitsContinue: false,
     async read(sink) {
-      if (request.body !== null) for await (const chunk of request.body) if (!sink.take(chunk)) break;
+      try {
+        for await (const chunk of request.body ?? []) if (!sink.take(chunk)) break;
+      } catch {
+        return sink.end('brokenOff');
+      }
       sink.end('read');
     },
   };

@@ -75,10 +75,8 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   // This also speaks for the HTTP thread, whose own ports are silent while it is stuck.
   app.openapi(HEALTH, (c) => {
     const [stuck] = stuckThreads();
-    return respond(
-      c,
-      stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`),
-    );
+    const health = stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`);
+    return respond(c, health);
   });
   kvRoutes(app, deps);
   joinRoute(app, { ...deps, hasCredentials });

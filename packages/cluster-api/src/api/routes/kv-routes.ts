@@ -2,7 +2,6 @@ import { createRoute } from '@hono/zod-openapi';
 import {
   type ContentCommand,
   encodeCommand,
-  isIdempotencyKey,
   type StateDatabase,
   type Version,
   type WriteResult,
@@ -34,6 +33,7 @@ import {
   queryOf,
   type RequestVariables,
   response,
+  WRITE_HEADERS,
 } from '@metad/metad-api/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
@@ -64,10 +64,6 @@ export const WRITE = z.union(
   ],
   'expected {"Put":{"key":"...","value":"..."}} or {"Del":{"key":"..."}}',
 );
-const KEY = z
-  .string()
-  .refine(isIdempotencyKey, 'expected 1 to 255 visible ASCII characters')
-  .meta({ pattern: '^[!-~]{1,255}$' });
 
 export const READ_QUERY = z.object({ consistency: CONSISTENCY.default('linearizable') });
 
@@ -86,15 +82,13 @@ function writeRoute(app: PortApp, deps: KvDeps): void {
     tags: ['kv'],
     summary: 'Put or delete one key',
     ...needs(['write'], { byPath: true }),
-    request: { headers: z.object({ 'idempotency-key': KEY.optional() }), body: jsonBody(WRITE) },
+    request: { headers: WRITE_HEADERS.pick({ 'idempotency-key': true }), body: jsonBody(WRITE) },
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Done', { 'application/json': z.literal('OK') }) },
   });
   app.openapi(route, async (c) => {
-    return respond(
-      c,
-      await writeKey(deps, c.var, c.req.valid('json'), c.req.valid('header')['idempotency-key']),
-    );
+    const result = await writeKey(deps, c.var, c.req.valid('json'), c.req.valid('header')['idempotency-key']);
+    return respond(c, result);
   });
 }
 
@@ -120,12 +114,10 @@ function readRoute(app: PortApp, { limits, node, state }: KvDeps): void {
     if (lack !== null) return respond(c, lack);
     const problem = (await findStaleness(query, node)) ?? findWithdrawal();
     if (problem !== null) return respond(c, problem);
-    return respond(
-      c,
-      state.read((view) =>
-        jsonAnswer({ OK: view.value('data', path.value) ?? '' }, { version: view.version() }),
-      ),
+    const answer = state.read((view) =>
+      jsonAnswer({ OK: view.value('data', path.value) ?? '' }, { version: view.version() }),
     );
+    return respond(c, answer);
   });
 }
 

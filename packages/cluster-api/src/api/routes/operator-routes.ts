@@ -173,10 +173,10 @@ function copyRoutes(app: PortApp, run: RunTask): void {
       });
     const client = new AbortController();
     const unsubscribe = http.onGone(() => client.abort());
-    return respond(
-      c,
-      await run({ type: 'backup', consistency: query.consistency }, client.signal).finally(unsubscribe),
+    const result = await run({ type: 'backup', consistency: query.consistency }, client.signal).finally(
+      unsubscribe,
     );
+    return respond(c, result);
   });
 }
 
