@@ -21,7 +21,7 @@ export type ConfigOutcome =
       readonly type: 'exit';
       readonly code: number;
       readonly output: string;
-      /** Present if each setting is valid by itself. A running node still applies it: see `planReload`. */
+      /** From the settings that are valid by themselves. A running node still applies it: see `planReload`. */
       readonly trust?: Trust;
     };
 
@@ -42,16 +42,19 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   const errors = sources.flatMap((source) => source.errors);
   const warnings = [...sources.flatMap((source) => source.warnings), ...describeMissingUnits(given)];
   const parsed = SETTINGS.safeParse(rawSettings(given));
-  if (!parsed.success) {
-    errors.push(...parsed.error.issues.map(({ path, message }) => describe(String(path[0]), given, message)));
-    return refusal(errors, warnings);
+  const issues = parsed.error?.issues ?? [];
+  errors.push(...issues.map(({ path, message }) => describe(String(path[0]), given, message)));
+  for (const { path } of issues) given.delete(String(path[0]));
+  const valid = parsed.data ?? SETTINGS.parse(rawSettings(given));
+  const checked = checkTogether(valid, (name) => given.get(name)?.origin ?? 'default');
+  // Defaults in place of invalid settings would cause misleading messages.
+  if (parsed.success) {
+    warnings.push(...checked.warnings);
+    errors.push(...checked.errors);
   }
-  const checked = checkTogether(parsed.data, (name) => given.get(name)?.origin ?? 'default');
-  warnings.push(...checked.warnings);
-  if (errors.length > 0) return refusal([...errors, ...checked.errors], warnings);
   const { clusterTokens, manageTokens, tls } = checked.config;
-  if (checked.errors.length > 0)
-    return { ...refusal(checked.errors, warnings), trust: { clusterTokens, manageTokens, ca: tls.ca } };
+  if (errors.length > 0)
+    return { ...refusal(errors, warnings), trust: { clusterTokens, manageTokens, ca: tls.ca } };
   return { type: 'config', config: checked.config, warnings, isCheck: flags.check };
 }
 
