@@ -34,8 +34,8 @@ const revoke = (name: string) => ask(OWN, `DELETE /v1/credentials/${name}`);
 const values = (count: number, value: string) => Array.from({ length: count }, () => value);
 
 /** Sends a large write until its outcome is known. Returns its version. */
-function written(token: string, line: string, body: unknown) {
-  const headers = { 'Idempotency-Key': crypto.randomUUID() };
+function written(token: string, line: string, body: unknown, key = crypto.randomUUID()) {
+  const headers = { 'Idempotency-Key': key };
   return waitUntil(async () => {
     const reply = await ask(token, line, body, headers);
     expect(reply.status, reply.text).toBe(200);
@@ -174,7 +174,16 @@ describe('a credential for some paths', () => {
       expect(json(await ask(ci, 'GET /v1/history/ci?limit=1'))).toMatchObject({
         changes: [{ version, changed: null, within: [{ path: '/ci' }] }],
       });
-      await written(ci, 'POST /v1/undo', { version });
+      const key = crypto.randomUUID();
+      const undone = await written(ci, 'POST /v1/undo', { version }, key);
+      expect(await written(ci, 'POST /v1/undo', { version }, key)).toBe(undone);
+      expect(json(await ask(ci, 'GET /v1/history/ci?limit=1'))).toMatchObject({
+        changes: [{ version: undone }],
+      });
+      const other = await make('other', { read: ['/payroll'] });
+      expect(json(await ask(other, 'GET /v1/history/payroll?limit=1'))).toMatchObject({
+        changes: [{ changed: [{ path: '/payroll' }] }],
+      });
       expect(await statusOf(ci, 'GET /v1/data/ci/big/1')).toBe(200);
     },
   );

@@ -94,7 +94,7 @@ function historyRoute(
     const isLimited = findReadLack(identity, 'mapping', ROOT) !== null;
     const readable =
       lack === null ? [path] : (identity.scopes.read ?? []).filter((one) => isAtOrBelow(one, path));
-    const branches = isLimited || lack !== null ? readable : null;
+    const [branches, name] = isLimited ? [readable, identity.name] : [null, null];
     const covers: HistoryScope['covers'] = (change) =>
       scope.value.covers(change) &&
       (change.kind === 'data' ? allows(identity, 'read', change.path) : !isLimited);
@@ -102,9 +102,9 @@ function historyRoute(
     if (problem !== null) return respond(c, problem);
     const before = query.before === undefined ? null : versionOf(query.before);
     const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
-    const key = `history ${isLimited} ${JSON.stringify(branches)} ${query.tree ?? ''} ${before} ${limit} ${path}`;
+    const key = `history ${JSON.stringify([name, readable])} ${query.tree ?? ''} ${before} ${limit} ${path}`;
     return answerDocument(c, trees, key, (view) =>
-      readHistoryPage(view, { scope: { covers }, before, limit, branches }),
+      readHistoryPage(view, { scope: { covers }, before, limit, branches, name }),
     );
   });
 }

@@ -117,7 +117,7 @@ const CHANGED_SETTINGS: Problem = {
     "this version changed credentials or session settings, which can't be undone; make a new credential, or change the settings again",
 };
 
-/** An undo changes the same paths as the version did. If they are not known any more, it may change everything. */
+/** An undo changes the same paths as the version did. An unknown version may have changed everything. */
 function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
   const page = { before: version, limit: 1 };
   const entry = [...view.history(page), ...view.undoableBeforeHistory(page)].find(
@@ -125,7 +125,9 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   );
   if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
   const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS);
-  if (lack === null || entry === undefined || (entry.changes === null && !entry.isUndoable)) return lack;
+  if (lack === null || entry === undefined) return lack;
+  // This has no effect any more. But it may be the retry of an undo, which must get its first result.
+  if (entry.changes === null && !entry.isUndoable) return null;
   const mayChangeAccess = allows(identity, 'rules');
   const keptIn = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>
     view.kept().isWithin(version, kind, paths);

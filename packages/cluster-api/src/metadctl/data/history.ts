@@ -75,7 +75,7 @@ export function undoCommand(options: ProgramOptions): Command {
         const preview =
           entry === null
             ? `This credential can read no change of version ${version}.`
-            : `${headOf(entry)}\nUndoing it changes:\n${undoneBy(entry)}`;
+            : `${headOf(entry)}\nUndoing it changes${entry.partial ? ', as far as this credential can read' : ''}:\n${undoneBy(entry)}`;
         if (flags.dry_run) return show(entry, { table: () => preview, value: () => String(version) });
         if (output === 'table') print(preview);
         if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
@@ -109,7 +109,7 @@ async function findEntry(
   client: MetadManageClient,
   version: number,
   signal: AbortSignal,
-): Promise<HistoryEntry | null> {
+): Promise<(HistoryEntry & { readonly partial?: true }) | null> {
   const read = (partial: boolean) =>
     client.history('/', { before: version + 1, limit: 1, partial, signal }).catch((error: unknown) => {
       if (isForbidden(error)) return null;
@@ -123,7 +123,7 @@ async function findEntry(
       `the history has no version ${version}; metadctl history lists them. Changes of credentials and session settings can't be undone`,
       EXIT.notFound,
     );
-  if (entry.undo) return entry;
+  if (entry.undo) return whole === null ? { ...entry, partial: true } : entry;
   throw new CommandError(
     `version ${version} can't be undone: the content that it replaced is no longer kept`,
     EXIT.notFound,

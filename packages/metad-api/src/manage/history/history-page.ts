@@ -30,6 +30,8 @@ interface HistoryQuery {
    * too many changes to list is left out unless it changed one of them: the client may not know of changes elsewhere.
    */
   readonly branches: readonly string[] | null;
+  /** The credential of a limited client. Its own versions are always listed. */
+  readonly name: string | null;
 }
 
 /** A page ends with the version that makes it longer than this. */
@@ -48,7 +50,9 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   const page = new HistoryPage({ newest, scope, limit, branches });
   const meter = new StepMeter();
   for (const entry of entriesWithUndoable(view)) {
-    if (!page.add(entry)) break;
+    const isLarge = entry.changes === null && entry.version <= newest;
+    if (isLarge && meter.isFullWith(LOOK_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
+    if (!page.add(entry, isLarge && isForeign(view, entry, query))) break;
     const changes = entry.changes ?? [];
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
     if (meter.isFullWith(LOOK_LEAVES + changes.length, characters)) yield;
@@ -63,6 +67,7 @@ class HistoryPage {
   readonly #limit: number;
   readonly #branches: HistoryQuery['branches'];
   readonly #entries: HistoryEntry[] = [];
+  readonly #hidden = new Set<Version>();
   #characters = 0;
   #hasMore = false;
   /** The values that changes after the page replaced. They are the results of changes in the page. */
@@ -70,7 +75,7 @@ class HistoryPage {
   /** The first version after the page whose changes are unknown. */
   #unknownFrom = Number.POSITIVE_INFINITY;
 
-  constructor(options: Omit<HistoryQuery, 'before'> & { readonly newest: Version }) {
+  constructor(options: Omit<HistoryQuery, 'before' | 'name'> & { readonly newest: Version }) {
     this.#branches = options.branches;
     this.#newest = options.newest;
     this.#scope = options.scope;
@@ -79,7 +84,7 @@ class HistoryPage {
   }
 
   /** Returns false when the page is complete. */
-  add(entry: HistoryEntry): boolean {
+  add(entry: HistoryEntry, isHidden: boolean): boolean {
     const changes = entry.changes?.filter((change) => this.#scope.covers(change)) ?? null;
     if (entry.version > this.#newest) {
       if (changes === null) this.#unknownFrom = Math.min(this.#unknownFrom, entry.version);
@@ -87,10 +92,11 @@ class HistoryPage {
       return true;
     }
     if (changes?.length === 0) return true;
-    if (this.#entries.length >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
+    if (this.#entries.length - this.#hidden.size >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
       this.#hasMore = true;
       return false;
     }
+    if (isHidden) this.#hidden.add(entry.version);
     this.#entries.push({ ...entry, changes });
     for (const change of changes ?? []) this.#characters += charactersIn(change) + CHANGE_OVERHEAD_CHARACTERS;
     return true;
@@ -102,7 +108,7 @@ class HistoryPage {
     const changes: Document[] = [];
     for (const entry of this.#entries) {
       const document = yield* entryDocument(entry, { after, view, meter, branches: this.#branches });
-      if (document !== null) changes.push(document);
+      if (document !== null && !this.#hidden.has(entry.version)) changes.push(document);
     }
     const next = this.#hasMore ? (this.#entries.at(-1)?.version ?? null) : null;
     return record({ from: view.historyStart(), changes, next });
@@ -144,7 +150,7 @@ class AfterValues {
   }
 }
 
-/** Returns null if the version changed nothing in the end, or nothing that the client may know. */
+/** Returns null if the version changed nothing in the end. */
 function* entryDocument(
   { version, time, author, changes, isUndoable }: HistoryEntry,
   {
@@ -159,7 +165,6 @@ function* entryDocument(
     values.cutOff();
     const within = isUndoable ? changedBranches(view, version, branches) : [];
     if (meter.isFullWith(LOOK_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
-    if (branches !== null && within.length === 0) return null;
     return record({
       ...head,
       changed: null,
@@ -176,6 +181,11 @@ function* entryDocument(
     if (meter.isFullWith(LOOK_LEAVES, charactersIn(change))) yield;
   }
   return changed.length === 0 ? null : record({ ...head, changed });
+}
+
+function isForeign(view: StateView, entry: HistoryEntry, { branches, name }: HistoryQuery): boolean {
+  if (branches === null || entry.author.startsWith(`${name} (`)) return false;
+  return !entry.isUndoable || !branches.some((path) => view.kept().hasAt(entry.version, 'data', path));
 }
 
 function changedBranches(
