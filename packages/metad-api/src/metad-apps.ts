@@ -2,7 +2,7 @@ import type { RequestListener } from 'node:http';
 import type { ApiRequest, ResponseWriter } from './http/api-request.ts';
 import { Budget, type BudgetUse } from './http/budget.ts';
 import { createClientIp } from './http/ip-address.ts';
-import { createNodeListener } from './http/node-http.ts';
+import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import { createManageApp, type ManageApp } from './manage/manage-app.ts';
@@ -134,10 +134,11 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const held = () => waits.used + catchUp.count + deliveries.count;
   return {
     metadata: (request, writer) => metadata.handle(request, writer),
-    metadataListener: createNodeListener((exchange) => {
+    metadataListener(incoming, outgoing) {
+      const exchange = new NodeExchange(incoming, outgoing, claimants.ofRequest);
       exchange.dropBody();
       metadata.handle(exchange, exchange);
-    }, claimants.ofRequest),
+    },
     manage,
     claimants,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),

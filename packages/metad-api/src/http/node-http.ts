@@ -1,4 +1,4 @@
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
 import type { ApiRequest, ClaimantOf, EventSink, ResponseWriter } from './api-request.ts';
@@ -8,21 +8,10 @@ import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
 import type { BodySource } from './read-body.ts';
 import { FREE_BYTES } from './transfers.ts';
 
-/**
- * Serves an API with `node:http` directly. The Web's Request, Response and Headers would cost more than most reads, and as
- * much as a write.
- */
-export function createNodeListener(
-  handle: (exchange: NodeExchange) => void,
-  claimantOf: ClaimantOf,
-): RequestListener {
-  return (incoming, outgoing) => handle(new NodeExchange(incoming, outgoing, claimantOf));
-}
-
 /** A client that reads nothing of a large answer for this time is disconnected, as the answer takes memory. */
 export const MAX_PAUSE_MS = 60_000;
 
-/** A request of `node:http` and its response. */
+/** A request of `node:http` and its response. The Web's Request and Response would cost more than most reads. */
 export class NodeExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;

@@ -12,12 +12,7 @@ const PREFIX = '/v1/cluster';
  */
 export function clusterRoutes(app: PortApp, run: RunTask): void {
   statusRoute(app, `${PREFIX}/status`, run);
-  membersRoute(app, run);
-  app.route(PREFIX, operatorRoutes(run));
-}
-
-/** Only operators need this: a program that watches the cluster asks each node for itself. */
-function membersRoute(app: PortApp, run: RunTask): void {
+  // Only operators need this: a program that watches the cluster asks each node for itself.
   const route = createRoute({
     method: 'get',
     path: `${PREFIX}/members`,
@@ -32,4 +27,5 @@ function membersRoute(app: PortApp, run: RunTask): void {
     },
   });
   app.openapi(route, async (c) => respond(c, await run({ type: 'members' })));
+  app.route(PREFIX, operatorRoutes(run));
 }
