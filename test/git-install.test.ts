@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 
 // Preconditions of an installation from a Git URL. system/packages.test.ts does the installation.
 
@@ -15,4 +16,13 @@ test('package.json has no dependencies: they belong in pnpm-workspace.yaml', () 
 test.each(['metad', 'metadctl'])('package.json offers the command %s', (name) => {
   const help = execFileSync(join(ROOT, manifest.bin[name]), ['--help'], { encoding: 'utf8' });
   expect(help).toContain(`Usage: ${name} `);
+});
+
+test('the program can be packaged, with a notice for each bundled library', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'metad-staged-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const stage = "await (await import('./release/program.mjs')).stageProgram(process.argv[1])";
+  execFileSync(process.execPath, ['--input-type=module', '--eval', stage, dir], { cwd: ROOT });
+  const notices = readFileSync(join(dir, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
+  expect(notices).toMatch(/^@hono\/zod-openapi \S+ \(MIT\)\n\n## Authors/m);
 });
