@@ -217,6 +217,9 @@ importers:
       lru-cache:
         specifier: 'catalog:'
         version: 11.6.6
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -224,9 +227,6 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.5
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
 
   packages/raft-core: {}
 

@@ -20,6 +20,8 @@ export interface Question {
   readonly host: string | null;
   readonly path: string;
   readonly form: Form;
+  /** Whether the answer becomes an event of a stream. It is JSON then, even for a boot file. */
+  readonly isEvent?: boolean;
 }
 
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
