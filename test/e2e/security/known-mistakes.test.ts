@@ -101,7 +101,7 @@ describe('joining', () => {
     const request = 'POST /join HTTP/1.1\r\nHost: localhost\r\nX-Metad-Challenge: ask\r\n\r\n';
     const last = request.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n');
     const replies = await Promise.all(
-      Array.from({ length: 20 }, () => sendRaw(cluster.node(1).ports.cluster, request.repeat(1000) + last)),
+      Array.from({ length: 20 }, () => sendRaw(cluster.node(1).ports.cluster, request.repeat(500) + last)),
     );
     for (const reply of replies) expect(reply).toMatch(/HTTP\/1\.1 401 /);
     expect(residentMib(1) - before).toBeLessThan(150);

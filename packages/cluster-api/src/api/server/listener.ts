@@ -120,9 +120,12 @@ function requestListener(
       return;
     }
     connections.pipelined.add(request.socket);
-    response.once('socket', (socket) => {
-      connections.pipelined.remove(socket);
-      runInScope(begin, request, response);
-    });
+    // One in each turn of the event loop. Otherwise no other connection is served until all of them are answered.
+    response.once('socket', (socket) =>
+      setImmediate(() => {
+        connections.pipelined.remove(socket);
+        if (!socket.destroyed) runInScope(begin, request, response);
+      }),
+    );
   };
 }
