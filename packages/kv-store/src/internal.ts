@@ -5,5 +5,8 @@
  * @module
  */
 
-export { KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
+export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
+export type { ConditionKind } from './commands/command.ts';
+export { HOSTS_LEVEL, KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
+export * from './commands/registry.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';

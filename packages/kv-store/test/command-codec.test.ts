@@ -113,7 +113,7 @@ test.each([
   ['a key with a space', withWriteBody(packr.pack(['', 'a b', [], []]))],
   ['a key that is too long', withWriteBody(packr.pack(['', 'k'.repeat(256), [], []]))],
   ['an unknown precondition', withWriteBody(packr.pack(['', '', [[5, 0, '/a']], []]))],
-  ['a precondition without its tree', withWriteBody(packr.pack(['', '', [[2, 2, '/a']], []]))],
+  ['a precondition without its tree', withWriteBody(packr.pack(['', '', [[2, 9, '/a']], []]))],
   ['a precondition with a field too many', withWriteBody(packr.pack(['', '', [[2, 0, '/a', 'x']], []]))],
   ['a version that is a number', withWriteBody(packr.pack(['', '', [[1, 0, '/a', 1]], []]))],
   ['a version with a leading zero', withWriteBody(packr.pack(['', '', [[1, 0, '/a', '01']], []]))],

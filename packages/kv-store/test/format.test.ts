@@ -2,7 +2,13 @@ import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { STATE_FORMAT } from '../src/apply/state-schema.ts';
 import type { Command, WriteCommand } from '../src/commands/command.ts';
-import { BARE_FORMAT, COMMAND_FORMAT, encodeCommand } from '../src/commands/command-codec.ts';
+import {
+  BARE_FORMAT,
+  COMMAND_FORMAT,
+  decodeCommand,
+  encodeCommand,
+  HOSTS_FORMAT,
+} from '../src/commands/command-codec.ts';
 import { version } from '../src/commands/version.ts';
 import { encodeEntry } from '../src/log/entry-codec.ts';
 import { LOG_FORMAT } from '../src/log/log-schema.ts';
@@ -57,6 +63,45 @@ const write: WriteCommand = {
   operations: commands.filter((command) => command.type !== 'write' && command.type !== 'setFeatureLevel'),
 };
 
+const grant = { mapping: [['/config', '["/a","/b"]']], rules: [{ path: '/a', mode: 1 }] } as const;
+const hostsWrite: WriteCommand = {
+  ...write,
+  preconditions: (['rules', 'host', 'range', 'network'] as const).map((tree) => ({
+    type: 'absent',
+    tree,
+    path: '/a',
+  })),
+  operations: [
+    {
+      type: 'putHost',
+      name: 'a',
+      creates: true,
+      takesOver: false,
+      addresses: ['10.0.0.1@red'],
+      networks: ['blue'],
+      ...grant,
+      files: [['user-data', 'AP8=']],
+      instanceId: 'i-1',
+      tenant: 't',
+      session: 'required',
+    },
+    { type: 'putHost', name: 'a', creates: false, takesOver: true, rules: null, session: null },
+    { type: 'bindAddress', name: 'a', address: '::1', takesOver: false, addsNetwork: true },
+    { type: 'releaseAddress', name: 'a', address: '::1' },
+    { type: 'deleteHost', name: 'a' },
+    { type: 'setRange', name: '10.0.0.0/8', grant },
+    { type: 'setRange', name: '10.0.0.0/8', grant: null },
+    { type: 'setNetwork', name: 'red', value: '{}' },
+    { type: 'initSettings', settings: [['a', 'b']] },
+  ],
+};
+
+test('commands on hosts are read as they were written', () => {
+  expect(decodeCommand(encodeCommand(hostsWrite))).toEqual(hostsWrite);
+});
+
+const stateAdditions = Object.values(STATE_FORMAT.additions);
+
 const entries = [
   entry(1, { type: 'membership', membership: membershipOf(3, 1) }, 1),
   entry(2, { type: 'blank' }, 2),
@@ -74,7 +119,7 @@ const history: Record<
 > = {
   command: { 1: '986a1fba571d3b87' },
   'level command': { 1: '5b2cd3041f6d21e0' },
-  write: { 2: '0528b7433697909f', 3: '8a34d0999557eb40' },
+  write: { 2: '0528b7433697909f', 3: '8a34d0999557eb40', 4: 'b45f162803f22da7' },
   log: { 1: '944a51ab69c55ef3', 2: '538bb6a89b192498' },
   state: {
     1: 'ea8b20fdbf80b54a',
@@ -82,7 +127,7 @@ const history: Record<
     3: '96763dad9c822aa0',
   },
   snapshot: { 1: '45000eb86792d628' },
-  additions: { 0: '74b5abef5820d65b' },
+  additions: { 0: '74b5abef5820d65b', 1: 'df0cf2f4331c5752' },
 };
 
 test.each([
@@ -98,11 +143,9 @@ test.each([
   ['state', STATE_FORMAT.version, [tablesOf(STATE_FORMAT.ddl), STATE_FORMAT.applicationId]],
   ['snapshot', SNAPSHOT_FORMAT, [tablesOf(CREATE_MANIFEST)]],
   // To change one, add another.
-  [
-    'additions',
-    0,
-    [LOG_FORMAT, STATE_FORMAT].flatMap(({ additions }) => Object.values(additions).map(tablesOf)),
-  ],
+  ['additions', 0, [...Object.values(LOG_FORMAT.additions), ...stateAdditions.slice(0, 2)].map(tablesOf)],
+  ['additions', 1, stateAdditions.slice(2).map(tablesOf)],
+  ['write', HOSTS_FORMAT, [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');
   expect(hash.slice(0, 16)).toBe(history[name][version]);

@@ -72,6 +72,7 @@ export class NaiveWrites {
 
   #holds(condition: Precondition): boolean {
     const { tree, path } = condition;
+    if (tree !== 'data' && tree !== 'mapping') throw new Error('the model has conditions on trees only');
     const values = this.state.trees[tree];
     const hasValue = [...values.keys()].some((at) => isAtOrBelow(at, path));
     const isThere = hasValue || path === ROOT;

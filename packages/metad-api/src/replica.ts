@@ -1,4 +1,5 @@
 import type { AppliedBatch, Obstacle, StateSource, Version, WriteCommand } from '@metad/kv-store';
+import type { HostConflict } from '@metad/kv-store/internal';
 import type { Problem } from './http/problem.ts';
 
 /**
@@ -35,6 +36,8 @@ export type ProposeOutcome =
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different write has used the idempotency key. `version` is that of the state. */
   | { readonly type: 'keyReused'; readonly version: Version }
+  /** Not applied. `version` is that of the state. */
+  | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
   /** Not undone. `version` is that of the state. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle }
   /** Not applied, and never will be. The write can safely be sent again. */

@@ -1,5 +1,5 @@
 import type { LogId } from '@metad/raft-core';
-import { segmentsOf } from '../commands/path.ts';
+import { clientAt } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
 /**
@@ -12,6 +12,10 @@ export type Change =
   | { readonly type: 'mapping'; readonly version: Version; readonly hosts: readonly string[] }
   /** The client addresses whose rules changed. */
   | { readonly type: 'rules'; readonly version: Version; readonly hosts: readonly string[] }
+  /** The clients that got or lost a host, or whose host, its boot files or its session mode changed. */
+  | { readonly type: 'owner'; readonly version: Version; readonly hosts: readonly string[] }
+  /** The names of the networks whose settings or ranges changed. */
+  | { readonly type: 'network'; readonly version: Version; readonly hosts: readonly string[] }
   /** Anything may have changed: a snapshot was installed, or there are too many names. */
   | { readonly type: 'reset'; readonly version: Version };
 
@@ -46,25 +50,29 @@ export interface ChangedRows {
   readonly rules: readonly string[] | null;
   /** Whether settings changed, which concern no reader of the trees. */
   readonly hasNewSettings?: boolean;
+  /** Null or absent if no record changed. */
+  readonly records?: { readonly clients: readonly string[]; readonly networks: readonly string[] } | null;
 }
 
 /** One change for each kind of rows. Its list of names is empty if only hidden values or settings changed. */
 export function changesOf(
-  { data, mapping, rules, hasNewSettings = false }: ChangedRows,
+  { data, mapping, rules, hasNewSettings = false, records }: ChangedRows,
   next: Version,
 ): Change[] {
   if (data === 'many' || mapping === 'many') return [{ type: 'reset', version: next }];
   const changes: Change[] = [];
   if (data !== null) changes.push({ type: 'data', version: next, ...data });
-  else if (hasNewSettings) changes.push({ type: 'data', version: next, paths: [], appeared: 0 });
+  if (hasNewSettings) changes.push({ type: 'data', version: next, paths: [], appeared: 0 });
   if (mapping !== null) changes.push({ type: 'mapping', version: next, hosts: hostsOf(mapping) });
   if (rules !== null) changes.push({ type: 'rules', version: next, hosts: rules });
+  if (records) changes.push({ type: 'owner', version: next, hosts: records.clients });
+  if (records?.networks.length) changes.push({ type: 'network', version: next, hosts: records.networks });
   return changes;
 }
 
 /** The first segment of each path, without duplicates. */
-function hostsOf({ paths }: ChangedLeaves): string[] {
-  return [...new Set(paths.map((path) => segmentsOf(path)[0] ?? ''))];
+export function hostsOf({ paths }: ChangedLeaves): string[] {
+  return [...new Set(paths.map(clientAt))];
 }
 
 /** Combines two changes of the same tree. */

@@ -10,15 +10,21 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '../commands/command.ts';
-import { UNDO_LEVEL } from '../commands/feature-level.ts';
-import { version } from '../commands/version.ts';
-import { type ChangedRows, changesOf, joinChanges } from './change.ts';
+import { HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
+import { type HostConflict, isRegistryCommand } from '../commands/registry.ts';
+import { type Version, version } from '../commands/version.ts';
+import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
+import { ClientRows, clearsNetwork } from './client-rows.ts';
 import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history-table.ts';
+import { HostEdits } from './host-edits.ts';
+import { HostPlan } from './host-plan.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './kept-values.ts';
 import { LARGE_LIMITS, type LargeLimits } from './large-edits.ts';
 import type { Effect, Position } from './position.ts';
 import { Preconditions } from './preconditions.ts';
 import { HISTORY_ONLY, PriorValues } from './prior-values.ts';
+import { RecordEdits } from './record-edits.ts';
+import { RegistryUndo } from './registry-undo.ts';
 import { REQUEST_LIMITS, type RequestLimits, RequestTable } from './request-table.ts';
 import { type RuleCommand, RuleTable } from './rule-table.ts';
 import { type SettingsCommand, SettingsTable } from './settings-table.ts';
@@ -41,6 +47,9 @@ export const STATE_LIMITS: StateLimits = {
   large: LARGE_LIMITS,
 };
 
+/** A host with its indexes. One key of a mapping can make one. */
+const ROWS_PER_HOST = 5;
+
 interface ContentChange extends ChangedRows {
   /** Whether restored rows have kept their old versions. */
   readonly hasOldVersions?: boolean;
@@ -60,6 +69,9 @@ export class CommandApplier {
   readonly #undo: Undo;
   readonly #conflicts: UndoConflicts;
   readonly #preconditions: Preconditions;
+  readonly #records: RecordEdits;
+  readonly #clients: ClientRows;
+  readonly #registryUndo: RegistryUndo;
   readonly #limits: StateLimits;
 
   constructor(db: Database.Database, limits: StateLimits) {
@@ -72,7 +84,10 @@ export class CommandApplier {
     this.#requests = new RequestTable(db, limits.requests);
     this.#kept = new KeptValues(db, limits.kept);
     this.#undo = new Undo(db, large);
-    this.#conflicts = new UndoConflicts(db);
+    this.#records = new RecordEdits(db);
+    this.#clients = new ClientRows(db);
+    this.#registryUndo = new RegistryUndo(db, this.#clients);
+    this.#conflicts = new UndoConflicts(db, this.#registryUndo);
     this.#preconditions = new Preconditions(db);
   }
 
@@ -83,13 +98,30 @@ export class CommandApplier {
 
   /** Whether applying the command could block the thread for too long. */
   isLarge(command: Command): boolean {
+    const { rows } = this.#limits.large;
+    if (command.type === 'setFeatureLevel') return this.#clients.exceed(rows / ROWS_PER_HOST);
     if (command.type !== 'write') return false;
     const { operations } = command;
     if (isUndo(operations)) return true;
-    if (operations.reduce((sum, one) => sum + namesIn(one), 0) > this.#limits.large.rows) return true;
+    if (operations.reduce((sum, one) => sum + this.#rowsOf(one), 0) > rows) return true;
     if (!clearsAny(operations)) return false;
     const { data, mapping } = byKind(operations);
+    if (mapping.some(clearsNetwork) && this.#clients.exceed(rows / ROWS_PER_HOST)) return true;
     return this.#trees.data.isLarge(data) || this.#trees.mapping.isLarge(mapping);
+  }
+
+  /** An estimate of the rows that an operation writes. */
+  #rowsOf(operation: ContentCommand): number {
+    if (operation.type === 'initSettings' || !isRegistryCommand(operation))
+      return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? ROWS_PER_HOST : 1);
+    const present = this.#records.stored.host(operation.name)?.addresses ?? [];
+    const given = operation.type === 'putHost' ? operation : undefined;
+    const grants = [given, present[0] === undefined ? undefined : this.#clients.grant(present[0])];
+    const each = grants.reduce(
+      (sum, grant) => sum + (grant?.mapping?.length ?? 0) + (grant?.rules?.length ?? 0),
+      1,
+    );
+    return ROWS_PER_HOST + each * (present.length + (given?.addresses?.length ?? 1));
   }
 
   /** Whether a request with this key was applied, so that a write proposed at `now` would not be applied again. */
@@ -112,7 +144,31 @@ export class CommandApplier {
     const featureLevel = Math.max(level, before.featureLevel);
     // Release 0.1.0 has not recorded which versions set the rules, so they count as set by the newest one.
     if (before.featureLevel < UNDO_LEVEL && featureLevel >= UNDO_LEVEL) this.#rules.touchAll(before.version);
-    return { ...withoutChange({ type: 'applied', version: before.version }), moves: { featureLevel } };
+    const hasHosts =
+      before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#findHosts(before);
+    const changes = hasHosts ? [{ type: 'reset', version: before.version } as const] : [];
+    return { result: { type: 'applied', version: before.version }, changes, moves: { featureLevel } };
+  }
+
+  /** Makes hosts of the mappings of earlier releases. Returns whether there are any. */
+  #findHosts(before: Position): boolean {
+    const hosts = this.#editHosts(before.version, before.time, before);
+    const all = this.#clients.all();
+    const { rows } = this.#limits.large;
+    let hasAny = false;
+    for (let at = 0; at < all.length; at += rows) {
+      const clients = all.slice(at, at + rows);
+      hosts.follow(clients);
+      hasAny = hosts.finish(clients, { version: before.version, prior: null }) !== null || hasAny;
+    }
+    return hasAny;
+  }
+
+  #editHosts(next: Version, time: number, { digest }: Position): HostEdits {
+    return new HostEdits(this.#records, this.#clients, {
+      version: next,
+      seed: `${digest.toString('hex')} ${time}`,
+    });
   }
 
   #write(write: WriteCommand, before: Position): Effect {
@@ -143,21 +199,47 @@ export class CommandApplier {
 
   #carryOut(write: WriteCommand, time: number, before: Position): Effect {
     const { operations } = write;
+    const isData = operations.every((one) => 'tree' in one && one.tree === 'data');
+    const hosts =
+      isData || before.featureLevel < HOSTS_LEVEL
+        ? null
+        : this.#editHosts(version(before.version + 1), time, before);
+    const record = (change: (recording: Recording) => ContentChange): Effect =>
+      this.#record(write, { time, before }, (recording) => {
+        const changed = change(recording);
+        return hosts === null ? changed : this.#withRecords(changed, hosts, recording);
+      });
+    const refused = (why: Obstacle | HostConflict): Effect => {
+      const result =
+        'cause' in why
+          ? ({ type: 'hostConflict', conflict: why } as const)
+          : ({ type: 'undoRefused', obstacle: why } as const);
+      return { ...withoutChange({ ...result, version: before.version }), moves: { time } };
+    };
     if (!isUndo(operations)) {
-      return this.#record(write, { time, before }, (recording) => this.#execute(operations, recording));
+      const plan = hosts === null ? operations : new HostPlan(hosts, this.#settings).expand(operations);
+      return 'cause' in plan
+        ? refused(plan)
+        : record((recording) => this.#execute(plan, recording, hosts !== null));
     }
     const [undo] = operations;
-    const refused = (obstacle: Obstacle): Effect => {
-      const result = { type: 'undoRefused', version: before.version, obstacle } as const;
-      return { ...withoutChange(result), moves: { time } };
-    };
     const effect = this.#undo.withKept(undo.version, () => {
       const verdict = this.#conflicts.judge(undo, before.versionFloor);
-      return verdict.type === 'clear'
-        ? this.#record(write, { time, before }, (recording) => this.#restore(undo, verdict, recording))
-        : refused(verdict);
+      if ('cause' in verdict || verdict.type !== 'clear') return refused(verdict);
+      return record((recording) => this.#restore(undo, verdict, hosts, recording));
     });
     return effect ?? refused({ type: 'notKept' });
+  }
+
+  /** Writes the records, after the mappings and rules. */
+  #withRecords(changed: ContentChange, hosts: HostEdits, recording: Recording): ContentChange {
+    const { mapping, rules } = changed;
+    const clients =
+      mapping === 'many'
+        ? this.#clients.all()
+        : [...new Set([...(mapping ? hostsOf(mapping) : []), ...(rules ?? [])])];
+    hosts.follow(clients);
+    return { ...changed, records: hosts.finish(clients, recording) };
   }
 
   /** Runs `change` and makes a version of it, unless it changes nothing. */
@@ -200,18 +282,30 @@ export class CommandApplier {
     };
   }
 
-  #execute(operations: readonly ContentCommand[], recording: Recording): ContentChange {
+  #execute(operations: readonly ContentCommand[], recording: Recording, hasNetworks = false): ContentChange {
     const { data, mapping, rules, settings } = byKind(operations);
     const hasNewSettings = this.#settings.apply(settings);
     return {
       data: data.length === 0 ? null : this.#trees.data.apply(data, recording),
-      mapping: mapping.length === 0 ? null : this.#trees.mapping.apply(mapping, recording),
+      mapping:
+        mapping.length === 0
+          ? null
+          : this.#trees.mapping.apply(
+              hasNetworks ? this.#clients.withinNetworks(mapping) : mapping,
+              recording,
+            ),
       rules: rules.length === 0 ? null : this.#rules.apply(rules, recording),
       hasNewSettings,
     };
   }
 
-  #restore({ version: undone }: UndoCommand, areas: UndoAreas, recording: Recording): ContentChange {
+  #restore(
+    { version: undone }: UndoCommand,
+    areas: UndoAreas,
+    hosts: HostEdits | null,
+    recording: Recording,
+  ): ContentChange {
+    const cleared = byKind(hosts === null ? [] : this.#registryUndo.restore(undone, hosts));
     let hasOldVersions = false;
     const restoreTree = (name: TreeName) => {
       const [tree, area] = [this.#trees[name], areas[name]];
@@ -220,12 +314,12 @@ export class CommandApplier {
       for (const commands of this.#undo.treeCommands(undone, name)) {
         change = joinChanges(change, tree.apply(commands, recording));
       }
-      return change;
+      return cleared[name].length === 0 ? change : joinChanges(change, tree.apply(cleared[name], recording));
     };
     const [data, mapping] = [restoreTree('data'), restoreTree('mapping')];
     // The tree has its rows back, so this version can't be undone a second time.
     if (hasOldVersions) this.#kept.expire(undone);
-    const rules = this.#rules.apply(this.#undo.ruleCommands(undone), recording);
+    const rules = this.#rules.apply([...cleared.rules, ...this.#undo.ruleCommands(undone)], recording);
     return { data, mapping, rules, hasOldVersions };
   }
 }
@@ -239,7 +333,9 @@ function namesIn(operation: ContentCommand): number {
   if ('leaves' in operation) return operation.leaves.length;
   if ('paths' in operation) return operation.paths.length;
   if ('hosts' in operation) return operation.hosts.length;
-  return 'rules' in operation ? operation.rules.reduce((sum, [, rules]) => sum + 1 + rules.length, 0) : 0;
+  return operation.type === 'setRules'
+    ? operation.rules.reduce((sum, [, rules]) => sum + 1 + rules.length, 0)
+    : 0;
 }
 
 /** Operations of different kinds change different rows, so only the order within a kind matters. */
@@ -253,7 +349,7 @@ function byKind(operations: readonly ContentCommand[]) {
   for (const operation of operations) {
     if (operation.type === 'setRules' || operation.type === 'deleteRules') found.rules.push(operation);
     else if (operation.type === 'setSettings') found.settings.push(operation);
-    else found[operation.tree].push(operation);
+    else if ('tree' in operation) found[operation.tree].push(operation);
   }
   return found;
 }

@@ -1,10 +1,11 @@
 import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import type { Precondition, TreeName } from '../commands/command.ts';
+import type { ConditionKind, Precondition, TreeName } from '../commands/command.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { Version } from '../commands/version.ts';
 import type { Position } from './position.ts';
 import { decodeNames } from './prior-values.ts';
+import { RegistryView } from './registry-view.ts';
 
 /** Maximum number of versions to search for changes below a path. The search delays all writes. */
 export const MAX_LOOK_BACK_VERSIONS = 10_000;
@@ -13,7 +14,7 @@ export const MAX_LOOK_BACK_VERSIONS = 10_000;
 interface Pending {
   /** Index in the write's preconditions. */
   readonly index: number;
-  readonly tree: TreeName;
+  readonly tree: ConditionKind;
   readonly path: string;
   readonly version: Version;
 }
@@ -22,8 +23,12 @@ interface Pending {
 export class Preconditions {
   readonly #trees: { readonly [tree in TreeName]: ReturnType<typeof prepareTree> };
   readonly #changesAfter: Database.Statement<[version: number], [version: number, changes: string | null]>;
+  readonly #registry: RegistryView;
+  readonly #rulesVersion: Database.Statement<[host: string], number>;
 
   constructor(db: Database.Database) {
+    this.#registry = new RegistryView(db);
+    this.#rulesVersion = db.prepare<[string], number>('SELECT version FROM rules WHERE host = ?').pluck();
     this.#trees = { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') };
     this.#changesAfter = db
       .prepare<[number], [number, string | null]>('SELECT version, changes FROM history WHERE version > ?')
@@ -44,6 +49,7 @@ export class Preconditions {
 
   #judge(condition: Precondition, position: Position): 'holds' | 'fails' | 'askHistory' {
     const { tree, path } = condition;
+    if (tree !== 'data' && tree !== 'mapping') return this.#judgeNamed(tree, condition, position);
     switch (condition.type) {
       case 'absent':
         return verdictOf(!this.#hasValue(tree, path));
@@ -52,22 +58,32 @@ export class Preconditions {
       case 'equals':
         return verdictOf(this.#trees[tree].equals.get(condition.value, path) === 1);
       case 'unchangedSince':
-        return this.#judgeUnchanged(condition, position);
+        return this.#judgeUnchanged(tree, condition, position);
       default:
         return unreachable(condition);
     }
   }
 
+  /** Rules and records have one row each. */
+  #judgeNamed(kind: Exclude<ConditionKind, TreeName>, condition: Precondition, position: Position) {
+    const name = condition.path.slice(1);
+    const changed = kind === 'rules' ? this.#rulesVersion.get(name) : this.#registry.row(kind, name)?.touched;
+    if (condition.type !== 'unchangedSince')
+      return verdictOf((changed === undefined) === (condition.type === 'absent'));
+    if (condition.version > position.version) return 'fails';
+    if (changed !== undefined)
+      return verdictOf(Math.max(changed, position.versionFloor) <= condition.version);
+    return kind === 'rules' ? lookBack(condition.version, position) : 'fails';
+  }
+
   /** The row of a leaf has the version of its last change. For a branch, the history must be searched. */
-  #judgeUnchanged({ tree, path, version }: Omit<Pending, 'index'>, position: Position) {
+  #judgeUnchanged(tree: TreeName, { path, version }: Omit<Pending, 'index'>, position: Position) {
     // No client can have seen this version. If it held, later changes up to that version would count as seen.
     if (version > position.version) return 'fails';
     const row = this.#trees[tree].row.get(path);
     if (row?.hidden === 0) return verdictOf(Math.max(row.version, position.versionFloor) <= version);
     if (row === undefined && !this.#exists(tree, path)) return 'fails';
-    if (version === position.version) return 'holds';
-    const isKept = version >= position.historyStart && position.version - version <= MAX_LOOK_BACK_VERSIONS;
-    return isKept ? 'askHistory' : 'fails';
+    return lookBack(version, position);
   }
 
   /** As for reads, the root always exists. */
@@ -95,7 +111,8 @@ export class Preconditions {
       if (changes === null) fail(pending, changed);
       else {
         for (const [kind, name] of decodeNames(changes)) {
-          if (kind === 'rules') continue;
+          if (kind === 'rules') fail(byPath.get(`rules:/${name}`) ?? [], changed);
+          if (kind !== 'data' && kind !== 'mapping') continue;
           for (let at: string | null = name; at !== null; at = parentOf(at)) {
             const found = byPath.get(`${kind}:${at}`);
             if (found !== undefined) fail(found, changed);
@@ -105,6 +122,12 @@ export class Preconditions {
     }
     return first === Number.POSITIVE_INFINITY ? null : first;
   }
+}
+
+function lookBack(version: Version, position: Position): 'holds' | 'fails' | 'askHistory' {
+  if (version === position.version) return 'holds';
+  const isKept = version >= position.historyStart && position.version - version <= MAX_LOOK_BACK_VERSIONS;
+  return isKept ? 'askHistory' : 'fails';
 }
 
 function groupByPath(pending: readonly Pending[]): Map<string, Pending[]> {

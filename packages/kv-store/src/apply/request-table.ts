@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type Database from 'better-sqlite3';
-import type { WriteCommand } from '../commands/command.ts';
+import { isUndo, type WriteCommand } from '../commands/command.ts';
 import { contentOf } from '../commands/command-codec.ts';
 import { type Version, version } from '../commands/version.ts';
 
@@ -88,8 +88,11 @@ function bytesOf(keyBytes: number): number {
 
 /** Equal for writes that ask for the same, whoever sends them and when. */
 function digestOf(write: WriteCommand): Buffer {
+  const operations = isUndo(write.operations)
+    ? write.operations
+    : write.operations.filter(({ type }) => type !== 'initSettings');
   return createHash('sha256')
-    .update(JSON.stringify(contentOf(write)))
+    .update(JSON.stringify(contentOf({ ...write, operations })))
     .digest();
 }
 

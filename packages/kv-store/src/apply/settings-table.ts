@@ -15,11 +15,16 @@ export class SettingsTable {
     this.#remove = db.prepare('DELETE FROM settings WHERE name = ?');
   }
 
+  /** Empty if it is not set. */
+  get(name: string): string {
+    return this.#get.get(name) ?? '';
+  }
+
   /** Applies commands in order. Returns whether any setting changed. */
   apply(commands: readonly SettingsCommand[]): boolean {
     let hasChanged = false;
     for (const [name, value] of commands.flatMap(({ settings }) => settings)) {
-      if ((this.#get.get(name) ?? '') === value) continue;
+      if (this.get(name) === value) continue;
       if (value === '') this.#remove.run(name);
       else this.#set.run(name, value);
       hasChanged = true;

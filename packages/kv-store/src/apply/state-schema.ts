@@ -49,7 +49,7 @@ const UNDO_TABLES = `
 
     CREATE TABLE kept (
       version INTEGER NOT NULL, -- the version that replaced the value
-      kind    TEXT NOT NULL,    -- data, mapping or rules
+      kind    TEXT NOT NULL,    -- data, mapping, rules, or the kind of a record
       name    TEXT NOT NULL,    -- path or host
       removed INTEGER NOT NULL CHECK (removed IN (0, 1)), -- 1: the version removed it, 0: the version set it
       before  TEXT,             -- value or rules before; NULL: there was none
@@ -63,6 +63,18 @@ const SETTINGS_TABLE = `
       name  TEXT PRIMARY KEY,
       value TEXT NOT NULL
     ) STRICT, WITHOUT ROWID;
+`;
+
+/** Hosts, ranges, networks and their indexes; see RegistryView. Empty below `HOSTS_LEVEL`. */
+const REGISTRY_TABLE = `
+  CREATE TABLE registry (
+    kind    TEXT NOT NULL,
+    name    TEXT NOT NULL,
+    version INTEGER NOT NULL,
+    touched INTEGER NOT NULL,
+    value   TEXT NOT NULL,
+    PRIMARY KEY (kind, name)
+  ) STRICT; -- with row ids, so that a look-up never compares rows that hold large files
 `;
 
 /**
@@ -117,7 +129,7 @@ export const STATE_FORMAT: FileFormat = {
       ${HISTORY_TABLES}
     `,
   },
-  additions: { undo: UNDO_TABLES, settings: SETTINGS_TABLE },
+  additions: { undo: UNDO_TABLES, settings: SETTINGS_TABLE, registry: REGISTRY_TABLE },
 };
 
 /**

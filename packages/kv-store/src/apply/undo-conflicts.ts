@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import type { ChangeKind, Obstacle, TreeName, UndoCommand } from '../commands/command.ts';
+import type { AccessRule, ChangeKind, Obstacle, TreeName, UndoCommand } from '../commands/command.ts';
 import {
   canonicalPath,
   isAtOrBelow,
@@ -9,8 +9,10 @@ import {
   rangeBelow,
   segmentsOf,
 } from '../commands/path.ts';
+import { type Grant, type HostConflict, targetsOf } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 import { asideTables } from './large-edits.ts';
+import type { RegistryUndo } from './registry-undo.ts';
 import { decodeRules } from './rule-table.ts';
 
 /** There is no obstacle. Has the path in each tree that includes all changes of the version; null if there are none. */
@@ -28,13 +30,17 @@ export class UndoConflicts {
   readonly #db: Database.Database;
   readonly #statements: ReturnType<typeof prepareStatements>;
 
-  constructor(db: Database.Database) {
+  readonly #registry: RegistryUndo;
+
+  constructor(db: Database.Database, registry: RegistryUndo) {
+    this.#registry = registry;
     this.#db = db;
     this.#statements = prepareStatements(db);
   }
 
   /** Returns the first obstacle that the command does not override. `versionFloor` is that of the position. */
-  judge({ version, overwrites, exposes }: UndoCommand, versionFloor: Version): Obstacle | UndoAreas {
+  judge(undo: UndoCommand, versionFloor: Version): HostConflict | Obstacle | UndoAreas {
+    const { version, overwrites, exposes } = undo;
     const others = asideTables(this.#db, version).map(
       ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
     );
@@ -42,6 +48,8 @@ export class UndoConflicts {
     this.#db.exec(`CREATE TEMP VIEW kept AS
       SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
     try {
+      const refusal = this.#registry.judge(undo);
+      if (refusal !== null) return refusal;
       const undone = { version, floor: versionFloor };
       const changed = overwrites ? null : this.#findLaterChange(undone);
       if (changed !== null) return { type: 'overwrites', ...changed };
@@ -131,19 +139,25 @@ export class UndoConflicts {
   }
 
   #findExposed(version: Version): string | null {
-    const { rulesSince, rulesOf, freedSince, targets } = this.#statements;
+    const { rulesSince, rulesOf, freedSince, targets, rangesSince } = this.#statements;
     const restores = (path: string) =>
       this.#statements.hasValue.get(version, 'data', path) !== undefined ||
       this.#restoresBelow(version, 'data', path);
+    const shows = (target: string) => targetsOf(target).some((layer) => restores(canonicalPath(layer)));
+    const allows = ({ path, mode }: AccessRule) => mode === 1 && restores(fixedPart(path));
+    for (const [range, text] of rangesSince.iterate(version)) {
+      const { mapping, rules }: Grant = JSON.parse(text);
+      if (rules?.some(allows) ?? mapping.some(([, target]) => shows(target))) return range;
+    }
     for (const [host, rules] of rulesSince.iterate(version)) {
-      if (decodeRules(rules).some(({ path, mode }) => mode === 1 && restores(fixedPart(path)))) return host;
+      if (decodeRules(rules).some(allows)) return host;
     }
     // A host without rules may read the targets of its mapping.
     const freed = new Set(freedSince.all({ version }));
     for (const [path, target, setBy] of targets.iterate()) {
       const [host = ''] = segmentsOf(path);
       const isNew = setBy > version || freed.has(host);
-      if (isNew && rulesOf.get(host) === undefined && restores(canonicalPath(target))) return host;
+      if (isNew && rulesOf.get(host) === undefined && shows(target)) return host;
     }
     return null;
   }
@@ -196,6 +210,11 @@ function prepareStatements(db: Database.Database) {
     rulesSince: db
       .prepare<[version: number], [host: string, rules: string]>(
         'SELECT host, rules FROM rules WHERE version > ? ORDER BY host',
+      )
+      .raw(),
+    rangesSince: db
+      .prepare<[version: number], [range: string, grant: string]>(
+        "SELECT name, value FROM registry WHERE kind = 'range' AND version > ? ORDER BY name",
       )
       .raw(),
     rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),

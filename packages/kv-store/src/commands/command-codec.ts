@@ -1,12 +1,10 @@
 import { unreachable } from '@metad/raft-core';
 import {
-  type AccessMode,
-  type AccessRule,
   type Command,
+  type ConditionKind,
   type ContentCommand,
   type FeatureLevelCommand,
   isUndo,
-  type Leaf,
   MAX_AUTHOR_BYTES,
   MAX_KEY_BYTES,
   type Operations,
@@ -15,11 +13,25 @@ import {
   type UndoCommand,
   type WriteCommand,
 } from './command.ts';
-import { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import {
+  CommandFormatError,
+  flatPairs,
+  isFlag,
+  readLeaves,
+  readList,
+  readPairs,
+  readPath,
+  readRules,
+  readText,
+} from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
-import { isCanonicalPath, ROOT } from './path.ts';
+import { isRegistryCommand } from './registry.ts';
+import { needsHostsLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
+
+export { CommandFormatError };
 
 /*
  * The bytes of a command: a format byte, the leader's stamp if it is a write, then lists of strings and small integers
@@ -28,6 +40,8 @@ import { WireError } from './wire-reader.ts';
 
 /** The first byte of a write. Increase it when the shape or the meaning of the bytes changes. */
 export const COMMAND_FORMAT = 3;
+/** The first byte of a write that needs `HOSTS_LEVEL`. Its layout is the same. */
+export const HOSTS_FORMAT = 4;
 
 /** The first byte of a write at the first feature level. Its stamp has no `undoBytes`. */
 export const FIRST_LEVEL_FORMAT = 2;
@@ -49,11 +63,6 @@ function fieldsOffset(format: number): number {
   return format === FIRST_LEVEL_FORMAT ? 9 : 17;
 }
 
-/** The bytes are not a valid command, or the command has no valid bytes. */
-export class CommandFormatError extends Error {
-  override readonly name = 'CommandFormatError';
-}
-
 /** Throws a CommandFormatError if `decodeCommand` would refuse the bytes. */
 export function encodeCommand(command: Command): Uint8Array {
   if (command.type === 'write') return encodeWrite(command);
@@ -65,10 +74,16 @@ export function encodeCommand(command: Command): Uint8Array {
   return bytes;
 }
 
+/** The oldest format that has the write. */
+function formatOf(command: WriteCommand): number {
+  if (needsHostsLevel(command)) return HOSTS_FORMAT;
+  return command.undoBytes === null ? FIRST_LEVEL_FORMAT : COMMAND_FORMAT;
+}
+
 function encodeWrite(command: WriteCommand): Uint8Array {
   const fields = writeFields(command);
   readWrite(command, fields);
-  const format = command.undoBytes === null ? FIRST_LEVEL_FORMAT : COMMAND_FORMAT;
+  const format = formatOf(command);
   const bytes = packPlain(fields, fieldsOffset(format));
   bytes[0] = format;
   writeStamp(bytes, command);
@@ -80,6 +95,7 @@ function encodeWrite(command: WriteCommand): Uint8Array {
  * needs a higher level.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
+  if (bytes[0] === HOSTS_FORMAT) return level >= HOSTS_LEVEL ? bytes : null;
   if (level >= UNDO_LEVEL || bytes[0] !== COMMAND_FORMAT) return bytes;
   const command = decodeCommand(bytes);
   const isNewer = ({ type }: Operations[number]) => type === 'undo' || type === 'setSettings';
@@ -90,6 +106,7 @@ export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | 
 /** Checks every field, as the bytes may come from the network. Throws a CommandFormatError. */
 export function decodeCommand(bytes: Uint8Array): Command {
   switch (bytes[0]) {
+    case HOSTS_FORMAT:
     case COMMAND_FORMAT:
     case FIRST_LEVEL_FORMAT: {
       const start = fieldsOffset(bytes[0]);
@@ -122,7 +139,8 @@ type Stamp = Pick<WriteCommand, 'time' | 'undoBytes'>;
  * log already, or if the command is not a write.
  */
 export function stampWrite(command: Uint8Array, stamp: Stamp): void {
-  const isWrite = command[0] === COMMAND_FORMAT || command[0] === FIRST_LEVEL_FORMAT;
+  const isWrite =
+    command[0] === COMMAND_FORMAT || command[0] === HOSTS_FORMAT || command[0] === FIRST_LEVEL_FORMAT;
   if (isWrite && stampOf(command).time === 0) writeStamp(command, stamp);
 }
 
@@ -144,6 +162,7 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
 
 /** A tree is encoded as its index. */
 const TREES: readonly TreeName[] = ['data', 'mapping'];
+const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'range', 'network'];
 
 const OPCODE = {
   merge: 1,
@@ -158,6 +177,7 @@ const OPCODE = {
 } as const;
 
 function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
+  if (command.type !== 'setFeatureLevel' && isRegistryCommand(command)) return registryFields(command);
   switch (command.type) {
     case 'merge':
       return [OPCODE.merge, TREES.indexOf(command.tree), flatPairs(command.leaves, (leaf) => leaf)];
@@ -189,18 +209,6 @@ function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
     default:
       return unreachable(command);
   }
-}
-
-/** Like `flatMap`, which is several times slower. A large write is encoded in one turn of a serving thread. */
-function flatPairs<T>(items: readonly T[], pairOf: (item: T) => readonly [Plain, Plain]): Plain[] {
-  const flat = new Array<Plain>(2 * items.length);
-  let at = 0;
-  for (const item of items) {
-    const pair = pairOf(item);
-    flat[at++] = pair[0];
-    flat[at++] = pair[1];
-  }
-  return flat;
 }
 
 function readContent(value: unknown): ContentCommand | FeatureLevelCommand {
@@ -273,7 +281,7 @@ function readOperations(values: readonly unknown[]): Operations {
 }
 
 function readOperation(value: unknown): ContentCommand {
-  const command = readContent(value);
+  const command = readRegistryCommand(readList(value)) ?? readContent(value);
   if (command.type === 'setFeatureLevel')
     throw new CommandFormatError('a write cannot raise the feature level');
   return command;
@@ -294,14 +302,10 @@ function readUndo([, version, overwrites, exposes, ...rest]: readonly unknown[])
   };
 }
 
-function isFlag(value: unknown): value is 0 | 1 {
-  return value === 0 || value === 1;
-}
-
 const CONDITION = { unchangedSince: 1, absent: 2, present: 3, equals: 4 } as const;
 
 function conditionFields(condition: Precondition): Plain[] {
-  const fields = [CONDITION[condition.type], TREES.indexOf(condition.tree), condition.path];
+  const fields = [CONDITION[condition.type], CONDITION_KINDS.indexOf(condition.tree), condition.path];
   switch (condition.type) {
     case 'unchangedSince':
       return [...fields, String(condition.version)];
@@ -317,15 +321,15 @@ function conditionFields(condition: Precondition): Plain[] {
 
 function readCondition(value: unknown): Precondition {
   const [type, treeIndex, path, ...rest] = readList(value);
-  const tree = typeof treeIndex === 'number' ? TREES[treeIndex] : undefined;
+  const tree = typeof treeIndex === 'number' ? CONDITION_KINDS[treeIndex] : undefined;
   if (tree === undefined) throw new CommandFormatError('a precondition must name a tree');
   const target = { tree, path: readPath(path) };
   if (type === CONDITION.unchangedSince && rest.length === 1)
     return { type: 'unchangedSince', ...target, version: readVersion(rest[0]) };
   if (type === CONDITION.absent && rest.length === 0) return { type: 'absent', ...target };
   if (type === CONDITION.present && rest.length === 0) return { type: 'present', ...target };
-  if (type === CONDITION.equals && rest.length === 1)
-    return { type: 'equals', ...target, value: readText(rest[0]) };
+  if (type === CONDITION.equals && rest.length === 1 && (tree === 'data' || tree === 'mapping'))
+    return { type: 'equals', ...target, tree, value: readText(rest[0]) };
   throw new CommandFormatError(`unknown precondition code ${Number(type)}, or wrong fields`);
 }
 
@@ -336,22 +340,6 @@ function readTree(fields: readonly unknown[], count: number): TreeName {
   if (fields.length !== count)
     throw new CommandFormatError(`the command has ${fields.length} fields, not ${count}`);
   return name;
-}
-
-function readLeaves(value: unknown): Leaf[] {
-  return readPairs(value, (path, leaf) => {
-    if (path === ROOT) throw new CommandFormatError('the root cannot have a value');
-    return [readPath(path), readText(leaf)];
-  });
-}
-
-function readRules(value: unknown): AccessRule[] {
-  return readPairs(value, (path, mode) => ({ path: readPath(path), mode: readAccessMode(mode) }));
-}
-
-function readAccessMode(value: unknown): AccessMode {
-  if (value !== 0 && value !== 1) throw new CommandFormatError('an access mode is 0 or 1');
-  return value;
 }
 
 function readFeatureLevel(value: unknown): number {
@@ -390,36 +378,9 @@ function readVersion(value: unknown): Version {
   return version(number);
 }
 
-function readPath(value: unknown): string {
-  const path = readText(value);
-  if (!isCanonicalPath(path)) throw new CommandFormatError(`not a canonical path: ${JSON.stringify(path)}`);
-  return path;
-}
-
-function readText(value: unknown): string {
-  if (typeof value !== 'string') throw new CommandFormatError('expected a string');
-  // UTF-8 has no lone surrogates: two different strings would become the same one on disk.
-  if (!value.isWellFormed()) throw new CommandFormatError('a string is not valid Unicode');
-  return value;
-}
-
-function readList(value: unknown): readonly unknown[] {
-  if (!Array.isArray(value)) throw new CommandFormatError('expected a list');
-  return value;
-}
-
 function onlyField(fields: readonly unknown[]): unknown {
   if (fields.length !== 1) throw new CommandFormatError(`the command has ${fields.length} fields, not 1`);
   return fields[0];
-}
-
-/** Reads a flat list of pairs. */
-function readPairs<T>(value: unknown, read: (first: unknown, second: unknown) => T): T[] {
-  const flat = readList(value);
-  if (flat.length % 2 !== 0) throw new CommandFormatError('a list of pairs has an odd length');
-  const pairs = new Array<T>(flat.length / 2);
-  for (let at = 0; at < flat.length; at += 2) pairs[at / 2] = read(flat[at], flat[at + 1]);
-  return pairs;
 }
 
 /** The commands that follow the membership in the log of a new cluster. */

@@ -1,10 +1,14 @@
+import type { HostConflict, RecordKind, RegistryCommand } from './registry.ts';
 import type { Version } from './version.ts';
 
 /** A replicated tree of string values: the metadata itself, or the mappings (`/ADDRESS/NAME… → path`). */
 export type TreeName = 'data' | 'mapping';
 
-/** What a write can change: values of a tree, or access rules. */
-export type ChangeKind = TreeName | 'rules';
+/** What a write can change: values of a tree, access rules, or records. */
+export type ChangeKind = TreeName | 'rules' | RecordKind;
+
+/** What a precondition can be about. Outside the trees its path is `/NAME`. */
+export type ConditionKind = TreeName | 'rules' | 'host' | 'range' | 'network';
 
 /** An absolute canonical path and its value. */
 export type Leaf = readonly [path: string, value: string];
@@ -23,7 +27,7 @@ export interface AccessRule {
 
 /**
  * One change of the data, the mappings or the rules. All of it is canonical and checked before it is proposed. So
- * applying it cannot fail, and needs no decision that could differ between nodes.
+ * applying it needs no decision that could differ between nodes. Only commands on hosts can be refused.
  */
 export type ContentCommand =
   /** Sets each leaf and keeps the rest (PUT; a KV `Put` is a merge of one leaf). */
@@ -49,7 +53,8 @@ export type ContentCommand =
    * Changes settings that all nodes share, such as credentials. An empty value removes a setting. The history records only who
    * did this and when, and an undo does not restore them.
    */
-  | { readonly type: 'setSettings'; readonly settings: readonly Setting[] };
+  | { readonly type: 'setSettings'; readonly settings: readonly Setting[] }
+  | RegistryCommand;
 
 /** Restores the values that a version replaced. It can be refused, so it is the only operation of its write. */
 export interface UndoCommand {
@@ -66,17 +71,18 @@ export type Precondition =
   /**
    * The path exists (see `present`), and nothing at or below it changed after `version`. Fails as well if the history
    * does not reach back that far, or if `version` does not exist yet: the client must read again.
+   * Rules need not exist.
    */
   | {
       readonly type: 'unchangedSince';
-      readonly tree: TreeName;
+      readonly tree: ConditionKind;
       readonly path: string;
       readonly version: Version;
     }
   /** There is no value at or below the path. Holds for the root of an empty tree. */
-  | { readonly type: 'absent'; readonly tree: TreeName; readonly path: string }
+  | { readonly type: 'absent'; readonly tree: ConditionKind; readonly path: string }
   /** There is a value at or below the path. Always holds for the root, which reads find in an empty tree too. */
-  | { readonly type: 'present'; readonly tree: TreeName; readonly path: string }
+  | { readonly type: 'present'; readonly tree: ConditionKind; readonly path: string }
   /** The path itself has this value, shown or hidden. */
   | { readonly type: 'equals'; readonly tree: TreeName; readonly path: string; readonly value: string };
 
@@ -154,6 +160,8 @@ export type WriteResult =
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different request had the same idempotency key. */
   | { readonly type: 'keyReused'; readonly version: Version }
+  /** Not applied. */
+  | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
   /** Not undone. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle };
 

@@ -8,13 +8,16 @@ export const FIRST_FEATURE_LEVEL = 1;
 export const UNDO_LEVEL = 2;
 
 /**
- * Each credential has its own idempotency keys. The commands are those of the level before. But all nodes must derive the
+ * Each credential has its own idempotency keys. All nodes must derive the
  * same key for a request, or a retry through another node would be applied twice.
  */
 export const OWN_KEYS_LEVEL = 3;
 
 /** A backup from this level on is restored with its session modes. Older ones are restored as their release promised. */
 export const KEPT_SESSIONS_LEVEL = 3;
+
+/** Adds hosts, networks, ranges, layers, and preconditions on rules. */
+export const HOSTS_LEVEL = 3;
 
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 3;

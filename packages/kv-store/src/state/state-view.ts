@@ -1,6 +1,7 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { areUndoable, decodeValues, type PriorValue } from '../apply/prior-values.ts';
+import { RegistryView } from '../apply/registry-view.ts';
 import { decodeRules } from '../apply/rule-table.ts';
 import type { AccessRule, ChangeKind, Leaf, Setting, TreeName } from '../commands/command.ts';
 import { OWN_KEYS_LEVEL } from '../commands/feature-level.ts';
@@ -30,7 +31,7 @@ export interface HistoryEntry {
 /** A value, or the rules of a host, that a version set or removed. */
 export interface HistoryChange {
   readonly kind: ChangeKind;
-  /** The host, for rules. */
+  /** The client, for rules; the name, for a record. */
   readonly path: string;
   /** The value before, or the text of the rules for `decodeRules`; null if there was none. */
   readonly before: string | null;
@@ -42,6 +43,7 @@ export class StateView {
   readonly #statements: ReturnType<typeof prepareStatements>;
   readonly #isOpen: () => boolean;
   #additions: ReturnType<typeof prepareAdditions> | null = null;
+  #registry: RegistryView | null = null;
   /** Cached until the transaction ends. */
   #state: StateRow | null = null;
 
@@ -172,6 +174,16 @@ export class StateView {
    */
   request(key: string): { readonly author: string | null } | undefined {
     return this.#openAdditions().request.get(key);
+  }
+
+  /**
+   * Hosts, ranges and networks. It is empty below `HOSTS_LEVEL`.
+   * @internal
+   */
+  registry(): RegistryView {
+    this.#open();
+    this.#registry ??= new RegistryView(this.#db);
+    return this.#registry;
   }
 
   /** The number of values, including hidden ones. Reads every row. */

@@ -47,3 +47,6 @@ export function tagHeaders(version: Version, format: Format): Readonly<Record<st
   const { Vary } = CACHE_HEADERS;
   return { 'Cache-Control': CACHE_HEADERS['Cache-Control'], Vary, ETag: etagOf(version, format) };
 }
+
+/** A JSON list of texts about a write that was applied, but is probably a mistake. */
+export const WARNING_HEADER = 'X-Metad-Warning';

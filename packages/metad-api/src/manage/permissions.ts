@@ -63,15 +63,22 @@ export function findWriteLack(
 
 /** A condition tells whether it holds. So it could be used to guess a value that the client may not read. */
 function needOfCondition({ type, tree, path }: Precondition): Need {
-  if (tree === 'mapping') return READ_ACCESS;
+  if (tree !== 'data') return READ_ACCESS;
   return { scopes: type === 'equals' ? ['read'] : ['read', 'write'], path };
 }
 
 function findOperationLack(identity: Identity, operation: ContentCommand): Problem | null {
   switch (operation.type) {
+    case 'setRange':
+    case 'deleteHost':
+    case 'bindAddress':
+    case 'releaseAddress':
     case 'setRules':
     case 'deleteRules':
       return findLack(identity, CHANGE_ACCESS);
+    case 'putHost':
+    case 'setNetwork':
+    case 'initSettings':
     case 'setSettings':
       return findLack(identity, MANAGE);
     case 'merge':

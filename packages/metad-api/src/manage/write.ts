@@ -19,7 +19,7 @@ import type { Identity } from '../credentials/credential.ts';
 import { admitWrite } from '../credentials/write-admission.ts';
 import { answerOf } from '../http/answer.ts';
 import { readEtags } from '../http/etag.ts';
-import { UNDO_HEADER } from '../http/headers.ts';
+import { UNDO_HEADER, WARNING_HEADER } from '../http/headers.ts';
 import { badRequest, type Checked, ok, type Problem, refuse, unknownOutcome } from '../http/problem.ts';
 import type { Document } from '../render/document.ts';
 import { renderConfirmation } from '../render/render.ts';
@@ -28,6 +28,7 @@ import type { PortContext, PortEnv, RequestVariables, Result } from '../routes/c
 import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
 import { contentOf, documentAnswer, type ManageParts, notAnAddress } from './common.ts';
+import { describeConflict } from './hosts/conflicts.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
 import type { TreeKind } from './tree-commands.ts';
 
@@ -75,6 +76,8 @@ export interface Plan {
   readonly document?: Document;
   /** A hint in the confirmation. Only the text format has it: JSON is the same as in the original API. */
   readonly note?: string;
+  /** About input that is valid, but probably a mistake. */
+  readonly warnings?: readonly string[];
 }
 
 /** Replicates a write, for a route that has validated `WRITE_HEADERS`. The version of the response includes the write. */
@@ -102,13 +105,31 @@ async function propose(plan: Plan, request: WriteRequest, parts: ManageParts): P
   if (outcome.type !== 'applied') return problemOf(outcome, plan, request.identity);
   const { version, repeated, isFinal } = outcome;
   if (plan.document !== undefined) return documentAnswer(plan.document, form, { version, headers: SECRET });
-  if (isFinal) return answerOf({ form, body: renderConfirmation(form, NOT_KEPT), version, headers: FINAL });
+  const { warnings = [] } = plan;
+  const lines = [
+    ...(plan.note === undefined ? [] : [plan.note]),
+    ...warnings.map((one) => `warning: ${one}`),
+  ];
+  const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
+  const marks = { ...(isFinal && FINAL), ...(repeated && REPLAYED), ...warningHeader(warnings) };
   return answerOf({
     form,
-    body: renderConfirmation(form, form.format === 'text' ? plan.note : undefined),
+    body: renderConfirmation(form, isFinal ? NOT_KEPT : note),
     version,
-    ...(repeated ? { headers: REPLAYED } : {}),
+    headers: marks,
   });
+}
+
+/** Proxies refuse responses whose headers have more than 4 KiB. */
+const MAX_WARNING_BYTES = 2048;
+
+function warningHeader(warnings: readonly string[]): Record<string, string> {
+  if (warnings.length === 0) return {};
+  const text = JSON.stringify(warnings.map((one) => one.slice(0, 320))).replace(
+    /[^ -~]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  return text.length > MAX_WARNING_BYTES ? warningHeader(warnings.slice(0, -1)) : { [WARNING_HEADER]: text };
 }
 
 /** Returns the idempotency key to propose, if the sender may make the write. */
@@ -139,6 +160,11 @@ function problemOf(
         reason: 'keyReused',
         message: 'this Idempotency-Key was used for a different request; use a new key',
       };
+    case 'hostConflict':
+      return describeConflict(outcome.conflict, {
+        isUndoing: isUndo(plan.operations),
+        mayRead: findReadLack(identity, 'rule', ROOT) === null,
+      });
     case 'undoRefused':
       return describeObstacle(outcome.obstacle, findReadLack(identity, 'rule', ROOT) === null);
     case 'refused':
@@ -175,9 +201,10 @@ function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
   }
 }
 
-function nameOfChanged({ kind, name }: Extract<Obstacle, { type: 'overwrites' }>): string {
+function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrites' }>, 'type'>): string {
   if (kind === 'data') return name;
-  return kind === 'mapping' ? `the mapping ${name}` : `the rules of ${name}`;
+  if (kind === 'session') return `the session mode of ${name}`;
+  return kind === 'rules' ? `the rules of ${name}` : `the ${kind} ${name}`;
 }
 
 function describeFailed(
@@ -193,7 +220,10 @@ function describeFailed(
 /** Describes a condition that did not hold at the version `now`. */
 function describeFailure(condition: Precondition, now: Version): string {
   const { tree, path } = condition;
-  const name = tree === 'data' ? path : `the mapping ${path}`;
+  const name =
+    tree === 'rules'
+      ? `the rule list of ${path.slice(1)}`
+      : nameOfChanged({ kind: tree, name: tree === 'data' || tree === 'mapping' ? path : path.slice(1) });
   switch (condition.type) {
     case 'unchangedSince':
       if (condition.version > now)
@@ -220,7 +250,14 @@ export function readConditions(
   if (match === undefined && noneMatch === undefined) return ok([]);
   const stored = kind.locate(path);
   if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
-  const at = { tree: kind.tree, path: stored };
+  return conditionsAt(headers, { tree: kind.tree, path: stored });
+}
+
+/** The same for a stored path. */
+export function conditionsAt(
+  { 'if-match': match, 'if-none-match': noneMatch }: z.output<typeof CONDITIONAL_HEADERS>,
+  at: Pick<Precondition, 'tree' | 'path'>,
+): Checked<Precondition[]> {
   const conditions: Precondition[] = [];
   if (match !== undefined) {
     const condition = readMatch(match, at);
@@ -236,7 +273,9 @@ export const refuseConditions: MiddlewareHandler<PortEnv> = async (c, next) => {
   if ((c.req.header('if-match') ?? c.req.header('if-none-match')) === undefined) return await next();
   return respond(
     c,
-    badRequest('If-Match and If-None-Match are only supported for single paths of /v1/data and /v1/mapping'),
+    badRequest(
+      'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, ranges and networks',
+    ),
   );
 };
 

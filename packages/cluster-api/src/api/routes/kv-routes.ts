@@ -218,7 +218,10 @@ export function parseKvKey(key: string, limits: PathLimits): Checked<string> {
 }
 
 function writeAnswer(result: WriteResult): Answer | Problem {
-  assert(result.type !== 'undoRefused', 'the KV API has no undo');
+  assert(
+    result.type !== 'undoRefused' && result.type !== 'hostConflict',
+    'the KV API has no undo and no hosts',
+  );
   switch (result.type) {
     case 'applied':
       return confirmation(result.version, result.isFinal ? { 'X-Metad-Undo': 'none' } : {});

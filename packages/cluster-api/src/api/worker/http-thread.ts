@@ -261,6 +261,7 @@ function resultOutcome(result: WriteResult): ProposeOutcome {
       return { type: 'applied', version: result.version, repeated: true };
     case 'preconditionFailed':
     case 'keyReused':
+    case 'hostConflict':
     case 'undoRefused':
       return result;
     default:

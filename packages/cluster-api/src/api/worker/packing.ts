@@ -36,6 +36,8 @@ function namesOf(change: Change): readonly string[] {
       return change.paths;
     case 'mapping':
     case 'rules':
+    case 'owner':
+    case 'network':
       return change.hosts;
     case 'reset':
       return [];
@@ -53,6 +55,8 @@ function changeOf(packed: PackedChanges, at: number, count: number): Change {
       return { type, version: changed, paths: names, appeared: Number(packed[at + 2]) };
     case 'mapping':
     case 'rules':
+    case 'owner':
+    case 'network':
       return { type, version: changed, hosts: names };
     case 'reset':
       return { type, version: changed };

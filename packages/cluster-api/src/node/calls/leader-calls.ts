@@ -92,11 +92,19 @@ export class LeaderCalls {
   #propose(proposed: Uint8Array): Promise<CallOutcome> {
     const { node, maxEntryBytes, currentLevel } = this.#options;
     const command = commandForLevel(proposed, currentLevel());
-    if (command === null) return refuse({ type: 'conflict', message: LEVEL_TOO_LOW });
+    if (command === null) return this.#proposeAtHigherLevel(proposed);
     if (command.byteLength > maxEntryBytes) return refuse({ type: 'tooLarge', maxBytes: maxEntryBytes });
     // Only the leader's limit counts, not that of the node which the client has called.
     const full = node.state.leader === node.id ? this.#findLackOfRoom(command) : null;
     return full === null ? this.#stampAndPropose(command) : this.#proposeRepeat(command, full);
+  }
+
+  /** A new or restored cluster raises its level right after its first election. Its first writes wait for that. */
+  async #proposeAtHigherLevel(proposed: Uint8Array): Promise<CallOutcome> {
+    const { node, currentLevel } = this.#options;
+    const level = currentLevel();
+    const hasRisen = await node.until(() => currentLevel() > level, LEVEL_PATIENCE_TICKS);
+    return hasRisen ? this.#propose(proposed) : refuse({ type: 'conflict', message: LEVEL_TOO_LOW });
   }
 
   /**
@@ -299,6 +307,7 @@ export class LeaderCalls {
   }
 }
 
+const LEVEL_PATIENCE_TICKS = 10;
 const LEVEL_TOO_LOW =
   'this is possible only after all nodes are upgraded: see the feature level in metadctl status';
 

@@ -59,10 +59,18 @@ export function isRemoval(command: Command): boolean {
     case 'delete':
     case 'deleteValue':
     case 'deleteRules':
+    case 'deleteHost':
+    case 'releaseAddress':
     case 'setFeatureLevel':
     // Few and small. A credential must be revocable at any time.
     case 'setSettings':
+    case 'initSettings':
+    case 'setNetwork':
       return true;
+    case 'setRange':
+      return command.grant === null;
+    case 'putHost':
+    case 'bindAddress':
     case 'merge':
     case 'replace':
     case 'setRules':

@@ -1,5 +1,5 @@
 import { type Obstacle, version, type WriteResult } from '@metad/kv-store';
-import { WireError, type WireReader } from '@metad/kv-store/internal';
+import { CONFLICT_CAUSES, isRecordKind, WireError, type WireReader } from '@metad/kv-store/internal';
 import { type LogId, type Membership, type NodeId, unreachable } from '@metad/raft-core';
 import {
   readList,
@@ -138,6 +138,8 @@ function writeResult(result: WriteResult): unknown[] {
   switch (result.type) {
     case 'preconditionFailed':
       return [...fields, result.precondition];
+    case 'hostConflict':
+      return [...fields, result.conflict.cause, result.conflict.host, result.conflict.address];
     case 'undoRefused':
       return [...fields, ...writeObstacle(result.obstacle)];
     case 'applied':
@@ -165,6 +167,11 @@ function readResult(reader: WireReader): WriteResult {
   }
   if (fields === 4 && type === 'undoRefused')
     return { type, version: version(reader.integer()), obstacle: readObstacle(reader) };
+  if (fields === 4 && type === 'hostConflict') {
+    const [at, named, host, address] = [reader.integer(), reader.string(), reader.string(), reader.string()];
+    const cause = CONFLICT_CAUSES.find((one) => one === named);
+    if (cause !== undefined) return { type, version: version(at), conflict: { cause, host, address } };
+  }
   throw unknown('result', type, fields);
 }
 
@@ -186,7 +193,10 @@ function readObstacle(reader: WireReader): Obstacle {
   const [type, kind, name] = [reader.string(), reader.string(), reader.string()];
   if (type === 'notKept') return { type };
   if (type === 'exposes') return { type, host: name };
-  if (type === 'overwrites' && (kind === 'data' || kind === 'mapping' || kind === 'rules'))
+  if (
+    type === 'overwrites' &&
+    (kind === 'data' || kind === 'mapping' || kind === 'rules' || isRecordKind(kind))
+  )
     return { type, kind, name };
   throw new WireError(`unknown obstacle ${JSON.stringify(type.slice(0, 40))}`);
 }

@@ -133,7 +133,8 @@ type ChangedPath = Pick<HistoryChange, 'kind' | 'path'>;
 
 /** The current value at the path itself, even if leaves below hide it, or the list of rules. Null if there is none. */
 export function presentDocument(view: StateView, { kind, path }: ChangedPath): Document {
-  if (kind !== 'rules') return view.value(kind, path) ?? null;
+  if (kind === 'data' || kind === 'mapping') return view.value(kind, path) ?? null;
+  if (kind !== 'rules') return view.registry().row(kind, path)?.value ?? null;
   const rules = view.rules(path);
   return rules === undefined ? null : rulesDocument(rules);
 }

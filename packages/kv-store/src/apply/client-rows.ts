@@ -1,0 +1,131 @@
+import type Database from 'better-sqlite3';
+import type { TreeCommand } from '../commands/combine-commands.ts';
+import type { Leaf } from '../commands/command.ts';
+import { ROOT, rangeBelow } from '../commands/path.ts';
+import { type Grant, networkAt, networkNameOf } from '../commands/registry.ts';
+import type { Version } from '../commands/version.ts';
+import { decodeRules } from './rule-table.ts';
+
+/** The host that a target of the key `node` names; null if it names none. */
+export function hostNamedBy(target: string): string | null {
+  return /^\/nodes\/(?!\.\.?$)([^/]+)$/.exec(target)?.[1] ?? null;
+}
+
+/** Reads the stored mappings and rules by client. Must run inside a transaction. */
+export class ClientRows {
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  constructor(db: Database.Database) {
+    this.#statements = prepareStatements(db);
+  }
+
+  /** Includes hidden values of the mapping. */
+  grant(client: string): Grant {
+    const { from, to } = rangeBelow(`/${client}`);
+    const rules = this.#statements.rules.get(client);
+    return {
+      mapping: this.#statements.leaves
+        .all(from, to)
+        .map(([path, value]) => [path.slice(from.length - 1), value]),
+      rules: rules === undefined ? null : decodeRules(rules),
+    };
+  }
+
+  /** Whether the client has a mapping or rules. */
+  has(client: string): boolean {
+    const { from, to } = rangeBelow(`/${client}`);
+    return this.#statements.has.get(from, to, client) === 1;
+  }
+
+  /** The host that the key `node` names, and the version that set the key. */
+  named(client: string): { readonly host: string; readonly since: Version } | null {
+    const row = client.includes('@') ? undefined : this.#statements.leaf.get(`/${client}/node`);
+    const host = row && hostNamedBy(row.value);
+    return row && host ? { host, since: row.version } : null;
+  }
+
+  /** All clients that have, or had until this write, a mapping, rules or a host. Reads every row. */
+  all(): string[] {
+    return this.#statements.all.all();
+  }
+
+  /** Whether the mappings or the rules have more rows than this. */
+  exceed(rows: number): boolean {
+    return this.#statements.exceed.get(rows, rows) === 1;
+  }
+
+  /** Replaces the paths of networks in commands on the mappings by those of their clients. */
+  withinNetworks(commands: readonly TreeCommand[]): readonly TreeCommand[] {
+    if (!commands.some(clearsNetwork)) return commands;
+    const stored = this.#statements.mapped.all();
+    const networks = new Set<string>();
+    const kept: TreeCommand[] = [];
+    const survives = ([path]: Leaf) => !networks.has(networkNameOf(path.split('/', 2)[1] ?? ''));
+    // From the end, as a network also loses what earlier commands have set.
+    for (const command of commands.toReversed()) {
+      if (command.type === 'delete')
+        kept.push({ ...command, paths: command.paths.filter((path) => networkAt(path) === null) });
+      else if (command.type === 'deleteValue') kept.push(command);
+      else {
+        const leaves = command.leaves.filter(survives);
+        kept.push(
+          clearsNetwork(command) ? { type: 'merge', tree: 'mapping', leaves } : { ...command, leaves },
+        );
+      }
+      for (const network of clearedBy(command).map(networkAt)) if (network !== null) networks.add(network);
+    }
+    const paths = stored
+      .filter((client) => networks.has(networkNameOf(client)))
+      .map((client) => `/${client}`);
+    return [
+      { type: 'delete', tree: 'mapping', paths: paths.length === stored.length ? [ROOT] : paths },
+      ...kept.reverse(),
+    ];
+  }
+}
+
+/** The paths below which a command removes everything. */
+export function clearedBy(command: TreeCommand): readonly string[] {
+  if (command.type === 'delete') return command.paths;
+  return command.type === 'replace' ? [command.path] : [];
+}
+
+export function clearsNetwork(command: TreeCommand): boolean {
+  return clearedBy(command).some((path) => networkAt(path) !== null);
+}
+
+/** SQL for the first name of a path. */
+export function clientSql(path: string): string {
+  return `substr(${path}, 2, instr(substr(${path}, 2) || '/', '/') - 1)`;
+}
+
+function prepareStatements(db: Database.Database) {
+  const mapped = `SELECT DISTINCT ${clientSql('path')} FROM mapping`;
+  return {
+    leaves: db
+      .prepare<[from: string, to: string], Leaf>(
+        'SELECT path, value FROM mapping WHERE path >= ? AND path < ? ORDER BY path',
+      )
+      .raw(),
+    leaf: db.prepare<[path: string], { readonly value: string; readonly version: Version }>(
+      'SELECT value, version FROM mapping WHERE path = ? AND hidden = 0',
+    ),
+    rules: db.prepare<[client: string], string>('SELECT rules FROM rules WHERE host = ?').pluck(),
+    has: db
+      .prepare<[from: string, to: string, client: string], 0 | 1>(
+        'SELECT EXISTS (SELECT 1 FROM mapping WHERE path >= ? AND path < ?) OR EXISTS (SELECT 1 FROM rules WHERE host = ?)',
+      )
+      .pluck(),
+    mapped: db.prepare<[], string>(`${mapped} ORDER BY 1`).pluck(),
+    all: db
+      .prepare<[], string>(
+        `${mapped} UNION SELECT host FROM rules UNION SELECT name FROM registry WHERE kind IN ('address', 'unnamed') ORDER BY 1`,
+      )
+      .pluck(),
+    exceed: db
+      .prepare<[number, number], 0 | 1>(
+        'SELECT (SELECT 1 FROM mapping LIMIT 1 OFFSET ?) IS 1 OR (SELECT 1 FROM rules LIMIT 1 OFFSET ?) IS 1',
+      )
+      .pluck(),
+  };
+}

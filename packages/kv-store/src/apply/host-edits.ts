@@ -1,0 +1,160 @@
+import { hash } from 'node:crypto';
+import {
+  type Binding,
+  DEFAULT_NETWORK,
+  type Grant,
+  type HostRecord,
+  MAX_HOST_ADDRESSES,
+  networkNameOf,
+} from '../commands/registry.ts';
+import type { Version } from '../commands/version.ts';
+import type { ChangedRows } from './change.ts';
+import type { ClientRows } from './client-rows.ts';
+import type { RecordEdits } from './record-edits.ts';
+import { type IndexKind, indexName } from './registry-view.ts';
+import type { Recording } from './tree.ts';
+
+export const NO_GRANT: Grant = { mapping: [], rules: null };
+
+/** Changes hosts during one write, together with the owners of their addresses and their indexes. */
+export class HostEdits {
+  readonly records: RecordEdits;
+  readonly rows: ClientRows;
+  /** The clients whose owner a host command or an undo has decided, whatever their mappings say. */
+  readonly settled = new Set<string>();
+  readonly #version: Version;
+  readonly #seed: string;
+  #ids = 0;
+
+  /** `seed` must be equal on all nodes, and differ from that of every other entry. */
+  constructor(
+    records: RecordEdits,
+    rows: ClientRows,
+    at: { readonly version: Version; readonly seed: string },
+  ) {
+    this.records = records;
+    this.rows = rows;
+    this.#version = at.version;
+    this.#seed = at.seed;
+    records.discard();
+  }
+
+  host(name: string): HostRecord | null {
+    return JSON.parse(this.records.get('host', name) ?? 'null');
+  }
+
+  binding(client: string): Binding | null {
+    return JSON.parse(this.records.get('address', client) ?? 'null');
+  }
+
+  /** Hexadecimal digits that no other call returns. */
+  unique(length: number): string {
+    this.#ids += 1;
+    return hash('sha256', `${this.#seed} ${this.#ids}`).slice(0, length);
+  }
+
+  newLife(): HostRecord {
+    const [id, instanceId] = [`h-${this.unique(24)}`, `i-${this.unique(17)}`];
+    return {
+      id,
+      born: this.#version,
+      isRegistered: false,
+      instanceId,
+      tenant: '',
+      addresses: [],
+      networks: [],
+      parked: null,
+    };
+  }
+
+  /** Sets or removes a host. Its new addresses must be free. Changes no mapping and no rules. */
+  save(name: string, host: HostRecord | null): void {
+    const [before, after] = [new Set(this.host(name)?.addresses), new Set(host?.addresses)];
+    for (const client of before) if (!after.has(client)) this.#bind(client, null);
+    for (const client of after)
+      if (!before.has(client))
+        this.#bind(client, { host: name, since: this.#version, tenure: this.unique(16), bindsTokens: true });
+    this.records.record('host', name, host && JSON.stringify(host));
+  }
+
+  /** Lets the owners follow the stored mappings and rules of these clients, which have changed. */
+  follow(clients: readonly string[]): void {
+    const left = new Set<string>();
+    for (const client of clients) {
+      const binding = this.binding(client);
+      const owner = binding && this.host(binding.host);
+      if (binding !== null && owner?.isRegistered) {
+        if (!this.settled.has(client) && !this.rows.has(client)) this.#release(binding.host, owner, client);
+        continue;
+      }
+      const named = this.rows.named(client);
+      if (binding !== null && owner !== null) {
+        if (named?.host === binding.host) continue;
+        this.#derive(binding.host, { ...owner, addresses: owner.addresses.filter((one) => one !== client) });
+        left.add(binding.host);
+      }
+      const isAdopted = named !== null && this.#adopt(named.host, client);
+      // A new target is an ordinary change for a client of the Metad API: its waits go on.
+      const tenure = () => ({
+        tenure: binding?.tenure ?? this.unique(16),
+        bindsTokens: binding?.bindsTokens ?? false,
+      });
+      this.#bind(client, isAdopted ? { ...named, ...tenure() } : null);
+    }
+    // Only now, as a host that moves to another address lives on.
+    for (const name of left) if (this.host(name)?.addresses.length === 0) this.#derive(name, null);
+  }
+
+  /** Writes everything. `clients` are those whose mappings or rules have changed. */
+  finish(clients: readonly string[], recording: Recording): NonNullable<ChangedRows['records']> | null {
+    const [hosts, owned, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
+    const changed = this.records.changed();
+    for (const { kind, name, stored, value } of changed) {
+      if (kind === 'address') owned.add(name);
+      else if (kind === 'network') networks.add(name);
+      else if (kind === 'range') networks.add(networkNameOf(name));
+      else hosts.add(name.split('/', 1)[0] ?? name);
+      if (kind === 'host') this.#reindex(name, stored, value);
+    }
+    for (const name of hosts) for (const client of this.host(name)?.addresses ?? []) owned.add(client);
+    for (const client of new Set([...clients, ...owned])) {
+      const binding = this.binding(client);
+      if (binding !== null) hosts.add(binding.host);
+      this.records.set('unnamed', client, binding === null && this.rows.has(client) ? '' : null);
+    }
+    this.records.flush(recording, hosts);
+    return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };
+  }
+
+  #release(name: string, host: HostRecord, client: string): void {
+    const addresses = host.addresses.filter((one) => one !== client);
+    this.save(name, { ...host, addresses, parked: addresses.length === 0 ? NO_GRANT : null });
+  }
+
+  #adopt(name: string, client: string): boolean {
+    const host = this.host(name) ?? { ...this.newLife(), networks: [DEFAULT_NETWORK] };
+    if (host.isRegistered || host.addresses.length >= MAX_HOST_ADDRESSES) return false;
+    const instanceId = this.records.stored.seededInstanceId([client]) ?? host.instanceId;
+    this.#derive(name, { ...host, instanceId, addresses: [...host.addresses, client] });
+    return true;
+  }
+
+  #derive(name: string, host: HostRecord | null): void {
+    this.records.set('host', name, host && JSON.stringify(host));
+  }
+
+  #bind(client: string, binding: Binding | null): void {
+    this.records.set('address', client, binding && JSON.stringify(binding));
+  }
+
+  #reindex(name: string, before: string | null, after: string | null): void {
+    for (const [kind, key] of indexKeys(before)) this.records.set(kind, indexName(key, name), null);
+    for (const [kind, key] of indexKeys(after)) this.records.set(kind, indexName(key, name), '');
+  }
+}
+
+function indexKeys(text: string | null): (readonly [IndexKind, string])[] {
+  if (text === null) return [];
+  const { id, instanceId, networks }: HostRecord = JSON.parse(text);
+  return [['id', id], ['instance', instanceId], ...networks.map((network) => ['member', network] as const)];
+}

@@ -1,0 +1,252 @@
+import { unreachable } from '@metad/raft-core';
+import type { ContentCommand } from '../commands/command.ts';
+import {
+  CLIENT_MODE_SETTING,
+  DEFAULT_NETWORK,
+  dataPathOf,
+  type Grant,
+  type HostConflict,
+  type HostRecord,
+  isRegistryCommand,
+  MAX_HOST_ADDRESSES,
+  MAX_HOST_CHARACTERS,
+  MAX_HOST_ROWS,
+  networkNameOf,
+  type PutHost,
+  type RegistryCommand,
+  SESSION_STAMP_SETTING,
+} from '../commands/registry.ts';
+import { type HostEdits, NO_GRANT } from './host-edits.ts';
+import { PlannedGrants } from './planned-grants.ts';
+import type { SettingsTable } from './settings-table.ts';
+
+type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver'> & { readonly takesOver?: boolean };
+
+/** Turns the registry commands of one write into edits of records, and into commands on mappings, rules and settings. */
+export class HostPlan {
+  readonly #hosts: HostEdits;
+  readonly #grants: PlannedGrants;
+  readonly #storedSettings: SettingsTable;
+  readonly #settings = new Map<string, string>();
+  /** The names of the files of each host for which this write has set them. */
+  readonly #files = new Map<string, readonly string[]>();
+  readonly #size = { rows: 0, characters: 0 };
+
+  constructor(hosts: HostEdits, settings: SettingsTable) {
+    this.#hosts = hosts;
+    this.#grants = new PlannedGrants(hosts.rows);
+    this.#storedSettings = settings;
+  }
+
+  /** Returns the commands to apply in place of the operations. Changes no row. */
+  expand(operations: readonly ContentCommand[]): readonly ContentCommand[] | HostConflict {
+    for (const operation of operations) {
+      if (!isRegistryCommand(operation)) {
+        this.#grants.commands.push(operation);
+        continue;
+      }
+      const conflict = this.#plan(operation);
+      if (conflict !== null) return conflict;
+    }
+    return [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
+  }
+
+  #plan(command: RegistryCommand): HostConflict | null {
+    const { records } = this.#hosts;
+    switch (command.type) {
+      case 'putHost':
+        return this.#put(command);
+      case 'bindAddress':
+        return this.#bind(command);
+      case 'releaseAddress':
+        return this.#release(command.name, command.address);
+      case 'deleteHost':
+        return this.#delete(command.name);
+      case 'setRange':
+        records.record('range', command.name, command.grant && JSON.stringify(sorted(command.grant)));
+        return null;
+      case 'setNetwork':
+        records.record('network', command.name, command.value || null);
+        return null;
+      case 'initSettings':
+        if (command.settings.every(([name]) => this.#setting(name) === ''))
+          for (const [name, value] of command.settings) this.#settings.set(name, value);
+        return null;
+      default:
+        return unreachable(command);
+    }
+  }
+
+  #put(command: PutHost): HostConflict | null {
+    const { name, addresses } = command;
+    const found = this.#hosts.host(name);
+    if (found === null && !command.creates) return { cause: 'noHost', host: name, address: '' };
+    const host = found ?? {
+      ...this.#hosts.newLife(),
+      parked: { mapping: [['/node', dataPathOf(name)]], rules: null },
+    };
+    // A host that moves out of a network must not be bound there again by that network's DHCP hook.
+    const left = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
+    const isNowhere = found === null && !addresses?.length;
+    const networks =
+      command.networks ?? (isNowhere ? [DEFAULT_NETWORK] : host.networks.filter((one) => !left.has(one)));
+    return this.#change(name, host, { ...command, networks });
+  }
+
+  #bind({
+    name,
+    address,
+    takesOver,
+    addsNetwork,
+  }: Extract<RegistryCommand, { type: 'bindAddress' }>): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (host === null) return { cause: 'noHost', host: name, address };
+    if (host.addresses.includes(address)) return null;
+    if (!addsNetwork && !host.networks.includes(networkNameOf(address)))
+      return { cause: 'foreignNetwork', host: name, address };
+    return this.#change(name, host, { addresses: [...host.addresses, address], takesOver });
+  }
+
+  #release(name: string, address: string): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (!host?.addresses.includes(address)) return null;
+    return this.#change(name, host, { addresses: host.addresses.filter((one) => one !== address) });
+  }
+
+  #delete(name: string): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (host === null) return null;
+    const conflict = this.#change(name, host, { addresses: [], files: [], session: null });
+    this.#hosts.save(name, null);
+    return conflict;
+  }
+
+  #change(name: string, host: HostRecord, change: HostChange): HostConflict | null {
+    const addresses = change.addresses ?? host.addresses;
+    const networks = [
+      ...new Set([...(change.networks ?? host.networks), ...addresses.map(networkNameOf)]),
+    ].sort();
+    if (Math.max(addresses.length, networks.length) > MAX_HOST_ADDRESSES)
+      return { cause: 'tooManyAddresses', host: name, address: '' };
+    const added = addresses.filter((one) => !host.addresses.includes(one));
+    const removed = host.addresses.filter((one) => !addresses.includes(one));
+    for (const address of added) {
+      const conflict = this.#free(address, change.takesOver ?? false);
+      if (conflict !== null) return conflict;
+    }
+    const parked = addresses.length === 0 ? sorted(this.#grantFor('', host, change)) : null;
+    for (const address of addresses) {
+      const grant = added.includes(address) ? this.#grantFor(address, host, change) : change;
+      if (!this.#hasRoomFor(grant)) return { cause: 'tooManyRows', host: name, address };
+      this.#grants.set(address, grant);
+      if (grant.mapping !== undefined || grant.rules !== undefined) this.#hosts.settled.add(address);
+    }
+    for (const address of removed) this.#grants.set(address, NO_GRANT);
+    this.#moveModes(name, host, { added, removed, session: change.session });
+    const instanceId = change.instanceId ?? this.#presentInstanceId(name, host);
+    if (change.files !== undefined) this.#setFiles(name, change.files);
+    const tenant = change.tenant ?? host.tenant;
+    this.#hosts.save(name, { ...host, isRegistered: true, instanceId, tenant, addresses, networks, parked });
+    return null;
+  }
+
+  #free(address: string, takesOver: boolean): HostConflict | null {
+    const owner = this.#hosts.binding(address)?.host;
+    if (owner !== undefined)
+      return takesOver ? this.#release(owner, address) : { cause: 'taken', host: owner, address };
+    const { mapping, rules } = this.#grants.get(address);
+    if (mapping.length === 0 && rules === null) return null;
+    this.#setMode(address, '');
+    return takesOver ? null : { cause: 'taken', host: '', address };
+  }
+
+  #grantFor(address: string, host: HostRecord, { mapping, rules }: HostChange): Grant {
+    const model = modelFor(address, host.addresses);
+    const present = model === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(model);
+    return { mapping: mapping ?? present.mapping, rules: rules === undefined ? present.rules : rules };
+  }
+
+  /** Each address gets a copy, so a small command could make very many rows. */
+  #hasRoomFor({ mapping = [], rules }: HostChange): boolean {
+    const size = this.#size;
+    size.rows += mapping.length + (rules?.length ?? 0);
+    for (const [key, value] of mapping) size.characters += key.length + value.length;
+    for (const { path } of rules ?? []) size.characters += path.length;
+    return size.rows <= MAX_HOST_ROWS && size.characters <= MAX_HOST_CHARACTERS;
+  }
+
+  /** A machine that boots from a branch of the data has the instance id in that branch. With another, it would set itself up again. */
+  #presentInstanceId(name: string, host: HostRecord): string {
+    const { stored } = this.#hosts.records;
+    const own = host.addresses.filter((address) => stored.binding(address)?.host === name);
+    const isSeeded =
+      own.length > 0 && stored.host(name)?.instanceId === host.instanceId && this.#filesOf(name).length === 0;
+    return (isSeeded ? stored.seededInstanceId(own) : undefined) ?? host.instanceId;
+  }
+
+  #filesOf(host: string): readonly string[] {
+    return this.#files.get(host) ?? this.#hosts.records.stored.files(host).map(({ name }) => name);
+  }
+
+  #setFiles(host: string, files: NonNullable<PutHost['files']>): void {
+    const { records } = this.#hosts;
+    for (const name of this.#filesOf(host)) records.record('file', `${host}/${name}`, null);
+    for (const [name, base64] of files) records.record('file', `${host}/${name}`, base64);
+    this.#files.set(
+      host,
+      files.map(([name]) => name),
+    );
+  }
+
+  /** Session modes that were set by address go with the host. One that all its addresses have becomes the host's own. */
+  #moveModes(
+    name: string,
+    { addresses }: HostRecord,
+    {
+      added,
+      removed,
+      session,
+    }: {
+      readonly added: readonly string[];
+      readonly removed: readonly string[];
+      readonly session: PutHost['session'];
+    },
+  ): void {
+    if (added.length + removed.length === 0 && session === undefined) return;
+    const { records } = this.#hosts;
+    const modeOf = (address: string | undefined) =>
+      address === undefined ? '' : this.#setting(CLIENT_MODE_SETTING + address);
+    const first = modeOf(addresses[0]);
+    const isCommon = first !== '' && addresses.every((address) => modeOf(address) === first);
+    // Without history: settings have no undo, so an undo must leave the host with this mode.
+    if (isCommon) records.set('session', name, first);
+    if (session !== undefined) records.record('session', name, session);
+    if (isCommon || session !== undefined) for (const address of addresses) this.#setMode(address, '');
+    for (const address of added) {
+      const mode = modeOf(modelFor(address, [...removed, ...addresses]));
+      if (mode !== '' || records.get('session', name) !== null) this.#setMode(address, mode);
+    }
+    for (const address of removed) this.#setMode(address, '');
+  }
+
+  #setMode(address: string, mode: string): void {
+    if (this.#setting(CLIENT_MODE_SETTING + address) === mode) return;
+    this.#settings
+      .set(CLIENT_MODE_SETTING + address, mode)
+      .set(SESSION_STAMP_SETTING, this.#hosts.unique(32));
+  }
+
+  #setting(name: string): string {
+    return this.#settings.get(name) ?? this.#storedSettings.get(name);
+  }
+}
+
+/** The address from which a new one is copied. */
+function modelFor(address: string, others: readonly string[]): string | undefined {
+  return others.find((one) => networkNameOf(one) === networkNameOf(address)) ?? others[0];
+}
+
+/** In byte order, like the rows of a mapping. Equal grants then have equal texts. */
+function sorted({ mapping, rules }: Grant): Grant {
+  return { mapping: mapping.toSorted(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b))), rules };
+}

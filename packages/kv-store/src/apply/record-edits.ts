@@ -1,0 +1,89 @@
+import type Database from 'better-sqlite3';
+import { isRecordKind, type RecordKind } from '../commands/registry.ts';
+import { RegistryView, type RowKind } from './registry-view.ts';
+import type { Recording } from './tree.ts';
+
+/** Null: there is no row. */
+interface Edit {
+  readonly kind: RowKind;
+  readonly name: string;
+  readonly stored: string | null;
+  value: string | null;
+  /** What an undo restores; undefined if the change has no history. */
+  prior?: string | null;
+}
+
+/** Collects the changes that one write makes to the table `registry`, so that the write can still be refused. */
+export class RecordEdits {
+  /** Does not show the collected changes. */
+  readonly stored: RegistryView;
+  readonly #edits = new Map<string, Edit>();
+  readonly #set: Database.Statement<
+    [kind: string, name: string, version: number, touched: number, value: string]
+  >;
+  readonly #remove: Database.Statement<[kind: string, name: string]>;
+  readonly #touch: Database.Statement<[version: number, host: string]>;
+
+  constructor(db: Database.Database) {
+    this.stored = new RegistryView(db);
+    this.#set = db.prepare(
+      `INSERT INTO registry (kind, name, version, touched, value) VALUES (?, ?, ?, ?, ?)
+       ON CONFLICT DO UPDATE SET version = excluded.version, touched = excluded.touched, value = excluded.value`,
+    );
+    this.#remove = db.prepare('DELETE FROM registry WHERE kind = ? AND name = ?');
+    this.#touch = db.prepare("UPDATE registry SET touched = ? WHERE kind = 'host' AND name = ?");
+  }
+
+  get(kind: RowKind, name: string): string | null {
+    return this.#editOf(kind, name).value;
+  }
+
+  /** Changes a row without history. */
+  set(kind: RowKind, name: string, value: string | null): void {
+    this.#editOf(kind, name).value = value;
+  }
+
+  /** Changes a row, and gives the history its value at the first such call. */
+  record(kind: RecordKind, name: string, value: string | null): void {
+    const edit = this.#editOf(kind, name);
+    if (edit.prior === undefined) edit.prior = edit.value;
+    edit.value = value;
+  }
+
+  /** The rows that differ from the stored ones. */
+  changed(): readonly Readonly<Edit>[] {
+    return [...this.#edits.values()].filter(({ stored, value }) => stored !== value);
+  }
+
+  /**
+   * Writes the rows. `hosts` are those of which any part has changed. The history gets their records even if these are
+   * the same, so that an undo knows which life, with which addresses, the version was about.
+   */
+  flush({ version, prior }: Recording, hosts: ReadonlySet<string>): void {
+    for (const { kind, name, stored, value, prior: before } of this.#edits.values()) {
+      const isTouched = kind === 'host' && value !== null && hosts.has(name);
+      if (before !== undefined && isRecordKind(kind) && (before !== value || isTouched))
+        prior?.note(value === null ? [kind, name, before, 1] : [kind, name, before]);
+      if (value === stored) {
+        if (isTouched) this.#touch.run(version, name);
+      } else if (value === null) this.#remove.run(kind, name);
+      else this.#set.run(kind, name, version, version, value);
+    }
+    this.discard();
+  }
+
+  discard(): void {
+    this.#edits.clear();
+  }
+
+  #editOf(kind: RowKind, name: string): Edit {
+    const key = `${kind} ${name}`;
+    let edit = this.#edits.get(key);
+    if (edit === undefined) {
+      const stored = this.stored.row(kind, name)?.value ?? null;
+      edit = { kind, name, stored, value: stored };
+      this.#edits.set(key, edit);
+    }
+    return edit;
+  }
+}

@@ -1,0 +1,147 @@
+import type Database from 'better-sqlite3';
+import type { ContentCommand, Obstacle, UndoCommand } from '../commands/command.ts';
+import { type HostConflict, type HostRecord, RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
+import type { Version } from '../commands/version.ts';
+import { type ClientRows, clientSql, hostNamedBy } from './client-rows.ts';
+import type { HostEdits } from './host-edits.ts';
+import { RegistryView } from './registry-view.ts';
+
+interface KeptRecord {
+  readonly kind: RecordKind;
+  readonly name: string;
+  readonly removed: 0 | 1;
+  readonly before: string | null;
+}
+
+/** The part of an undo that concerns records and the owners of addresses. Must run inside `Undo.withKept`. */
+export class RegistryUndo {
+  readonly #stored: RegistryView;
+  readonly #rows: ClientRows;
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  constructor(db: Database.Database, rows: ClientRows) {
+    this.#stored = new RegistryView(db);
+    this.#rows = rows;
+    this.#statements = prepareStatements(db);
+  }
+
+  /** No flag overrides a HostConflict. */
+  judge({ version, overwrites }: UndoCommand): HostConflict | Obstacle | null {
+    const records = this.#statements.records.all(version);
+    const hosts = records.filter(({ kind }) => kind === 'host');
+    for (const kept of hosts) {
+      const conflict = this.#judgeHost(kept, version);
+      if (conflict !== null) return conflict;
+    }
+    const conflict = this.#findNewOwner(version, new Set(hosts.map(({ name }) => name)));
+    if (conflict !== null || overwrites) return conflict;
+    const changed = records.find((kept) => this.#hasChanged(kept, version));
+    return changed === undefined ? null : { type: 'overwrites', kind: changed.kind, name: changed.name };
+  }
+
+  /** Restores the records. Returns the commands that clear the addresses which their hosts lose by that. */
+  restore(version: Version, hosts: HostEdits): ContentCommand[] {
+    const lost: string[] = [];
+    for (const { kind, name, before } of this.#statements.records.all(version)) {
+      if (kind !== 'host') {
+        hosts.records.record(kind, name, before);
+        continue;
+      }
+      const [present, restored] = [hosts.host(name), hostIn(before)];
+      lost.push(...(present?.addresses.filter((one) => !restored?.addresses.includes(one)) ?? []));
+      if (present !== null && present.id !== restored?.id) hosts.save(name, null);
+      // It stays registered, as it may have a session mode or files that must not outlive it.
+      hosts.save(name, restored && { ...restored, isRegistered: true });
+      for (const address of restored?.addresses ?? []) hosts.settled.add(address);
+      if (restored !== null) continue;
+      hosts.records.record('session', name, null);
+      for (const file of this.#stored.files(name)) hosts.records.record('file', `${name}/${file.name}`, null);
+    }
+    return lost.flatMap((client) => this.#clearLater(client, version));
+  }
+
+  /** Removes what a client got after the version. The rest is restored like any mapping and rules. */
+  #clearLater(client: string, version: Version): ContentCommand[] {
+    const { laterKeys, laterRules } = this.#statements;
+    const paths = laterKeys.all({ version, from: `/${client}/`, to: `/${client}0` });
+    return [
+      ...paths.map((path): ContentCommand => ({ type: 'deleteValue', tree: 'mapping', path })),
+      { type: 'deleteRules', hosts: laterRules.all({ version, client }) },
+    ];
+  }
+
+  #judgeHost(kept: KeptRecord, version: Version): HostConflict | null {
+    const { name } = kept;
+    const present = this.#stored.host(name);
+    const restored = hostIn(kept.before);
+    const missing =
+      restored?.addresses.filter((one) => present?.id !== restored.id || !present.addresses.includes(one)) ??
+      [];
+    for (const address of missing) {
+      const owner = this.#stored.binding(address)?.host;
+      if (owner !== undefined || this.#rows.has(address))
+        return { cause: 'taken', host: owner ?? '', address };
+    }
+    // The version has only the rows that it changed. They can't rebuild an address or a host that ended later.
+    const isOtherLife =
+      present === undefined ? kept.removed === 0 && restored !== null : present.born > version;
+    const hasMovedOn = isOtherLife || (missing.length > 0 && this.#hasChanged(kept, version));
+    return hasMovedOn ? { cause: 'movedOn', host: name, address: '' } : null;
+  }
+
+  /** An address whose mapping or rules the version changed, and that another host has got since. */
+  #findNewOwner(version: Version, ownHosts: ReadonlySet<string>): HostConflict | null {
+    for (const address of this.#statements.clients.all({ version })) {
+      const binding = this.#stored.binding(address);
+      if (binding === undefined || binding.since <= version || ownHosts.has(binding.host)) continue;
+      const taken = { cause: 'taken', host: binding.host, address } as const;
+      if (this.#stored.host(binding.host)?.isRegistered) return taken;
+      // Among mappings, only the removal of a machine makes the next one a new owner.
+      const removed = hostNamedBy(this.#statements.removedTarget.get(version, `/${address}/node`) ?? '');
+      if (removed !== null && removed !== binding.host) return taken;
+    }
+    return null;
+  }
+
+  #hasChanged({ kind, name, removed, before }: KeptRecord, version: Version): boolean {
+    const row = this.#stored.row(kind, name);
+    if (row === undefined) return removed === 0;
+    // Undoing its creation removes a host with all that it got later.
+    return (before === null ? row.touched : row.version) > version;
+  }
+}
+
+function hostIn(text: string | null): HostRecord | null {
+  return JSON.parse(text ?? 'null');
+}
+
+function prepareStatements(db: Database.Database) {
+  const kinds = RECORD_KINDS.map((kind) => `'${kind}'`).join(', ');
+  const kept = 'FROM kept WHERE kept.version = :version AND kind =';
+  return {
+    records: db.prepare<[version: number], KeptRecord>(
+      `SELECT kind, name, removed, before FROM main.kept WHERE version = ? AND kind IN (${kinds}) ORDER BY kind, name`,
+    ),
+    clients: db
+      .prepare<{ version: number }, string>(
+        `SELECT ${clientSql('name')} ${kept} 'mapping' UNION SELECT name ${kept} 'rules' ORDER BY 1`,
+      )
+      .pluck(),
+    removedTarget: db
+      .prepare<[version: number, path: string], string>(
+        "SELECT before FROM kept WHERE version = ? AND kind = 'mapping' AND name = ? AND removed = 1",
+      )
+      .pluck(),
+    laterKeys: db
+      .prepare<{ version: number; from: string; to: string }, string>(
+        `SELECT path FROM mapping WHERE path >= :from AND path < :to AND version > :version
+         AND NOT EXISTS (SELECT 1 ${kept} 'mapping' AND name = path) ORDER BY path`,
+      )
+      .pluck(),
+    laterRules: db
+      .prepare<{ version: number; client: string }, string>(
+        `SELECT host FROM rules WHERE host = :client AND version > :version AND NOT EXISTS (SELECT 1 ${kept} 'rules' AND name = host)`,
+      )
+      .pluck(),
+  };
+}

@@ -1,0 +1,148 @@
+import type Database from 'better-sqlite3';
+import { canonicalPath } from '../commands/path.ts';
+import {
+  type Binding,
+  type Grant,
+  type HostRecord,
+  type RecordKind,
+  SESSION_MODES,
+  type SessionMode,
+  targetsOf,
+} from '../commands/registry.ts';
+import type { Version } from '../commands/version.ts';
+
+/**
+ * Records that follow from the others, and have no history. `address`: the Binding of a client. `id`, `instance` and
+ * `member`: the hosts by `indexName`. `unnamed`: the clients that have a mapping or rules, and no host.
+ */
+export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed';
+export type RowKind = RecordKind | IndexKind;
+
+export interface RecordRow {
+  readonly value: string;
+  /** The version that set the value. */
+  readonly version: Version;
+  /** For a host, also the last change of its files, its session mode, and the mapping or rules of an address. */
+  readonly touched: Version;
+}
+
+export interface RecordPage {
+  /** Only names that start with this. */
+  readonly prefix?: string | undefined;
+  /** The last name of the page before. */
+  readonly after?: string | undefined;
+  readonly limit: number;
+}
+
+/** The name of a row that leads from an id, an instance id or a network to a host. */
+export function indexName(key: string, host: string): string {
+  return `${encodeURIComponent(key)}/${host}`;
+}
+
+/** Reads hosts, ranges and networks. Every look-up uses the primary key. Must run inside a transaction. */
+export class RegistryView {
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  constructor(db: Database.Database) {
+    this.#statements = prepareStatements(db);
+  }
+
+  row(kind: RowKind, name: string): RecordRow | undefined {
+    return this.#statements.row.get(kind, name);
+  }
+
+  /** In byte order. */
+  names(kind: RowKind, { prefix = '', after, limit }: RecordPage): string[] {
+    const from = after === undefined ? prefix : `${after}\0`;
+    return this.#statements.names.all(kind, prefix, from, `${prefix}\u{10ffff}`, limit);
+  }
+
+  /** The names of the hosts with this id, with this instance id, or in this network. */
+  hostsBy(
+    index: 'id' | 'instance' | 'member',
+    key: string,
+    { prefix = '', after, limit }: RecordPage,
+  ): string[] {
+    const start = indexName(key, '');
+    const page = { prefix: start + prefix, after: after === undefined ? after : start + after, limit };
+    return this.names(index, page).map((name) => name.slice(start.length));
+  }
+
+  host(name: string): HostRecord | undefined {
+    return this.#parsed('host', name);
+  }
+
+  binding(client: string): Binding | undefined {
+    return this.#parsed('address', client);
+  }
+
+  range(name: string): Grant | undefined {
+    return this.#parsed('range', name);
+  }
+
+  /** The mode that a host has for all its addresses. */
+  session(host: string): SessionMode | undefined {
+    const value = this.row('session', host)?.value;
+    return SESSION_MODES.find((mode) => mode === value);
+  }
+
+  /** The boot files of a host, without their content. */
+  files(host: string): { readonly name: string; readonly version: Version }[] {
+    return this.#statements.files
+      .all(`${host}/`, `${host}0`)
+      .map(([name, version]) => ({ name: name.slice(host.length + 1), version }));
+  }
+
+  file(host: string, name: string): Buffer | undefined {
+    const row = this.row('file', `${host}/${name}`);
+    return row && Buffer.from(row.value, 'base64');
+  }
+
+  /** The instance id in the branch that the first of these clients with such a branch maps as `cloud-init`. */
+  seededInstanceId(clients: readonly string[]): string | undefined {
+    const { target, leaf } = this.#statements;
+    for (const client of clients) {
+      for (const [key, rest] of SEED_KEYS) {
+        for (const layer of targetsOf(target.get(`/${client}${key}`) ?? '[]').toReversed()) {
+          const found = leaf.get(canonicalPath(layer + rest));
+          if (found !== undefined) return found;
+        }
+      }
+    }
+    return undefined;
+  }
+
+  #parsed<T>(kind: RowKind, name: string): T | undefined {
+    const row = this.row(kind, name);
+    return row && JSON.parse(row.value);
+  }
+}
+
+/** `cloud-init` may be a key of the mapping, or a group of keys. */
+const SEED_KEYS = [
+  ['/cloud-init', '/meta-data/instance-id'],
+  ['/cloud-init/meta-data', '/instance-id'],
+  ['/cloud-init/meta-data/instance-id', ''],
+] as const;
+
+function prepareStatements(db: Database.Database) {
+  return {
+    row: db.prepare<[kind: string, name: string], RecordRow>(
+      'SELECT value, version, touched FROM registry WHERE kind = ? AND name = ?',
+    ),
+    names: db
+      .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(
+        'SELECT name FROM registry WHERE kind = ? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
+      )
+      .pluck(),
+    files: db
+      .prepare<[from: string, to: string], [name: string, version: Version]>(
+        "SELECT name, version FROM registry WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name",
+      )
+      .raw(),
+    target: db
+      .prepare<[path: string], string>('SELECT value FROM mapping WHERE path = ? AND hidden = 0')
+      .pluck(),
+    leaf: db.prepare<[path: string], string>('SELECT value FROM data WHERE path = ? AND hidden = 0').pluck(),
+  };
+}

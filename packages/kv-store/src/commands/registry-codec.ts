@@ -1,0 +1,202 @@
+import { unreachable } from '@metad/raft-core';
+import type { Operations, WriteCommand } from './command.ts';
+import {
+  CommandFormatError,
+  flatPairs,
+  isFlag,
+  readLeaves,
+  readList,
+  readPairs,
+  readRules,
+  readText,
+} from './fields.ts';
+import type { Plain } from './message-pack.ts';
+import {
+  clientAt,
+  type Grant,
+  hasLayers,
+  isRegistryCommand,
+  type RegistryCommand,
+  SESSION_MODES,
+  type SessionMode,
+} from './registry.ts';
+
+const OPCODE = {
+  putHost: 32,
+  deleteHost: 33,
+  bindAddress: 34,
+  releaseAddress: 35,
+  setRange: 36,
+  setNetwork: 37,
+  initSettings: 38,
+} as const;
+
+/** Stands for null. A part that may be undefined is a list of no or one item. */
+const NONE = 0;
+
+export function registryFields(command: RegistryCommand): Plain[] {
+  const code = OPCODE[command.type];
+  switch (command.type) {
+    case 'putHost': {
+      const {
+        name,
+        creates,
+        takesOver,
+        addresses,
+        networks,
+        mapping,
+        rules,
+        files,
+        instanceId,
+        tenant,
+        session,
+      } = command;
+      const parts = [
+        addresses,
+        networks,
+        mapping?.flat(),
+        rules && ruleFields(rules),
+        files?.flat(),
+        instanceId,
+        tenant,
+        session,
+      ];
+      return [
+        code,
+        name,
+        Number(creates),
+        Number(takesOver),
+        ...parts.map((part) => (part === undefined ? [] : [part ?? NONE])),
+      ];
+    }
+    case 'deleteHost':
+      return [code, command.name];
+    case 'bindAddress':
+      return [code, command.name, command.address, Number(command.takesOver), Number(command.addsNetwork)];
+    case 'releaseAddress':
+      return [code, command.name, command.address];
+    case 'setRange':
+      return [
+        code,
+        command.name,
+        command.grant?.mapping.flat() ?? NONE,
+        ruleFields(command.grant?.rules ?? null),
+      ];
+    case 'setNetwork':
+      return [code, command.name, command.value];
+    case 'initSettings':
+      return [code, command.settings.flat()];
+    default:
+      return unreachable(command);
+  }
+}
+
+function ruleFields(rules: Grant['rules']): Plain {
+  return rules === null ? NONE : flatPairs(rules, ({ path, mode }) => [path, mode]);
+}
+
+/** Returns null for the code of another command. Throws a CommandFormatError. */
+export function readRegistryCommand(fields: readonly unknown[]): RegistryCommand | null {
+  let count = 1;
+  const command = readFields(fields[0], () => fields[count++]);
+  if (command === null || count === fields.length) return command;
+  throw new CommandFormatError(`the command has ${fields.length - 1} fields, not ${count - 1}`);
+}
+
+function readFields(code: unknown, next: () => unknown): RegistryCommand | null {
+  switch (code) {
+    case OPCODE.putHost:
+      return {
+        type: 'putHost',
+        name: readName(next()),
+        creates: readFlag(next()),
+        takesOver: readFlag(next()),
+        addresses: readPart(next(), readNames),
+        networks: readPart(next(), readNames),
+        mapping: readPart(next(), readLeaves),
+        rules: readPart(next(), readRulesOrNone),
+        files: readPart(next(), (files) =>
+          readPairs(files, (name, text) => [readName(name), readText(text)] as const),
+        ),
+        instanceId: readPart(next(), readText),
+        tenant: readPart(next(), readText),
+        session: readPart(next(), readSession),
+      };
+    case OPCODE.deleteHost:
+      return { type: 'deleteHost', name: readName(next()) };
+    case OPCODE.bindAddress:
+      return {
+        type: 'bindAddress',
+        name: readName(next()),
+        address: readName(next()),
+        takesOver: readFlag(next()),
+        addsNetwork: readFlag(next()),
+      };
+    case OPCODE.releaseAddress:
+      return { type: 'releaseAddress', name: readName(next()), address: readName(next()) };
+    case OPCODE.setRange: {
+      const [name, mapping, rules] = [readText(next()), next(), readRulesOrNone(next())];
+      return {
+        type: 'setRange',
+        name,
+        grant: mapping === NONE ? null : { mapping: readLeaves(mapping), rules },
+      };
+    }
+    case OPCODE.setNetwork:
+      return { type: 'setNetwork', name: readName(next()), value: readText(next()) };
+    case OPCODE.initSettings:
+      return {
+        type: 'initSettings',
+        settings: readPairs(next(), (name, value) => [readText(name), readText(value)]),
+      };
+    default:
+      return null;
+  }
+}
+
+function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined {
+  const items = readList(value);
+  if (items.length > 1) throw new CommandFormatError('a part of a host occurs twice');
+  return items.length === 0 ? undefined : read(items[0]);
+}
+
+/** Names become segments of paths. */
+function readName(value: unknown): string {
+  const name = readText(value);
+  if (/^\.{0,2}$|\//.test(name)) throw new CommandFormatError(`not a name: ${JSON.stringify(name)}`);
+  return name;
+}
+
+function readNames(value: unknown): string[] {
+  const names = readList(value).map(readName);
+  if (new Set(names).size < names.length) throw new CommandFormatError('a name occurs twice');
+  return names;
+}
+
+function readFlag(value: unknown): boolean {
+  if (!isFlag(value)) throw new CommandFormatError('a flag is 0 or 1');
+  return value === 1;
+}
+
+function readRulesOrNone(value: unknown): Grant['rules'] {
+  return value === NONE ? null : readRules(value);
+}
+
+function readSession(value: unknown): SessionMode | null {
+  const mode = value === NONE ? null : SESSION_MODES.find((one) => one === value);
+  if (mode === undefined) throw new CommandFormatError('unknown session mode');
+  return mode;
+}
+
+/** Whether release 0.2.0 could not read a write, or would give it another meaning. */
+export function needsHostsLevel({ preconditions, operations }: WriteCommand): boolean {
+  return preconditions.some(({ tree }) => tree !== 'data' && tree !== 'mapping') || operations.some(isNew);
+}
+
+function isNew(operation: Operations[number]): boolean {
+  if (operation.type === 'setRules') return operation.rules.some(([client]) => client.includes('@'));
+  if (!('tree' in operation)) return isRegistryCommand(operation);
+  // A deletion in a network finds nothing below that level, in any release.
+  if (operation.tree === 'data' || !('leaves' in operation)) return false;
+  return operation.leaves.some(([path, value]) => clientAt(path).includes('@') || hasLayers(value));
+}

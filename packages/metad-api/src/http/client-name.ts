@@ -1,0 +1,25 @@
+import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import { canonicalAddress } from './ip-address.ts';
+
+export const NETWORK_NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
+export const EXPECTED_NETWORK =
+  'expected the name of a network: up to 63 lower-case letters, digits, ".", "_" and "-"';
+
+/** The name under which a canonical address or range of a network is stored. */
+export function inNetwork(address: string, network: string): string {
+  return network === DEFAULT_NETWORK ? address : `${address}@${network}`;
+}
+
+/** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`; null for any other text. */
+export function canonicalClient(text: string): string | null {
+  const at = text.indexOf('@');
+  if (at < 0) return canonicalAddress(text);
+  const [address, network] = [canonicalAddress(text.slice(0, at)), text.slice(at + 1)];
+  return address !== null && NETWORK_NAME.test(network) ? inNetwork(address, network) : null;
+}
+
+/** A canonical client or range without its network. */
+export function addressOf(client: string): string {
+  const at = client.indexOf('@');
+  return at < 0 ? client : client.slice(0, at);
+}

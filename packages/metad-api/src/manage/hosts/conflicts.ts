@@ -1,0 +1,52 @@
+import {
+  type HostConflict,
+  MAX_HOST_ADDRESSES,
+  MAX_HOST_CHARACTERS,
+  MAX_HOST_ROWS,
+  networkNameOf,
+} from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import { badRequest, type Problem, tooLarge } from '../../http/problem.ts';
+
+export function noSuchHost(name: string): Problem {
+  return { reason: 'notFound', message: `no host is called ${JSON.stringify(name)}` };
+}
+
+/** A sender that may not read hosts learns neither an owner's name nor which hosts other networks have. */
+export function describeConflict(
+  { cause, host, address }: HostConflict,
+  { isUndoing, mayRead }: { readonly isUndoing: boolean; readonly mayRead: boolean },
+): Problem {
+  const name = JSON.stringify(host);
+  switch (cause) {
+    case 'taken': {
+      const owner =
+        host === ''
+          ? 'has a mapping or rules of its own'
+          : `belongs to ${mayRead ? `the host ${name}` : 'another host'}`;
+      const advice = isUndoing
+        ? 'an undo never takes an address from its new owner'
+        : 'release it first, or take it over ("takeOver": true, or take_over=true)';
+      return { reason: 'conflict', message: `${address} ${owner}; ${advice}` };
+    }
+    case 'noHost':
+    case 'foreignNetwork':
+      if (cause === 'noHost' && (mayRead || address === '')) return noSuchHost(host);
+      return { reason: 'notFound', message: `the network ${networkNameOf(address)} has no host ${name}` };
+    case 'tooManyAddresses':
+      return badRequest(
+        `the host ${name} can have at most ${MAX_HOST_ADDRESSES} addresses, and as many networks`,
+      );
+    case 'tooManyRows':
+      return tooLarge(
+        `one write can give addresses at most ${MAX_HOST_ROWS} mapping keys and rules, or ${MAX_HOST_CHARACTERS / 1024 / 1024} MiB; send several writes`,
+      );
+    case 'movedOn':
+      return {
+        reason: 'conflict',
+        message: `the host ${name} was removed or got other addresses after this version; write it again instead`,
+      };
+    default:
+      return unreachable(cause);
+  }
+}
