@@ -8,23 +8,35 @@ export interface MetadataTree {
   readonly [name: string]: MetadataValue;
 }
 
-/** The content of a path at a version. `found` is false when the path is missing, or hidden from this client. */
+/**
+ * The content of a path at a version. `found` is false when the path is missing, or hidden from this client. `isStale` is set
+ * when the node is out of touch with the leader, so the content may be outdated.
+ */
 export type MetadataState =
-  | { readonly found: true; readonly value: MetadataValue; readonly version: number }
-  | { readonly found: false; readonly version: number };
+  | { readonly found: true; readonly value: MetadataValue; readonly version: number; readonly isStale?: true }
+  | { readonly found: false; readonly version: number; readonly isStale?: true };
 
 /** Deeper than any path that a node accepts. */
 const MAX_DEPTH = 1000;
 
 /** Checks that a document consists of strings and of objects of strings, as every metadata answer does. */
 export function isMetadataValue(document: unknown): document is MetadataValue {
-  return isTree(document, 0);
+  return isTree(document, 0, isString);
 }
 
-function isTree(document: unknown, depth: number): boolean {
-  if (typeof document === 'string') return true;
+/** Also accepts the layers of a mapping. They stay an array, so that a program can write back what it has read. */
+export function isManagedValue(document: unknown): document is MetadataValue {
+  return isTree(document, 0, (leaf) => isString(leaf) || (Array.isArray(leaf) && leaf.every(isString)));
+}
+
+export function isString(document: unknown): document is string {
+  return typeof document === 'string';
+}
+
+function isTree(document: unknown, depth: number, isLeaf: (document: unknown) => boolean): boolean {
+  if (isLeaf(document)) return true;
   if (typeof document !== 'object' || document === null || Array.isArray(document)) return false;
-  return depth < MAX_DEPTH && Object.values(document).every((member) => isTree(member, depth + 1));
+  return depth < MAX_DEPTH && Object.values(document).every((member) => isTree(member, depth + 1, isLeaf));
 }
 
 /** The result of one attempt. */
@@ -72,7 +84,7 @@ export function judgeProblem<T>(answer: NodeAnswer): Judgement<T> {
 }
 
 /** Parses the body of an answer. Returns undefined if it is not JSON, so the answer does not come from a node. */
-export function documentOf({ text }: NodeAnswer): unknown {
+export function documentOf({ text }: Pick<NodeAnswer, 'text'>): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
@@ -94,14 +106,19 @@ function messageOf(answer: NodeAnswer): string | null {
  * proxy does not mean that the path is missing. An answer older than `minVersion` fails, so that a client never goes
  * back in time.
  */
-export function judgeState(answer: NodeAnswer, minVersion: number): Judgement<MetadataState> {
+export function judgeState(
+  answer: NodeAnswer,
+  minVersion: number,
+  isValue = isMetadataValue,
+): Judgement<MetadataState> {
   const { status } = answer;
   const version = versionOf(answer);
   if (version === null) return unusable(`answered ${status} without a version`);
   if (status !== 200 && status !== 404) return judgeProblem(answer);
   if (version < minVersion) return tooOld(version, minVersion);
-  if (status === 404) return done({ found: false, version });
+  const mark = answer.headers['x-metad-stale'] === undefined ? {} : ({ isStale: true } as const);
+  if (status === 404) return done({ found: false, version, ...mark });
   const value = documentOf(answer);
-  if (!isMetadataValue(value)) return unusable('sent a body that is not a tree of strings');
-  return done({ found: true, value, version });
+  if (!isValue(value)) return unusable('sent a body that is not a tree of strings');
+  return done({ found: true, value, version, ...mark });
 }

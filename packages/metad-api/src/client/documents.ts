@@ -17,6 +17,9 @@ export type Change =
       readonly path: string;
       readonly before: string | null;
       readonly after?: string | null;
+      /** Set if the target of a mapping is a list of layers. `before` or `after` then has the list as JSON. */
+      readonly beforeLayers?: readonly string[];
+      readonly afterLayers?: readonly string[];
     }
   | {
       readonly kind: 'rule';
@@ -25,6 +28,17 @@ export type Change =
       readonly before: readonly AccessRule[] | null;
       readonly after?: readonly AccessRule[] | null;
     };
+
+/** One changed record. `null` means none. `after` is absent when unknown. */
+export interface RecordChange {
+  /** `host`, `file`, `session` (the mode of a host), `range` or `network`. Later releases may add kinds. */
+  readonly kind: string;
+  /** The name of the record. That of a file is `HOST/FILE`. */
+  readonly path: string;
+  /** For a file, its `size` and `sha256`. */
+  readonly before: JsonValue;
+  readonly after?: JsonValue;
+}
 
 export interface HistoryEntry {
   readonly version: number;
@@ -35,6 +49,7 @@ export interface HistoryEntry {
   readonly undo: boolean;
   /** Null when the change was too large to be kept. */
   readonly changed: readonly Change[] | null;
+  readonly records?: readonly RecordChange[];
   /** The branches that contain the changes, if these were too large to be kept, but can be undone. */
   readonly within?: readonly Pick<Change, 'kind' | 'path'>[];
 }
@@ -52,6 +67,7 @@ export interface Diff {
   readonly from: number;
   readonly to: number;
   readonly changes: readonly Change[];
+  readonly records?: readonly RecordChange[];
   /** Whether `changes` is incomplete because of the limit. */
   readonly truncated: boolean;
 }
@@ -115,6 +131,7 @@ export function isDiff(document: unknown): document is Diff {
     isVersion(document.from) &&
     isVersion(document.to) &&
     isList(document.changes, isChange) &&
+    isOptional(document.records, isRecordChanges) &&
     typeof document.truncated === 'boolean'
   );
 }
@@ -152,6 +169,7 @@ function isHistoryEntry(entry: unknown): entry is HistoryEntry {
     typeof entry.author === 'string' &&
     typeof entry.undo === 'boolean' &&
     (entry.changed === null || isList(entry.changed, isChange)) &&
+    isOptional(entry.records, isRecordChanges) &&
     isOptional(entry.within, (within) => isList(within, isPlace))
   );
 }
@@ -169,6 +187,13 @@ function isChange(change: unknown): change is Change {
   const isContent = change.kind === 'rule' ? isRules : isText;
   return (
     isKind(change.kind) && isContent(change.before) && (change.after === undefined || isContent(change.after))
+  );
+}
+
+function isRecordChanges(changes: unknown): boolean {
+  return (
+    Array.isArray(changes) &&
+    changes.every((one) => isRecord(one) && typeof one.kind === 'string' && typeof one.path === 'string')
   );
 }
 
@@ -199,7 +224,7 @@ export function isRecord(document: unknown): document is Readonly<Record<string,
   return typeof document === 'object' && document !== null && !Array.isArray(document);
 }
 
-function isList<T>(document: unknown, isItem: (item: unknown) => item is T): document is readonly T[] {
+export function isList<T>(document: unknown, isItem: (item: unknown) => item is T): document is readonly T[] {
   return Array.isArray(document) && document.every(isItem);
 }
 
@@ -207,11 +232,11 @@ function isOptional(document: unknown, isGiven: (document: unknown) => boolean):
   return document === undefined || isGiven(document);
 }
 
-function isRules(document: unknown): boolean {
+export function isRules(document: unknown): boolean {
   return document === null || isList(document, isRule);
 }
 
-function isText(document: unknown): boolean {
+export function isText(document: unknown): document is string | null {
   return document === null || typeof document === 'string';
 }
 
@@ -233,7 +258,11 @@ function isRule(rule: unknown): rule is AccessRule {
   return typeof rule.path === 'string' && (rule.mode === 0 || rule.mode === 1);
 }
 
-type At = { readonly path: string; readonly tree?: 'data' | 'mapping' | undefined };
+/** The path of rules, a host or a range is `/` and the name. */
+type At = {
+  readonly path: string;
+  readonly tree?: 'data' | 'mapping' | 'rule' | 'host' | 'range' | undefined;
+};
 
 /** A condition of a batch. The batch is applied only if all its conditions hold. */
 export type BatchCondition =
@@ -244,7 +273,7 @@ export type BatchCondition =
   /** The path itself has this value. */
   | (At & { readonly equals: string });
 
-/** One operation of a batch. Its target is a path of the manage API: `/v1/data/…`, `/v1/mapping/…` or `/v1/rule`. */
+/** One operation of a batch. Its target is `/v1/rule`, or a path in `/v1/data`, `/v1/mapping`, `/v1/hosts` or `/v1/ranges`. */
 export type BatchOperation =
   /** Merges the value into the target. */
   | { readonly put: string; readonly value: JsonValue }
@@ -258,8 +287,14 @@ export type BatchOperation =
       readonly hosts?: readonly string[] | undefined;
     };
 
-/** Operations on data, mappings and rules that are applied together, at one version. */
-export interface Batch {
+/** Changes parts of a host that exists. */
+export interface BatchPatch {
+  readonly patch: string;
+  readonly value: JsonValue;
+}
+
+/** Operations that are applied together, at one version. */
+export interface Batch<Operation = BatchOperation> {
   readonly if?: readonly BatchCondition[] | undefined;
-  readonly do: readonly BatchOperation[];
+  readonly do: readonly Operation[];
 }

@@ -27,6 +27,7 @@ export interface NodeAnswer {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly text: string;
+  readonly bytes?: Uint8Array;
   /** The body of a download. The caller must read or destroy it. */
   readonly body?: Readable;
 }
@@ -145,8 +146,14 @@ async function collect(incoming: http.IncomingMessage, maxBytes: number): Promis
     if (bytes > maxBytes) throw new ExchangeError(`it is larger than maxResponseBytes (${maxBytes})`);
     chunks.push(chunk);
   }
-  const text = Buffer.concat(chunks).toString('utf8');
-  return { type: 'answer', status: incoming.statusCode ?? 0, headers: incoming.headers, text };
+  const whole = Buffer.concat(chunks);
+  return {
+    type: 'answer',
+    status: incoming.statusCode ?? 0,
+    headers: incoming.headers,
+    text: whole.toString(),
+    bytes: whole,
+  };
 }
 
 function reasonOf(cause: unknown): string {

@@ -6,6 +6,7 @@ export type {
   Batch,
   BatchCondition,
   BatchOperation,
+  BatchPatch,
   Change,
   Diff,
   ExplainedBranch,
@@ -13,6 +14,7 @@ export type {
   Explanation,
   HistoryEntry,
   HistoryPage,
+  RecordChange,
   RuleSets,
 } from './documents.ts';
 export type {
@@ -35,6 +37,31 @@ export type {
   ManagedCredentials,
   NewCredential,
 } from './managed-credentials.ts';
+export type {
+  BootFile,
+  HostListOptions,
+  HostPatch,
+  HostSettings,
+  HostWriteResult,
+  ManagedHost,
+  ManagedHosts,
+  UnnamedClient,
+} from './managed-hosts.ts';
+export type {
+  Grant,
+  ManagedList,
+  ManagedNetwork,
+  ManagedRange,
+  ManagedRecords,
+  Mapping,
+  NetworkSettings,
+  Page,
+  PageOptions,
+  RangeListOptions,
+  RangeSettings,
+  RecordState,
+  SessionMode,
+} from './managed-records.ts';
 export type {
   JsonValue,
   LeavesOptions,

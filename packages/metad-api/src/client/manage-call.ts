@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import {
   documentOf,
   done,
-  isMetadataValue,
+  isManagedValue,
   type Judgement,
   judgeProblem,
   type MetadataState,
@@ -15,7 +15,7 @@ import { type CallOptions, call, type Plan } from './call.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
-import { type WatchOptions, watch } from './watch.ts';
+import { type WatchOptions, type WatchSettings, watch } from './watch.ts';
 
 /** How long a node may take to copy a large state before it answers. */
 const DOWNLOAD_TIMEOUT_MS = 30 * 60_000;
@@ -65,6 +65,8 @@ export interface WriteResult {
   readonly replayed: boolean;
   /** Set if the write can't be undone, because there was no room to keep the removed content. */
   readonly isFinal?: true;
+  /** Set if the write was applied, but a part of it probably does not do what was meant. */
+  readonly warnings?: readonly string[];
 }
 
 /** The result of a read. */
@@ -75,7 +77,7 @@ export interface ReadAnswer {
 }
 
 export interface WriteRequest {
-  readonly method: 'PUT' | 'POST' | 'DELETE';
+  readonly method: 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly target: string;
   readonly body?: unknown;
   readonly condition?: WriteCondition | undefined;
@@ -121,7 +123,11 @@ export class ManageCalls {
   /** The answer is at least as new as every earlier answer, except when `isPast` reads an earlier version. */
   async read(
     target: string,
-    { isPast = false, ...options }: CallOptions & { readonly isPast?: boolean },
+    {
+      isPast = false,
+      isBinary = false,
+      ...options
+    }: CallOptions & { readonly isPast?: boolean; readonly isBinary?: boolean },
   ): Promise<ReadAnswer> {
     const known = this.version;
     const minVersion = isPast ? 0 : known;
@@ -130,7 +136,7 @@ export class ManageCalls {
       outgoing: { method: 'GET', target, headers: { accept: 'application/json', ...seen } },
       isWrite: false,
       options,
-      judge: (answer) => judgeRead(answer, minVersion),
+      judge: (answer) => judgeRead(answer, minVersion, isBinary),
     });
     this.#connection.noteVersion(answer.version);
     return answer;
@@ -141,9 +147,8 @@ export class ManageCalls {
   }
 
   /** Sends a write whose answer has a document. */
-  async make(request: WriteRequest, options: WriteOptions): Promise<unknown> {
-    const { document } = await this.#write(request, options, judgeMade);
-    return document;
+  make(request: WriteRequest, options: WriteOptions): Promise<WriteResult & { readonly document: unknown }> {
+    return this.#write(request, options, judgeMade);
   }
 
   async #write<T extends WriteResult>(
@@ -183,7 +188,11 @@ export class ManageCalls {
     return this.#call({ outgoing, isWrite, options, judge: judgeDocument, attemptTimeoutMs });
   }
 
-  watch(tree: string, path: string, options: WatchOptions): AsyncGenerator<MetadataState, void, undefined> {
+  watch(
+    tree: string,
+    path: string,
+    options: WatchOptions & Pick<WatchSettings, 'network'>,
+  ): AsyncGenerator<MetadataState, void, undefined> {
     return watch(this.#connection, path, { ...options, tree, attemptTimeoutMs: WATCH_ATTEMPT_TIMEOUT_MS });
   }
 
@@ -232,14 +241,14 @@ function conditionHeader(condition: WriteCondition | undefined): Record<string, 
   return { 'if-match': condition === 'present' ? '*' : `"${condition.version}"` };
 }
 
-function judgeRead(answer: NodeAnswer, minVersion: number): Judgement<ReadAnswer> {
+function judgeRead(answer: NodeAnswer, minVersion: number, isBinary: boolean): Judgement<ReadAnswer> {
   const version = versionOf(answer);
   const { status } = answer;
   if ((status !== 200 && status !== 404) || (status === 404 && version === null)) return judgeProblem(answer);
   if (version === null) return unusable('answered without a version');
   if (version < minVersion) return tooOld(version, minVersion);
   if (status === 404) return done({ version, document: null });
-  const document = documentOf(answer);
+  const document = isBinary ? answer.bytes : documentOf(answer);
   return document === undefined ? unusable('sent a body that is not JSON') : done({ version, document });
 }
 
@@ -248,11 +257,19 @@ function judgeWrite(answer: NodeAnswer): Judgement<WriteResult> {
   const version = versionOf(answer);
   if (version === null) return unusable('answered without a version');
   const isFinal = answer.headers['x-metad-undo'] === 'none';
+  const warnings = warningsOf(answer);
   return done({
     version,
     replayed: answer.headers['idempotency-replayed'] === 'true',
     ...(isFinal ? { isFinal } : {}),
+    ...(warnings.length > 0 ? { warnings } : {}),
   });
+}
+
+/** The write was applied, so a damaged header is no failure. */
+function warningsOf({ headers }: NodeAnswer): readonly string[] {
+  const list = documentOf({ text: String(headers['x-metad-warning'] ?? '[]') });
+  return Array.isArray(list) ? list.filter((warning) => typeof warning === 'string') : [];
 }
 
 function judgeMade(answer: NodeAnswer): Judgement<WriteResult & { readonly document: unknown }> {
@@ -273,7 +290,7 @@ function judgeDocument(answer: NodeAnswer): Judgement<unknown> {
 /** Turns the answer to a read into the state of a path. */
 export function expectState({ version, document }: ReadAnswer): MetadataState {
   if (document === null) return { found: false, version };
-  return { found: true, value: expectDocument(document, isMetadataValue, 'a tree of strings'), version };
+  return { found: true, value: expectDocument(document, isManagedValue, 'a tree of strings'), version };
 }
 
 /** Throws when the document does not have the expected shape. Another attempt would get the same document. */

@@ -1,6 +1,8 @@
 import type { MetadataState } from './answer.ts';
 import {
   type Batch,
+  type BatchOperation,
+  type BatchPatch,
   type Diff,
   type Explanation,
   type HistoryPage,
@@ -22,11 +24,25 @@ import {
 } from './manage-call.ts';
 import { ManagedCluster } from './managed-cluster.ts';
 import { ManagedCredentials } from './managed-credentials.ts';
-import { ManagedTree } from './managed-tree.ts';
+import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './managed-hosts.ts';
+import {
+  ManagedList,
+  type ManagedNetwork,
+  type ManagedRange,
+  ManagedRecords,
+  NETWORKS,
+  type NetworkSettings,
+  RANGES,
+  type RangeListOptions,
+  type RangeSettings,
+} from './managed-records.ts';
+import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
+
+type HistoryTree = 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'network';
 
 export interface HistoryOptions extends ManageReadOptions {
   /** The tree that `path` belongs to. Default: the data; for the path `/`, everything. */
-  readonly tree?: 'data' | 'mapping' | 'rule' | undefined;
+  readonly tree?: HistoryTree | undefined;
   /** Lists changes before this version. Pass `next` of a page to get the following page. */
   readonly before?: number | undefined;
   /** Maximum number of versions: at most 1000, default 100. */
@@ -40,7 +56,7 @@ export interface DiffQuery {
   /** Default: the newest version. */
   readonly to?: number | undefined;
   readonly path?: string | undefined;
-  readonly tree?: 'data' | 'mapping' | 'rule' | undefined;
+  readonly tree?: HistoryTree | undefined;
   /** Maximum number of changes: at most 1000, the default. */
   readonly limit?: number | undefined;
 }
@@ -55,6 +71,11 @@ export class MetadManageClient {
   readonly data: ManagedTree;
   readonly mapping: ManagedTree;
   readonly rules: ManagedRules;
+  readonly hosts: ManagedHosts;
+  /** The addresses that have a mapping or rules, and no host. */
+  readonly clients: ManagedList<UnnamedClient>;
+  readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
+  readonly networks: ManagedRecords<ManagedNetwork, NetworkSettings>;
   readonly credentials: ManagedCredentials;
   readonly cluster: ManagedCluster;
   readonly #calls: ManageCalls;
@@ -65,6 +86,10 @@ export class MetadManageClient {
     this.data = new ManagedTree(this.#calls, 'data');
     this.mapping = new ManagedTree(this.#calls, 'mapping');
     this.rules = new ManagedRules(this.#calls);
+    this.hosts = new ManagedHosts(this.#calls);
+    this.clients = new ManagedList(this.#calls, { name: 'clients', isItem: isUnnamedClient });
+    this.ranges = new ManagedRecords(this.#calls, RANGES);
+    this.networks = new ManagedRecords(this.#calls, NETWORKS);
     this.credentials = new ManagedCredentials(this.#calls);
     this.cluster = new ManagedCluster(this.#calls);
   }
@@ -74,8 +99,15 @@ export class MetadManageClient {
     return this.#calls.version;
   }
 
+  /** Like `mapping`, but the path `/` stands for the clients of this network instead of the default one. */
+  async mappingIn(network: string, options: ManageReadOptions = {}): Promise<ManagedTree> {
+    // Fails below feature level 3. A node of release 0.2.0 would ignore the network, and change the default one.
+    await this.clients.page({ ...options, pageSize: 1 });
+    return new ManagedTree(this.#calls, 'mapping', network);
+  }
+
   /** Applies several operations together, or none of them. They get one version. */
-  batch(batch: Batch, options: WriteOptions = {}): Promise<WriteResult> {
+  batch(batch: Batch<BatchOperation | BatchPatch>, options: WriteOptions = {}): Promise<WriteResult> {
     const isVersioned = batch.if?.every((condition) => 'version' in condition) ?? false;
     return this.#calls.write({ method: 'POST', target: '/v1/batch', body: batch, isVersioned }, options);
   }
@@ -160,30 +192,37 @@ export class ManagedRules {
     this.#calls = calls;
   }
 
-  /** Reads the rules of these clients. Default: of all clients. */
+  /** Reads the rules of these clients. Default: of all clients in `network`, or else in the default network. */
   async get({
     hosts,
+    network,
     consistency,
     ...options
-  }: ManageReadOptions & { readonly hosts?: readonly string[] | undefined } = {}): Promise<{
+  }: ManageReadOptions & {
+    readonly hosts?: readonly string[] | undefined;
+    readonly network?: string | undefined;
+  } = {}): Promise<{
     readonly rules: RuleSets;
     readonly version: number;
   }> {
     // An empty parameter means all clients. A comma alone names no client.
     const names = hosts === undefined ? undefined : nameList(hosts) || ',';
-    const target = targetOf('/v1/rule', '/', { hosts: names, consistency });
+    const target = targetOf('/v1/rule', '/', { hosts: names, network, consistency });
     const { version, document } = await this.#calls.read(target, options);
     return { rules: expectDocument(document, isRuleSets, 'lists of rules'), version };
   }
 
-  /** Replaces the list of rules of each client in `rules`. Other clients keep theirs. */
-  set(rules: RuleSets, options: WriteOptions = {}): Promise<WriteResult> {
-    return this.#calls.write({ method: 'PUT', target: '/v1/rule', body: rules }, options);
+  /** Replaces the list of rules of each client in `rules`. Other clients keep theirs. `onlyIf` must hold for each list. */
+  set(rules: RuleSets, { onlyIf, ...options }: TreeWriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.write({ method: 'PUT', target: '/v1/rule', body: rules, condition: onlyIf }, options);
   }
 
   /** Deletes the rules of these clients. */
-  async delete(hosts: readonly string[], options: WriteOptions = {}): Promise<WriteResult> {
+  async delete(
+    hosts: readonly string[],
+    { onlyIf, ...options }: TreeWriteOptions = {},
+  ): Promise<WriteResult> {
     const target = targetOf('/v1/rule', '/', { hosts: nameList(hosts) });
-    return this.#calls.write({ method: 'DELETE', target }, options);
+    return this.#calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
 }

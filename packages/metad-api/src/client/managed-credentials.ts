@@ -12,6 +12,8 @@ export interface CredentialScopes {
   readonly read?: true | readonly string[];
   readonly write?: true | readonly string[];
   readonly rules?: true;
+  /** The networks in which it may bind and release addresses of hosts. */
+  readonly addresses?: true | readonly string[];
   readonly metrics?: true;
   readonly backup?: true;
   readonly membership?: true;
@@ -59,7 +61,8 @@ export class ManagedCredentials {
     options: WriteOptions = {},
   ): Promise<ManagedCredential & { readonly token?: string }> {
     const request = { method: 'PUT', target: targetOfName(name), body: credential } as const;
-    return expectDocument(await this.#calls.make(request, options), isCredential, 'a credential');
+    const { document } = await this.#calls.make(request, options);
+    return expectDocument(document, isCredential, 'a credential');
   }
 
   /** Revokes all credentials of a name on all nodes, or with `keep` only its older tokens. */

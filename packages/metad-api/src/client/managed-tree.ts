@@ -54,8 +54,10 @@ const LAST_CHARACTER = '\u{10ffff}';
 export class ManagedTree {
   readonly #calls: ManageCalls;
   readonly #prefix: string;
+  readonly #network: string | undefined;
 
-  constructor(calls: ManageCalls, name: 'data' | 'mapping') {
+  constructor(calls: ManageCalls, name: 'data' | 'mapping', network?: string) {
+    this.#network = network;
     this.#calls = calls;
     this.#prefix = `/v1/${name}`;
   }
@@ -77,7 +79,11 @@ export class ManagedTree {
     path = '/',
     options: Pick<WatchOptions, 'signal' | 'since' | 'onFailure'> = {},
   ): AsyncGenerator<MetadataState, void, undefined> {
-    return this.#calls.watch(this.#prefix, path, { ...options, waitSeconds: MAX_HOLD_SECONDS });
+    return this.#calls.watch(this.#prefix, path, {
+      ...options,
+      network: this.#network,
+      waitSeconds: MAX_HOLD_SECONDS,
+    });
   }
 
   /**
@@ -185,7 +191,7 @@ export class ManagedTree {
   }
 
   #target(path: string, query: Query = {}): string {
-    return targetOf(this.#prefix, path, query);
+    return targetOf(this.#prefix, path, { ...query, network: this.#network });
   }
 }
 

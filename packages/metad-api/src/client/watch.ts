@@ -1,4 +1,13 @@
-import { done, type Judgement, judgeState, type MetadataState, unusable, versionOf } from './answer.ts';
+import {
+  done,
+  isManagedValue,
+  isMetadataValue,
+  type Judgement,
+  judgeState,
+  type MetadataState,
+  unusable,
+  versionOf,
+} from './answer.ts';
 import { isIdleClose } from './call.ts';
 import type { Attempt, Connection } from './connection.ts';
 import { type Outgoing, type Query, targetOf } from './exchange.ts';
@@ -37,6 +46,7 @@ export interface WatchSettings extends WatchOptions {
   readonly attemptTimeoutMs: number;
   /** The path of a tree on the manage port. Absent: the metadata port. */
   readonly tree?: string;
+  readonly network?: string | undefined;
 }
 
 /** See `MetadClient.watch`. */
@@ -95,7 +105,7 @@ class Follower {
       const newest = this.#connection.version;
       const minVersion = Math.max(newest, this.#version ?? 0);
       const attempt = await this.#connection.ask(this.#request(minVersion), this.#options.signal);
-      const judgement = judge(attempt, this.#doubt === 'behind' ? 0 : minVersion);
+      const judgement = judge(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options);
       if (judgement.type === 'refused') throw judgement.error;
       if (judgement.type === 'failed') {
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
@@ -124,8 +134,9 @@ class Follower {
       jitterSeconds,
       attemptTimeoutMs,
       tree,
+      network,
     } = this.#options;
-    const at = (query: Query) => targetOf(tree ?? '', this.#path, query);
+    const at = (query: Query) => targetOf(tree ?? '', this.#path, { ...query, network });
     const accept = { accept: 'application/json' };
     if (this.#doubt === 'behind') {
       // A linearizable read includes every version that this cluster ever showed. An older answer comes from a new one.
@@ -192,9 +203,14 @@ function isBehind({ result }: Attempt, minVersion: number): boolean {
   return version !== null && version < minVersion;
 }
 
-function judge({ result }: Attempt, minVersion: number): Judgement<MetadataState | Unchanged> {
+function judge(
+  { result }: Attempt,
+  minVersion: number,
+  { tree }: WatchSettings,
+): Judgement<MetadataState | Unchanged> {
   if (result.type === 'failed') return { type: 'failed', reason: result.reason, mayHaveApplied: false };
-  if (result.status !== 304) return judgeState(result, minVersion);
+  if (result.status !== 304)
+    return judgeState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
   const version = versionOf(result);
   return version === null || version < minVersion
     ? unusable('answered 304, but lacks the version that the request named')

@@ -1,0 +1,192 @@
+import { isString } from './answer.ts';
+import { isList, isRecord } from './documents.ts';
+import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
+import {
+  type Grant,
+  isGrant,
+  ManagedRecords,
+  type Mapping,
+  type PageOptions,
+  type RecordState,
+  type SessionMode,
+  segmentOf,
+} from './managed-records.ts';
+import type { JsonValue, TreeWriteOptions } from './managed-tree.ts';
+
+export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-config' | 'network_data.json';
+
+/** A machine. Its mapping and rules are those of its first address. */
+export interface ManagedHost extends Grant {
+  readonly name: string;
+  /** Made by the cluster. A host that is removed and added again gets a new one. */
+  readonly id: string;
+  /** The `instance-id` of cloud-init. */
+  readonly instanceId: string;
+  readonly tenant?: string;
+  readonly session?: SessionMode;
+  /** `10.0.0.5`, or `10.0.0.5@red`. */
+  readonly addresses: readonly string[];
+  readonly networks: readonly string[];
+  readonly files: readonly BootFile[];
+  /** The addresses whose mapping or rules are not those of the first. */
+  readonly differs: Readonly<Record<string, Grant>>;
+}
+
+/** An omitted part stays. A given part is replaced whole, for all addresses. */
+export interface HostPatch {
+  readonly addresses?: readonly string[] | undefined;
+  /** The networks in which a credential with the scope `addresses` may bind an address to the host. */
+  readonly networks?: readonly string[] | undefined;
+  /** Default for a new host: `{ node: '/nodes/NAME' }`. */
+  readonly mapping?: Mapping | undefined;
+  readonly rules?: Grant['rules'] | undefined;
+  /** Replaces `/nodes/NAME`. */
+  readonly data?: JsonValue | undefined;
+  readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;
+  /** Default for a new host: a random one. */
+  readonly instanceId?: string | undefined;
+  /** The OpenStack project. */
+  readonly tenant?: string | undefined;
+  /** Null: the mode of the network, or else the default. */
+  readonly session?: SessionMode | null | undefined;
+  /** Takes the addresses from their owners. Without it, a taken address fails with status 409. */
+  readonly takeOver?: boolean | undefined;
+}
+
+export interface HostSettings extends HostPatch {
+  readonly addresses: readonly string[];
+}
+
+export interface HostWriteResult extends WriteResult {
+  /** Null if the credential may not read hosts. */
+  readonly host: ManagedHost | null;
+}
+
+export interface HostListOptions extends PageOptions {
+  /** Only hosts whose name starts with this. */
+  readonly prefix?: string | undefined;
+  readonly network?: string | undefined;
+  readonly address?: string | undefined;
+  readonly id?: string | undefined;
+  readonly instanceId?: string | undefined;
+}
+
+/** An address that has a mapping or rules, and no host. */
+export interface UnnamedClient extends Grant {
+  readonly address: string;
+}
+
+/** The machines, in byte order of their names: `manage.hosts`. */
+export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, HostListOptions> {
+  constructor(calls: ManageCalls) {
+    super(calls, {
+      name: 'hosts',
+      isItem: isHost,
+      filtersOf: ({ prefix, network, address, id, instanceId }) => ({
+        prefix,
+        network,
+        address,
+        id,
+        instance_id: instanceId,
+      }),
+    });
+  }
+
+  /** Creates a host, or changes the given parts of one, in one write. */
+  override put(
+    name: string,
+    settings: HostSettings,
+    options: TreeWriteOptions = {},
+  ): Promise<HostWriteResult> {
+    return this.#write('PUT', name, settings, options);
+  }
+
+  /** Changes the given parts of a host. Fails with `notFound` if it is missing. */
+  patch(name: string, patch: HostPatch, options: TreeWriteOptions = {}): Promise<HostWriteResult> {
+    return this.#write('PATCH', name, patch, options);
+  }
+
+  /** With `data`, deletes `/nodes/NAME` too. Succeeds if there is nothing to delete. */
+  override async delete(
+    name: string,
+    { data, onlyIf, ...options }: TreeWriteOptions & { readonly data?: boolean | undefined } = {},
+  ): Promise<WriteResult> {
+    const target = this.target(name, { data: data ? 'true' : undefined });
+    return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+  }
+
+  /** Gives a host one more address, with the host's mapping, rules and boot files. */
+  async bind(
+    name: string,
+    address: string,
+    { takeOver, onlyIf, ...options }: TreeWriteOptions & Pick<HostPatch, 'takeOver'> = {},
+  ): Promise<WriteResult> {
+    const target = this.target(
+      name,
+      { take_over: takeOver ? 'true' : undefined },
+      `addresses/${segmentOf(address)}`,
+    );
+    return this.calls.write({ method: 'PUT', target, condition: onlyIf }, options);
+  }
+
+  /** Has no effect unless this host has the address. The host stays, even without addresses. */
+  async release(
+    name: string,
+    address: string,
+    { onlyIf, ...options }: TreeWriteOptions = {},
+  ): Promise<WriteResult> {
+    const target = this.target(name, {}, `addresses/${segmentOf(address)}`);
+    return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+  }
+
+  /** Reads a boot file as it was stored. */
+  async file(
+    name: string,
+    file: BootFile,
+    { consistency, ...options }: ManageReadOptions = {},
+  ): Promise<RecordState<Uint8Array>> {
+    const target = this.target(name, { consistency }, `files/${segmentOf(file)}`);
+    const { document, version } = await this.calls.read(target, { ...options, isBinary: true });
+    if (document === null) return { found: false, version };
+    return {
+      found: true,
+      value: expectDocument(document, (bytes) => bytes instanceof Uint8Array, 'a file'),
+      version,
+    };
+  }
+
+  async #write(
+    method: 'PUT' | 'PATCH',
+    name: string,
+    patch: HostPatch,
+    { onlyIf, ...options }: TreeWriteOptions,
+  ): Promise<HostWriteResult> {
+    const body = { ...patch, cloudInit: patch.cloudInit && encodeFiles(patch.cloudInit) };
+    const request = { method, target: this.target(name), body, condition: onlyIf };
+    const { document, ...result } = await this.calls.make(request, options);
+    return { ...result, host: isHost(document) ? document : null };
+  }
+}
+
+function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): object {
+  return Object.fromEntries(
+    Object.entries(files).map(([name, content]) => [
+      name,
+      content instanceof Uint8Array ? { base64: Buffer.from(content).toString('base64') } : content,
+    ]),
+  );
+}
+
+function isHost(host: unknown): host is ManagedHost {
+  return (
+    isGrant(host) &&
+    [host.name, host.id, host.instanceId].every(isString) &&
+    [host.addresses, host.networks, host.files].every((list) => isList(list, isString)) &&
+    isRecord(host.differs) &&
+    Object.values(host.differs).every(isGrant)
+  );
+}
+
+export function isUnnamedClient(client: unknown): client is UnnamedClient {
+  return isGrant(client) && typeof client.address === 'string';
+}

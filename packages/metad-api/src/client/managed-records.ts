@@ -1,0 +1,175 @@
+import { type AccessRule, isList, isRecord, isRules, isText } from './documents.ts';
+import { type Query, targetOf } from './exchange.ts';
+import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
+import type { TreeWriteOptions } from './managed-tree.ts';
+import { MetadError } from './metad-error.ts';
+
+/** The keys of `/self`. Each leads to a path, to a list of layers of which later ones win, or to more keys. */
+export interface Mapping {
+  readonly [key: string]: string | readonly string[] | Mapping;
+}
+
+/** What a client may see. */
+export interface Grant {
+  readonly mapping: Mapping;
+  /** Null: it may read the targets of the mapping. */
+  readonly rules: readonly AccessRule[] | null;
+}
+
+export type SessionMode = 'off' | 'reported' | 'required';
+
+export interface RangeSettings {
+  readonly mapping: Mapping;
+  readonly rules?: Grant['rules'] | undefined;
+}
+
+export interface ManagedRange extends Grant {
+  /** `10.0.8.0/24`, or `10.0.8.0/24@red`. */
+  readonly range: string;
+}
+
+export interface NetworkSettings {
+  /** Addresses and prefixes of the proxies that may name this network in `X-Metad-Network`. */
+  readonly proxies?: readonly string[] | undefined;
+  /** Seconds without contact to the leader after which a node refuses the network's reads. Null: never. */
+  readonly maxLag?: number | null | undefined;
+  /** Null: the default of the cluster. */
+  readonly session?: SessionMode | null | undefined;
+  /** Whether the network's requests come through OpenStack's metadata proxy. */
+  readonly neutron?: boolean | undefined;
+}
+
+export interface ManagedNetwork extends NetworkSettings {
+  readonly name: string;
+}
+
+/** A host, range or network at a version. Pass the version in `onlyIf` to write only if it is unchanged. */
+export type RecordState<Item> =
+  | { readonly found: true; readonly value: Item; readonly version: number }
+  | { readonly found: false; readonly version: number };
+
+export interface PageOptions extends ManageReadOptions {
+  /** Items per request: at most 1000, the default. */
+  readonly pageSize?: number | undefined;
+  /** The cursor of the page before. */
+  readonly cursor?: string | null | undefined;
+}
+
+export interface RangeListOptions extends PageOptions {
+  readonly network?: string | undefined;
+}
+
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  /** Null on the last page. */
+  readonly cursor: string | null;
+  readonly version: number;
+}
+
+interface Collection<Item, Options> {
+  /** The path below `/v1`, and the member of a page that has the items. */
+  readonly name: string;
+  readonly isItem: (document: unknown) => document is Item;
+  readonly filtersOf?: (options: Partial<Options>) => Query;
+  /** Checks the name of an item. Default: it must be one segment. */
+  readonly pathOf?: (name: string) => string;
+}
+
+const MAX_PAGE_ITEMS = 1000;
+
+/** A collection that is read in pages. It needs feature level 3. */
+export class ManagedList<Item, Options extends PageOptions = PageOptions> {
+  protected readonly calls: ManageCalls;
+  protected readonly collection: Collection<Item, Options>;
+
+  constructor(calls: ManageCalls, collection: Collection<Item, Options>) {
+    this.calls = calls;
+    this.collection = collection;
+  }
+
+  async page(options: Partial<Options> = {}): Promise<Page<Item>> {
+    const { name, isItem, filtersOf } = this.collection;
+    const { pageSize: limit = MAX_PAGE_ITEMS, cursor, consistency } = options;
+    const target = targetOf('/v1', name, { ...filtersOf?.(options), limit, cursor, consistency });
+    const { document, version } = await this.calls.read(target, options);
+    if (document === null)
+      throw new MetadError('notFound', `this node has no /v1/${name}; upgrade it`, { status: 404, version });
+    const expected = `a page of ${name}`;
+    const page = expectDocument(document, isRecord, expected);
+    return {
+      items: expectDocument(page[name], (items) => isList(items, isItem), expected),
+      cursor: expectDocument(page.cursor, isText, expected),
+      version,
+    };
+  }
+
+  /** Reads page after page, so the list may or may not contain changes made meanwhile. */
+  async *list(options: Partial<Options> = {}): AsyncGenerator<Item, void, undefined> {
+    let cursor: PageOptions['cursor'] = options.cursor;
+    do {
+      const page: Page<Item> = await this.page({ ...options, cursor });
+      yield* page.items;
+      cursor = page.cursor;
+    } while (cursor !== null);
+  }
+}
+
+/** Records by name: `manage.ranges`, `manage.networks`. */
+export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOptions> extends ManagedList<
+  Item,
+  Options
+> {
+  async get(name: string, { consistency, ...options }: ManageReadOptions = {}): Promise<RecordState<Item>> {
+    const { document, version } = await this.calls.read(this.target(name, { consistency }), options);
+    if (document === null) return { found: false, version };
+    const value = expectDocument(document, this.collection.isItem, `one of the ${this.collection.name}`);
+    return { found: true, value, version };
+  }
+
+  /** Creates or replaces a record. */
+  async put(
+    name: string,
+    settings: Settings,
+    { onlyIf, ...options }: TreeWriteOptions = {},
+  ): Promise<WriteResult> {
+    return this.calls.write(
+      { method: 'PUT', target: this.target(name), body: settings, condition: onlyIf },
+      options,
+    );
+  }
+
+  /** Succeeds if there is nothing to delete. */
+  async delete(name: string, { onlyIf, ...options }: TreeWriteOptions = {}): Promise<WriteResult> {
+    return this.calls.write({ method: 'DELETE', target: this.target(name), condition: onlyIf }, options);
+  }
+
+  protected target(name: string, query: Query = {}, below = ''): string {
+    const { name: collection, pathOf = segmentOf } = this.collection;
+    return targetOf(`/v1/${collection}`, `${pathOf(name)}/${below}`, query);
+  }
+}
+
+/** Throws for a name that would lead to another route. */
+export function segmentOf(name: string): string {
+  if (name !== '' && !name.includes('/')) return name;
+  throw new MetadError('invalid', `${JSON.stringify(name)} is not a valid name: it is empty or contains "/"`);
+}
+
+export function isGrant(document: unknown): document is Grant & Readonly<Record<string, unknown>> {
+  return isRecord(document) && isRecord(document.mapping) && isRules(document.rules);
+}
+
+export const RANGES: Collection<ManagedRange, RangeListOptions> = {
+  name: 'ranges',
+  isItem: (item): item is ManagedRange => isGrant(item) && typeof item.range === 'string',
+  filtersOf: ({ network }) => ({ network }),
+  pathOf: (range) => {
+    if (/^[^/]+\/[^/]+$/.test(range)) return range;
+    throw new MetadError('invalid', `${JSON.stringify(range)} is not a range; write 10.0.8.0/24`);
+  },
+};
+
+export const NETWORKS: Collection<ManagedNetwork, PageOptions> = {
+  name: 'networks',
+  isItem: (item): item is ManagedNetwork => isRecord(item) && typeof item.name === 'string',
+};
