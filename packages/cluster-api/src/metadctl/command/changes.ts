@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import type { AccessRule, Change } from '@metad/metad-api/client';
+import type { AccessRule, Change, RecordChange } from '@metad/metad-api/client';
 import { formatTable } from './output.ts';
 
 type Content = string | readonly AccessRule[] | null;
@@ -14,8 +14,49 @@ export interface Difference {
 /** Longer values are cut, so that each difference stays on one line. */
 const MAX_VALUE_CHARACTERS = 80;
 
-export function differenceOf(change: Change): Difference {
-  return { place: placeOf(change), from: change.before, to: change.after };
+export function differencesIn(
+  changes: readonly Change[],
+  records: readonly RecordChange[] = [],
+): Difference[] {
+  return [
+    ...changes.map((change) => ({ place: placeOf(change), from: change.before, to: change.after })),
+    ...records.flatMap(({ kind, path, before, after }) =>
+      recordDifferences(`${kind} ${path}`, before, after),
+    ),
+  ];
+}
+
+/** One difference for each member of a record that changes. Null means no record, undefined an unknown one. */
+export function recordDifferences(name: string, before: unknown, after: unknown): Difference[] {
+  const [from, to] = [membersOf(name, before), membersOf(name, after)];
+  return differencesBetween(from, to).map((one) => (after === undefined ? { ...one, to: undefined } : one));
+}
+
+function membersOf(name: string, record: unknown): Map<string, string> {
+  if (record === null || record === undefined) return new Map();
+  if (typeof record !== 'object') return new Map([[name, String(record)]]);
+  const members = Object.entries(record)
+    .map(([member, value]) => [`${member} of ${name}`, memberText(value)] as const)
+    .filter(([, text]) => text !== '');
+  return new Map(members.length === 0 ? [[name, '(defaults)']] : members);
+}
+
+function memberText(value: unknown): string {
+  if (value === null || value === undefined || value === false) return '';
+  if (Array.isArray(value))
+    return value.map((item) => (item?.mode === undefined ? memberText(item) : ruleText(item))).join(', ');
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+/** Compares texts by key. The place of a difference is `prefix` and the key. */
+export function differencesBetween(
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+  prefix = '',
+): Difference[] {
+  return [...new Set([...before.keys(), ...after.keys()])]
+    .map((key) => ({ place: prefix + key, from: before.get(key) ?? null, to: after.get(key) ?? null }))
+    .filter(({ from, to }) => from !== to);
 }
 
 /** The difference that undoing the change makes. */

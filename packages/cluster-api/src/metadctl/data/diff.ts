@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { canonicalPath } from '@metad/kv-store';
-import type { Change, DiffQuery, MetadManageClient } from '@metad/metad-api/client';
+import type { Diff, DiffQuery, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
-import { differenceOf, formatDifferences } from '../command/changes.ts';
+import { differencesIn, formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { ContextFile } from '../command/context-file.ts';
 import { readDocument } from '../command/document-file.ts';
@@ -26,10 +26,7 @@ only the other cluster or the file has.`;
 
 type DiffFlags = Partial<Pick<DiffQuery, 'from' | 'to' | 'tree'>> & { readonly with?: string };
 
-interface Comparison {
-  readonly changes: readonly Change[];
-  readonly truncated: boolean;
-}
+type Comparison = Omit<Diff, 'from' | 'to'>;
 
 /** `diff`: how the data differ from an earlier version, from another cluster or from a file. */
 export function diffCommand(options: ProgramOptions): Command {
@@ -50,7 +47,7 @@ export function diffCommand(options: ProgramOptions): Command {
         const comparison = await compare(path, flags, session);
         session.show(comparison, {
           table: () => formatComparison(comparison),
-          value: () => comparison.changes.map((change) => change.path).join('\n'),
+          value: () => pathsOf(comparison, flags).join('\n'),
         });
       }),
     );
@@ -76,9 +73,15 @@ async function compare(
   return client.diff({ from, to, path, tree }, { signal });
 }
 
-function formatComparison({ changes, truncated }: Comparison): string {
-  if (changes.length === 0) return 'There are no differences.';
-  const text = formatDifferences(changes.map(differenceOf), MAX_SHOWN);
+/** Scripts take the lines for paths, so records are only listed when their tree is asked for. */
+function pathsOf({ changes, records = [] }: Comparison, { tree }: DiffFlags): string[] {
+  return [...changes, ...(tree === undefined ? [] : records)].map(({ path }) => path);
+}
+
+function formatComparison({ changes, records, truncated }: Comparison): string {
+  const differences = differencesIn(changes, records);
+  if (differences.length === 0) return 'There are no differences.';
+  const text = formatDifferences(differences, MAX_SHOWN);
   return truncated ? `${text}\nThere are more differences. To see others, name a path.` : text;
 }
 

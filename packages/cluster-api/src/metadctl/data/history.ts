@@ -1,6 +1,6 @@
 import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { differenceOf, formatDifferences, placeOf, printable, reversed } from '../command/changes.ts';
+import { differencesIn, formatDifferences, placeOf, printable, reversed } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
@@ -43,7 +43,7 @@ function headOf({ version, time, author, undo }: HistoryEntry): string {
 function bodyOf(entry: HistoryEntry): string {
   const { changed } = entry;
   if (changed === null) return `  too many changes to list${branchesOf(entry)}`;
-  return indent(formatDifferences(changed.map(differenceOf), MAX_SHOWN));
+  return indent(formatDifferences(differencesIn(changed, entry.records), MAX_SHOWN));
 }
 
 function branchesOf({ within = [] }: HistoryEntry): string {
@@ -133,7 +133,7 @@ async function findEntry(
 function undoneBy(entry: HistoryEntry): string {
   const { changed } = entry;
   if (changed === null) return `  too many values to list${branchesOf(entry)}`;
-  const restored = changed.map((change) => reversed(differenceOf(change)));
+  const restored = differencesIn(changed, entry.records).map(reversed);
   return indent(formatDifferences(restored, 2 * MAX_SHOWN));
 }
 
@@ -142,6 +142,9 @@ export function treeOption(): Option {
     'data',
     'mapping',
     'rule',
+    'host',
+    'range',
+    'network',
   ]);
 }
 
