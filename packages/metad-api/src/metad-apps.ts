@@ -14,6 +14,7 @@ import { PermittedAnswers } from './metadata/permitted-answers.ts';
 import { StreamOpener } from './metadata/stream-opener.ts';
 import { Answers } from './read/answers.ts';
 import { Freshness } from './read/freshness.ts';
+import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
 import type { Replica } from './replica.ts';
 import type { GuardOptions } from './routes/guard.ts';
@@ -33,6 +34,7 @@ export interface MetadApps {
   readonly metadataListener: RequestListener;
   readonly manage: ManageApp;
   readonly claimants: Claimants;
+  readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
   budgets(): BudgetsInUse;
   readsWithoutToken(): ReadsWithoutToken;
@@ -67,6 +69,8 @@ export interface MetadDependencies {
   readonly onAudit?: (entry: AuditEntry) => void;
   /** With `xff`: called for each request whose `X-Forwarded-For` is ignored, because its peer is not a trusted proxy. */
   readonly onUntrustedProxy?: (peer: string) => void;
+  /** Responses are marked as stale when no read barrier of this period has succeeded. Default: no limit, and no probes. */
+  readonly staleAfterMs?: number;
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
   readonly random?: () => number;
@@ -103,7 +107,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   });
   const waiters = new Waiters({ feed, profiles, clock, random });
   const streams = new EventStreams({ feed, waiters, clock, random });
-  const freshness = new Freshness({ replica, feed, catchUp, clock });
+  const staleness = new Staleness(replica, clock, dependencies.staleAfterMs);
+  const freshness = new Freshness({ replica, feed, catchUp, clock, staleness });
   const waits = waitBudget(settings);
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
   const answers = new Answers({ feed, profiles, trees, settings });
@@ -141,11 +146,13 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     },
     manage,
     claimants,
+    staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
     readsWithoutToken: () => sessions.readsWithoutToken,
     waiters: held,
     stop() {
       feed.stop();
+      staleness.stop();
       passes.stop();
       waiters.stop();
       streams.stop();

@@ -123,6 +123,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/cluster/backup': [{ at: '?consistency=local' }],
     'GET /health': [{}],
     'GET /ready': [{}],
+    'GET /current': [{}],
     'GET /metrics': [{}],
     'GET /openapi.json': [{}],
   },

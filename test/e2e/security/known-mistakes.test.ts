@@ -199,7 +199,7 @@ test('every route of the manage and the cluster port needs the token', async () 
     for (const [method, path] of routes)
       for (const headers of [{}, { Authorization: 'Bearer wrong' }]) {
         const reply = await send({ port: cluster.node(1).ports[port], method, path, headers });
-        const isOpen = path === '/health' || path === '/ready';
+        const isOpen = ['/health', '/ready', '/current'].includes(path);
         expect(reply.status, `${method} ${path} of the ${port} port`).toBe(isOpen ? 200 : 401);
       }
   }

@@ -11,12 +11,21 @@ export const ERROR_HEADER = 'X-Metad-Error';
 export const UNDO_HEADER = 'X-Metad-Undo';
 /** On answers of a node that has found no leader since it started. */
 export const LAST_STATE_HEADER = 'X-Metad-Last-State';
+/** `true` on answers of a node that is out of touch with the leader. A request with `refuse` gets 503 instead. */
+export const STALE_HEADER = 'X-Metad-Stale';
 
 /** Returns the CORS headers that let pages of `origin` read an answer. Names and values alternate. */
 export type CrossOrigin = (origin: string | undefined) => readonly string[];
 
 const NONE: readonly string[] = [];
-const EXPOSED = ['ETag', ERROR_HEADER, LAST_STATE_HEADER, REQUEST_ID_HEADER, VERSION_HEADER].join(', ');
+const EXPOSED = [
+  'ETag',
+  ERROR_HEADER,
+  LAST_STATE_HEADER,
+  REQUEST_ID_HEADER,
+  STALE_HEADER,
+  VERSION_HEADER,
+].join(', ');
 
 /** `allowed` lists origins such as `https://panel.example`. `*` allows every origin. */
 export function createCrossOrigin(allowed: readonly string[]): CrossOrigin {

@@ -69,7 +69,7 @@ export function createManageApp(options: {
   historyRoutes(app, kinds, parts);
   sessionRoutes(app, parts);
   credentialRoutes(app, parts, () => tokens.length > 0);
-  nodeRoutes(app, replica, metrics);
+  nodeRoutes(app, parts, metrics);
   return {
     app,
     listener: nodeListener(app),

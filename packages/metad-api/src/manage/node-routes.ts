@@ -5,6 +5,7 @@ import type { Replica } from '../replica.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, response } from '../routes/schemas.ts';
+import type { ManageParts } from './common.ts';
 
 /** Renders the metrics of the node. */
 export type MetricsPage = () => Promise<{ readonly contentType: string; readonly body: string }>;
@@ -20,10 +21,11 @@ const jsonAnswer = (document: object, status = 200): Answer =>
 
 export const UP = jsonAnswer({ status: 'up' });
 const READY = jsonAnswer({ status: 'ready' });
+const CURRENT = jsonAnswer({ status: 'current' });
 const REASONS = z.object({ status: z.literal('notReady'), reasons: z.array(z.string()) });
 
 /** Routes about the node itself. */
-export function nodeRoutes(app: PortApp, replica: Replica, metrics: MetricsPage | undefined): void {
+export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPage | undefined): void {
   app.openapi(HEALTH, (c) => respond(c, UP));
   const route = createRoute({
     method: 'get',
@@ -38,10 +40,37 @@ export function nodeRoutes(app: PortApp, replica: Replica, metrics: MetricsPage 
     },
   });
   app.openapi(route, (c) => {
-    const reasons = reasonsAgainst(replica);
+    const reasons = reasonsAgainst(parts.replica);
     return respond(c, reasons.length === 0 ? READY : jsonAnswer({ status: 'notReady', reasons }, 503));
   });
+  currentRoute(app, parts);
   if (metrics !== undefined) metricsRoute(app, metrics);
+}
+
+/** Unlike `/ready`, it passes during an election, and fails on a node that knows its leader but lags. */
+function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/current',
+    operationId: 'getCurrent',
+    tags: ['node'],
+    summary: 'Whether the node serves metadata that are not stale',
+    security: [],
+    responses: {
+      200: response('The node is current', {
+        'application/json': z.object({ status: z.literal('current') }),
+      }),
+      503: response('The node is stale or stopping, with the reasons', {
+        'application/json': REASONS.extend({ status: z.literal('notCurrent') }),
+      }),
+    },
+  });
+  app.openapi(route, (c) => {
+    const { isStale, isStopping } = freshness;
+    if (!isStale && !isStopping) return respond(c, CURRENT);
+    const reasons = [...(isStale ? ['this node is stale'] : []), ...reasonsAgainst(replica)];
+    return respond(c, jsonAnswer({ status: 'notCurrent', reasons }, 503));
+  });
 }
 
 /** `GET /health`, on both ports. */

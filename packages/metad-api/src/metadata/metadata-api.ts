@@ -7,6 +7,7 @@ import {
   createCrossOrigin,
   LAST_STATE_HEADER,
   PREFLIGHT_HEADERS,
+  STALE_HEADER,
 } from '../http/headers.ts';
 import type { ClientIp } from '../http/ip-address.ts';
 import { type Form, negotiate, prefersEvents } from '../http/negotiate.ts';
@@ -262,11 +263,12 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
   #fieldsFor(request: ApiRequest): readonly string[] {
     const fields = this.#crossOriginFields(request);
-    const { isLastState, isStopping } = this.#freshness;
-    if (!isLastState && !isStopping) return fields;
+    const { isStale, isStopping } = this.#freshness;
+    if (!isStale && !isStopping) return fields;
     return [
       ...fields,
-      ...(isLastState ? [LAST_STATE_HEADER, 'true'] : []),
+      ...(isStale ? [STALE_HEADER, 'true'] : []),
+      ...(this.#freshness.isLastState ? [LAST_STATE_HEADER, 'true'] : []),
       ...(isStopping ? ['Connection', 'close'] : []),
     ];
   }

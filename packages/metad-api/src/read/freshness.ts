@@ -7,12 +7,21 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { WaitEnd } from '../wait/waiter.ts';
+import type { Staleness } from './staleness.ts';
 
 /** A read barrier in progress. */
 interface Barrier {
   readonly begunAt: number;
   readonly outcome: Promise<Problem | null>;
 }
+
+/** A problem, or null on success. It is a promise only if a read barrier is needed. */
+type Verdict = Problem | null | Promise<Problem | null>;
+
+const STALE = unavailable('this node is stale: ask another one');
+
+/** A stream that opened on a stale node ends after this time, because another node may be current by then. */
+const STALE_STREAM_MS = 30_000;
 
 function notServing(message: string): Problem {
   return { reason: 'notServing', message };
@@ -35,8 +44,7 @@ export class Freshness {
   readonly #feed: ChangeFeed;
   readonly #catchUp: CatchUp;
   readonly #clock: Clock;
-  /** This node shows everything that was committed before this time of the clock. */
-  #provenAt = Number.NEGATIVE_INFINITY;
+  readonly #staleness: Staleness;
   #barrier: Barrier | null = null;
 
   constructor(parts: {
@@ -44,11 +52,13 @@ export class Freshness {
     readonly feed: ChangeFeed;
     readonly catchUp: CatchUp;
     readonly clock: Clock;
+    readonly staleness: Staleness;
   }) {
     this.#replica = parts.replica;
     this.#feed = parts.feed;
     this.#catchUp = parts.catchUp;
     this.#clock = parts.clock;
+    this.#staleness = parts.staleness;
   }
 
   /** See {@link findServingProblem}. */
@@ -60,6 +70,11 @@ export class Freshness {
   get isLastState(): boolean {
     const { caughtUp, showsLastState } = this.#replica.status();
     return showsLastState === true && !caughtUp;
+  }
+
+  /** Whether this node is out of touch with the leader. */
+  get isStale(): boolean {
+    return this.#staleness.isStale;
   }
 
   /** Whether clients should go to another node. */
@@ -111,10 +126,7 @@ export class Freshness {
    * Repeats the checks of `ensure` at the end of a wait. A change that ends a wait is newer than the request, so the answer
    * is linearizable. After a time-out a read barrier is needed: perhaps nothing arrived because this node is cut off.
    */
-  ensureAfterWait(
-    query: URLSearchParams,
-    end: Extract<WaitEnd, 'changed' | 'timedOut'>,
-  ): Problem | null | Promise<Problem | null> {
+  ensureAfterWait(query: URLSearchParams, end: Extract<WaitEnd, 'changed' | 'timedOut'>): Verdict {
     const consistency = readConsistency(query, 'local');
     if (consistency.type === 'problem') return consistency.problem;
     const maxLagMs = readMaxLagMs(query);
@@ -128,14 +140,23 @@ export class Freshness {
    * can answer reads at all. The proof is a read barrier, shared by all requests within that time. It depends on no clock
    * of another node.
    */
-  ensureLag(maxLagMs: number | null): Problem | null | Promise<Problem | null> {
+  ensureLag(maxLagMs: number | null): Verdict {
     const problem = this.findProblem();
     if (problem !== null || maxLagMs === null) return problem;
     const oldest = this.#clock.now() - maxLagMs;
-    if (this.#provenAt >= oldest) return null;
+    if (this.#staleness.provenAt >= oldest) return null;
     if (!this.#replica.status().hasLeader) return unavailable(`this node is more than ${maxLagMs} ms behind`);
     const barrier = this.#barrier;
     return (barrier !== null && barrier.begunAt >= oldest ? barrier : this.#beginBarrier()).outcome;
+  }
+
+  /**
+   * Returns the check that a stream makes before each event and heartbeat. Its headers can't change, so a stream that opened
+   * without the stale mark ends when this node becomes stale.
+   */
+  streamCheck(_client: string | null, maxLagMs: number | null): () => Verdict {
+    const staleUntil = this.#clock.now() + (this.isStale ? STALE_STREAM_MS : 0);
+    return () => (this.isStale && this.#clock.now() >= staleUntil ? STALE : this.ensureLag(maxLagMs));
   }
 
   /** Waits until this node shows everything that was committed before the call. Returns a problem, or null on success. */
@@ -156,7 +177,7 @@ export class Freshness {
   async #passBarrier(begunAt: number): Promise<Problem | null> {
     const barrier = await this.#replica.readBarrier();
     if (barrier.type === 'unavailable') return this.findProblem() ?? unavailable(barrier.message);
-    this.#provenAt = Math.max(this.#provenAt, begunAt);
+    this.#staleness.noteProof(begunAt);
     // The state may be ahead of the delivered changes. This read makes its version known to the feed.
     this.#feed.read(() => undefined);
     return null;

@@ -23,6 +23,7 @@ import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import type { HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
+import { staleAfterMs, stalenessMetrics } from './staleness.ts';
 
 /** How long open requests may take to end when the node stops. */
 const STOP_GRACE_MS = 5_000;
@@ -185,9 +186,11 @@ function createApps(
   const apps: MetadApps = createMetadApps({
     replica,
     settings: metadSettings(config),
+    staleAfterMs: staleAfterMs(config),
     metrics: async () => {
       const own = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
-      return { contentType: metrics.contentType, body: `${await replica.consensusMetrics()}${own}` };
+      const parts = [await replica.consensusMetrics(), own, await stalenessMetrics(apps.staleness)];
+      return { contentType: metrics.contentType, body: parts.join('') };
     },
     certificateOf: ({ socket }) => clientNameOf(socket),
     onRequest: (request) => {

@@ -1,0 +1,65 @@
+import type { Replica } from '../replica.ts';
+import type { Clock } from '../wait/deadlines.ts';
+
+/** Four probes in a row may fail, as in an election, before the node is stale. */
+const PROBES_PER_BOUND = 5;
+
+/** Probes overlap, so that a slow one does not delay the next. A stuck consensus thread ends none of them. */
+const MAX_OPEN_PROBES = 32;
+
+/**
+ * Knows how old the state of this node may be. The only evidence is a read barrier. It needs a leader with a quorum, a link
+ * to it, and all committed entries applied here. So no cause of lag needs a check of its own.
+ */
+export class Staleness {
+  readonly #replica: Replica;
+  readonly #clock: Clock;
+  readonly #staleAfterMs: number;
+  readonly #startedAt: number;
+  readonly #stopTimer: (() => void) | undefined;
+  #provenAt = Number.NEGATIVE_INFINITY;
+  #openProbes = 0;
+
+  /** Without `staleAfterMs` there are no probes, and a node that has caught up once is never stale. */
+  constructor(replica: Replica, clock: Clock, staleAfterMs: number | undefined) {
+    this.#replica = replica;
+    this.#clock = clock;
+    this.#staleAfterMs = staleAfterMs ?? Number.POSITIVE_INFINITY;
+    this.#startedAt = clock.now();
+    if (staleAfterMs !== undefined)
+      this.#stopTimer = clock.every(staleAfterMs / PROBES_PER_BOUND, () => void this.#probe());
+  }
+
+  /** This node shows everything that was committed before this time of the clock. */
+  get provenAt(): number {
+    return this.#provenAt;
+  }
+
+  /** The age of the last proof. Catching up after the start is the first one. */
+  get ageMs(): number {
+    return this.#clock.now() - Math.max(this.#provenAt, this.#startedAt);
+  }
+
+  /** Hot path. It reads the clock, because a process that was paused may get a request before its timers run. */
+  get isStale(): boolean {
+    return this.ageMs > this.#staleAfterMs || !this.#replica.status().caughtUp;
+  }
+
+  /** A read barrier that began at this time has succeeded. */
+  noteProof(begunAt: number): void {
+    this.#provenAt = Math.max(this.#provenAt, begunAt);
+  }
+
+  stop(): void {
+    this.#stopTimer?.();
+  }
+
+  async #probe(): Promise<void> {
+    if (this.#openProbes === MAX_OPEN_PROBES) return;
+    const begunAt = this.#clock.now();
+    this.#openProbes += 1;
+    const { type } = await this.#replica.readBarrier();
+    this.#openProbes -= 1;
+    if (type === 'ready') this.noteProof(begunAt);
+  }
+}
