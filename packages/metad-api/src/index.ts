@@ -2,10 +2,10 @@ export { authorOf } from './credentials/author.ts';
 export {
   ADMIN,
   allows,
+  type BasicScope as Scope,
   CREDENTIALS,
   type Identity,
   SCOPES,
-  type Scope,
 } from './credentials/credential.ts';
 export { findLack } from './credentials/permission.ts';
 export { storedCredentials } from './credentials/stored-credentials.ts';

@@ -1,7 +1,8 @@
 import { writeOf } from '@metad/kv-store';
 import { describe, expect, test } from 'vitest';
-import { settingOfToken } from '../src/credentials/credential.ts';
+import { SCOPES, settingOfToken } from '../src/credentials/credential.ts';
 import type { AuditEntry } from '../src/http/observer.ts';
+import { ManagePort } from './manage-port.ts';
 import { JSON_TYPE, TestNode } from './test-node.ts';
 
 const OWN = 'the-own-token-of-the-port';
@@ -312,4 +313,26 @@ test('the audit log has refusals and administrative actions, without tokens', as
   ]);
   expect(audit[0]).toMatchObject({ app: 'manage', address: '127.0.0.1' });
   expect(JSON.stringify(audit)).not.toMatch(/metad_|token/);
+});
+
+describe('the scope "addresses"', () => {
+  test('names networks, and allows no reads', async () => {
+    const port = ManagePort.open();
+    const hook = await port.withScopes({ addresses: ['red', '/default'] });
+    expect((await port.get('/v1/credentials')).credentials).toMatchObject([
+      { scopes: { addresses: ['red', 'default'] } },
+    ]);
+    expect(await hook.status('GET /v1/mapping?network=red')).toBe(403);
+    // As paths, the first three would stand for all networks.
+    for (const name of ['', '/', '..', 'Red', 'a/b'])
+      expect(await port.refusal('PUT /v1/credentials/x', { scopes: { addresses: [name] } })).toContain(
+        'network',
+      );
+  });
+
+  test('is refused while a node may not know it, unlike the exported scopes', async () => {
+    const port = ManagePort.open(2);
+    expect(await port.status('PUT /v1/credentials/x', { scopes: { addresses: true } })).toBe(409);
+    await port.withScopes(Object.fromEntries(SCOPES.map((scope) => [scope, true])));
+  });
 });

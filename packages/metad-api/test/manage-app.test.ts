@@ -178,7 +178,7 @@ describe('mapping', () => {
     ['/v1/mapping/10.1.0.1/n', '', /path/],
     ['/v1/mapping/10.1.0.1/n', 7, /path/],
     ['/v1/mapping/10.1.0.1', { n: null }, /path/],
-    ['/v1/mapping/10.1.0.1', { n: ['/x'] }, /path/],
+    ['/v1/mapping/10.1.0.1', { n: ['x'] }, /path/],
     ['/v1/mapping/10.1.0.1', { 'a/b': '/x' }, /key/],
     ['/v1/mapping/10.1.0.1', { g: { '..': '/x' } }, /key/],
     ['/v1/mapping/10.1.0.1', { '': '/x' }, /key/],

@@ -87,7 +87,7 @@ describe('conditions', () => {
     ['DELETE', '/v1/data/a', { 'If-Match': '"1' }],
     ['PUT', '/v1/data/a', { 'If-None-Match': '"1.json"' }],
     ['DELETE', '/v1/mapping/nowhere', { 'If-Match': '*' }],
-    ['DELETE', '/v1/rule?hosts=10.1.0.1', { 'If-Match': '*' }],
+    ['DELETE', '/v1/rule', { 'If-Match': '*' }],
     ['PUT', '/v1/rule', { 'If-None-Match': '*' }],
     ['PUT', '/v1/data/a', { 'Idempotency-Key': '' }],
     ['PUT', '/v1/data/a', { 'Idempotency-Key': 'a b' }],

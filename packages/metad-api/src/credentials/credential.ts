@@ -4,7 +4,14 @@ import { z } from 'zod';
 
 /** What a credential can allow. Each route of the manage and the cluster port needs one of them. `admin` includes all. */
 export const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membership', 'admin'] as const;
-export type Scope = (typeof SCOPES)[number];
+export type BasicScope = (typeof SCOPES)[number];
+
+/**
+ * `addresses` binds and releases addresses; its paths are `/NETWORK`. It needs feature level 3. So it is not in `SCOPES`,
+ * from which programs make credentials.
+ */
+export const ALL_SCOPES = [...SCOPES, 'addresses'] as const;
+export type Scope = (typeof ALL_SCOPES)[number];
 
 /** Who sends a request, and what it may do. */
 export interface Identity {
@@ -17,7 +24,7 @@ export interface Identity {
 /** A credential, as it is stored in the state. */
 export const CREDENTIAL = z.strictObject({
   name: z.string().min(1).max(64),
-  scopes: z.partialRecord(z.enum(SCOPES), z.array(z.string()).readonly()),
+  scopes: z.partialRecord(z.enum(ALL_SCOPES), z.array(z.string()).readonly()),
   /** In ms since 1970; null: it never expires. */
   expiresAt: z.number().int().nullable(),
   /** In ms since 1970. */

@@ -3,13 +3,14 @@ import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, ROOT, type Setting, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import {
+  ALL_SCOPES,
   type Credential,
-  SCOPES,
   settingOfCertificate,
   settingOfToken,
   storedCredential,
 } from '../credentials/credential.ts';
 import { type CredentialSetting, credentialsIn } from '../credentials/stored-credentials.ts';
+import { EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findPathProblem, findWrittenExcess } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
@@ -27,6 +28,7 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from './common.ts';
+import { findLevelProblem } from './hosts/level.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 /** Tokens begin with this, so that people and secret scanners recognise them. */
@@ -40,11 +42,15 @@ const PATHS_FORM = 'expected true, or a list of paths that start with "/"';
 const PATHS = z.array(z.string().regex(/^\//, PATHS_FORM)).min(1, PATHS_FORM).max(MAX_PATHS);
 const ALL = z.literal(true, 'expected true');
 const LIMITED = z.union([ALL, PATHS], PATHS_FORM);
+const NETWORKS_FORM = 'expected true, or a list of networks such as ["red", "default"]';
+const NETWORK = z.string().refine((name) => NETWORK_NAME.test(name.replace(/^\//, '')), EXPECTED_NETWORK);
+const NETWORKS = z.union([ALL, z.array(NETWORK).min(1, NETWORKS_FORM).max(MAX_PATHS)], NETWORKS_FORM);
 const GIVEN_SCOPES = z
   .strictObject({
     read: LIMITED.optional(),
     write: LIMITED.optional(),
     rules: ALL.optional(),
+    addresses: NETWORKS.optional(),
     metrics: ALL.optional(),
     backup: ALL.optional(),
     membership: ALL.optional(),
@@ -123,6 +129,9 @@ function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean)
     if (checked.type === 'problem') return respond(c, checked.problem);
     const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
     if (problem !== null) return respond(c, problem);
+    // A node of release 0.2.0 fails on a credential with a scope that it does not know.
+    const tooEarly = body.scopes.addresses === undefined ? null : parts.feed.read(findLevelProblem);
+    if (tooEarly !== null) return respond(c, tooEarly);
     const stored = parts.feed.read(credentialsIn);
     if (stored.length >= MAX_CREDENTIALS) return respond(c, TOO_MANY);
     const token = body.certificate
@@ -214,7 +223,7 @@ function readCredential(
     scopes[scope] = paths;
   }
   if (Object.keys(scopes).length === 0)
-    return refuse(badRequest(`scopes: name at least one of ${SCOPES.join(', ')}`));
+    return refuse(badRequest(`scopes: name at least one of ${ALL_SCOPES.join(', ')}`));
   return ok({ name, scopes, createdAt: Date.now(), expiresAt });
 }
 
@@ -262,7 +271,7 @@ function membersOf({ setting, credential }: CredentialSetting): Record<string, D
   const { name, scopes, createdAt = 0, expiresAt } = credential;
   const shown = Object.entries(scopes).map(([scope, paths]): [string, Document] => [
     scope,
-    paths.includes(ROOT) ? true : paths,
+    paths.includes(ROOT) || paths.map((path) => (scope === 'addresses' ? path.slice(1) : path)),
   ]);
   return {
     name,

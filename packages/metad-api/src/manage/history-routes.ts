@@ -1,9 +1,8 @@
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, isAtOrBelow, ROOT, segmentsOf, version as versionOf } from '@metad/kv-store';
+import { canonicalPath, isAtOrBelow, ROOT, version as versionOf } from '@metad/kv-store';
+import { RECORD_KINDS } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { allows } from '../credentials/credential.ts';
-import { canonicalAddress } from '../http/ip-address.ts';
-import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
+import { badRequest } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
 import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
@@ -14,14 +13,13 @@ import {
   documentContent,
   LIMIT,
   type ManageParts,
-  notAnAddress,
   READ_QUERY,
   VERSION,
   WRITE_QUERY,
 } from './common.ts';
-import type { HistoryScope } from './history/changes.ts';
 import { readDiff } from './history/diff.ts';
 import { readHistoryPage } from './history/history-page.ts';
+import { findHistoryLack, HISTORY_TREES, readScope } from './history-scope.ts';
 import { findReadLack } from './permissions.ts';
 import type { TreeKinds } from './tree-commands.ts';
 import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
@@ -29,7 +27,9 @@ import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write
 const STANDARD_PAGE = 100;
 const MAX_LIMIT = 1000;
 
-const TREE = z.enum(['data', 'mapping', 'rule'], 'expected "data", "mapping" or "rule"').optional();
+const TREE = z
+  .enum(HISTORY_TREES, 'expected "data", "mapping", "rule", "host", "range" or "network"')
+  .optional();
 const PARTIAL = z
   .enum(['true', 'false'], 'expected "true" or "false"')
   .optional()
@@ -37,14 +37,18 @@ const PARTIAL = z
 const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
 const HISTORY_QUERY = QUERY.extend({ before: VERSION.optional(), partial: PARTIAL });
 const DIFF_QUERY = QUERY.extend({ from: VERSION, to: VERSION.optional(), path: z.string().default('/') });
-type TreeOption = z.output<typeof TREE>;
 
+const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');
+const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() };
+const RECORDS = z
+  .array(z.object({ kind: z.enum(RECORD_KINDS), ...VALUES }).meta({ id: 'RecordChange' }))
+  .optional();
 const CHANGE = z
   .object({
     kind: z.enum(['data', 'mapping', 'rule']),
-    path: z.string(),
-    before: z.unknown(),
-    after: z.unknown().optional(),
+    ...VALUES,
+    beforeLayers: LAYERS,
+    afterLayers: LAYERS,
   })
   .meta({ id: 'Change' });
 const VERSION_CHANGES = z
@@ -54,11 +58,18 @@ const VERSION_CHANGES = z
     author: z.string(),
     undo: z.boolean(),
     changed: z.array(CHANGE).nullable(),
+    records: RECORDS,
     within: z.array(z.object({ kind: z.enum(['data', 'mapping']), path: z.string() })).optional(),
   })
   .meta({ id: 'HistoryEntry' });
 const HISTORY = z.object({ from: z.int(), changes: z.array(VERSION_CHANGES), next: z.int().nullable() });
-const DIFF = z.object({ from: z.int(), to: z.int(), changes: z.array(CHANGE), truncated: z.boolean() });
+const DIFF = z.object({
+  from: z.int(),
+  to: z.int(),
+  changes: z.array(CHANGE),
+  records: RECORDS,
+  truncated: z.boolean(),
+});
 
 /** Routes that list, compare and undo earlier versions. */
 export function historyRoutes(app: PortApp, kinds: TreeKinds, parts: ManageParts): void {
@@ -87,24 +98,22 @@ function historyRoute(
   app.openapi(route, async (c) => {
     const { http, identity, path, search } = c.var;
     const query = c.req.valid('query');
-    const lack = findReadLack(identity, query.tree ?? 'data', path);
+    const asked = { identity, tree: query.tree, path };
+    const lack = findHistoryLack(asked);
     if (lack !== null && query.partial !== 'true') return respond(c, lack);
-    const scope = readScope(query.tree, path, kinds);
+    const scope = readScope(asked, kinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
     const isLimited = findReadLack(identity, 'mapping', ROOT) !== null;
     const readable =
       lack === null ? [path] : (identity.scopes.read ?? []).filter((one) => isAtOrBelow(one, path));
     const [branches, name] = isLimited ? [readable, identity.name] : [null, null];
-    const covers: HistoryScope['covers'] = (change) =>
-      scope.value.covers(change) &&
-      (change.kind === 'data' ? allows(identity, 'read', change.path) : !isLimited);
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
     const before = query.before === undefined ? null : versionOf(query.before);
     const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
-    const key = `history ${JSON.stringify([name, readable])} ${query.tree ?? ''} ${before} ${limit} ${path}`;
+    const key = `history ${JSON.stringify(name)} ${before} ${limit} ${scope.value.key}`;
     return answerDocument(c, trees, key, (view) =>
-      readHistoryPage(view, { scope: { covers }, before, limit, branches, name }),
+      readHistoryPage(view, { scope: scope.value, before, limit, branches, name }),
     );
   });
 }
@@ -124,11 +133,12 @@ function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees 
     const { http, identity, search } = c.var;
     const query = c.req.valid('query');
     const path = canonicalPath(query.path.toWellFormed());
-    const lack = findReadLack(identity, query.tree ?? 'data', path);
+    const asked = { identity, tree: query.tree, path };
+    const lack = findHistoryLack(asked);
     if (lack !== null) return respond(c, lack);
     const excess = findPathProblem(path, settings);
     if (excess !== null) return respond(c, excess);
-    const scope = readScope(query.tree, path, kinds);
+    const scope = readScope(asked, kinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
     const from = versionOf(query.from);
     const to = query.to === undefined ? null : versionOf(query.to);
@@ -139,32 +149,9 @@ function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees 
       (await freshness.ensureVersion(to ?? from, http, query.consistency ?? 'linearizable'));
     if (problem !== null) return respond(c, problem);
     const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
-    const key = `diff ${query.tree ?? ''} ${from} ${to} ${limit} ${path}`;
+    const key = `diff ${from} ${to} ${limit} ${scope.value.key}`;
     return answerDocument(c, trees, key, (view) => readDiff(view, { scope: scope.value, from, to, limit }));
   });
-}
-
-const EVERYTHING: HistoryScope = { covers: () => true };
-
-/**
- * Without `tree` the path belongs to the data, and the root stands for all trees. The path of a client's rules is
- * `/ADDRESS`.
- */
-function readScope(tree: TreeOption, path: string, kinds: TreeKinds): Checked<HistoryScope> {
-  if (tree === undefined && path === ROOT) return ok(EVERYTHING);
-  if (tree === 'rule') return readRuleScope(path);
-  const kind = kinds[tree ?? 'data'];
-  const stored = kind.locate(path);
-  if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
-  return ok({ covers: (change) => change.kind === kind.tree && isAtOrBelow(change.path, stored) });
-}
-
-function readRuleScope(path: string): Checked<HistoryScope> {
-  if (path === ROOT) return ok({ covers: ({ kind }) => kind === 'rules' });
-  const [name = '', ...rest] = segmentsOf(path);
-  const host = rest.length === 0 ? canonicalAddress(name) : null;
-  if (host === null) return refuse(notAnAddress(path.slice(1)));
-  return ok({ covers: (change) => change.kind === 'rules' && change.path === host });
 }
 
 const UNDO = z.strictObject(

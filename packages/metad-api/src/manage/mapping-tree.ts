@@ -1,46 +1,70 @@
-import { canonicalPath, joinPath, ROOT, segmentsOf } from '@metad/kv-store';
+import { canonicalPath, joinPath, type Leaf, ROOT, segmentsOf } from '@metad/kv-store';
+import { DEFAULT_NETWORK, networkPath } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { canonicalAddress } from '../http/ip-address.ts';
-import { badRequest, ok, type Problem, refuse } from '../http/problem.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { describePathExcess, findPathExcess } from '../http/target.ts';
-import { isJsonObject, type JsonObject, type JsonValue } from '../routes/json-body.ts';
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../routes/json-body.ts';
 import type { Steps } from '../steps.ts';
-import { ADDRESS, notAnAddress } from './common.ts';
+import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
+
+/** A read of a key costs as much as reading each of its layers. */
+const MAX_LAYERS = 16;
 
 /** A mapping key is one name. */
 const KEY = z.string().regex(/^(?!\.{1,2}$)[^/]+$/);
 /** Not recursive, and without a type, because generators make unusable code of both. */
-const NODE = z.unknown().describe('A path of the data, or an object with more keys');
-const CLIENT = z.record(KEY, NODE);
+const NODE = z
+  .unknown()
+  .describe(
+    `A path of the data, a list of 1 to ${MAX_LAYERS} paths (later ones win), or an object with more keys`,
+  );
+/** The mapping of one client. */
+export const MAPPING = z.record(KEY, NODE);
 
 /** The documents that can be written to the root of the mappings, and below it. */
-export const MAPPING_DOCUMENTS = { root: z.record(ADDRESS, CLIENT), below: NODE };
+export const MAPPING_DOCUMENTS = { root: z.record(z.string(), MAPPING), below: NODE };
 
 /** The tree of the mappings. Each client address has a tree of keys, whose values are paths of the data. */
-export function mappingTree(limits: LeafLimits): TreeKind {
+export function mappingTree(limits: LeafLimits, network: NamedNetwork = null): TreeKind {
+  const top = networkPath(network ?? DEFAULT_NETWORK);
+  const locate = (path: string): string | null => {
+    if (path === ROOT) return top;
+    const [host = '', ...keys] = segmentsOf(path);
+    const client = clientIn(network, host);
+    return client === null ? null : `/${[client, ...keys].join('/')}`;
+  };
   return {
     tree: 'mapping',
     locate,
     *leavesOf(path, document, size) {
       const stored = locate(path);
-      if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
-      const reader = new MappingReader(limits, size);
-      yield* reader.read(stored, document);
-      if (reader.problem !== null) return refuse(reader.problem);
-      return ok({ path: stored, leaves: [...reader.leaves] });
+      if (stored === null) return refuse(notAClient(network, segmentsOf(path)[0] ?? ''));
+      const leaves = yield* mappingLeaves(
+        { path: path === ROOT ? ROOT : stored, document, network },
+        limits,
+        size,
+      );
+      return leaves.type === 'ok' ? ok({ path: stored, leaves: leaves.value }) : leaves;
     },
-    childName: (path, name) => (path === ROOT ? canonicalAddress(name.trim()) : name.trim() || null),
+    childName: (path, name) => (path === ROOT ? clientIn(network, name.trim()) : name.trim() || null),
   };
 }
 
-/** Returns the path with its address in canonical spelling, or null if its first name is not an address. */
-function locate(path: string): string | null {
-  if (path === ROOT) return ROOT;
-  const [host = '', ...keys] = segmentsOf(path);
-  const address = canonicalAddress(host);
-  return address === null ? null : `/${[address, ...keys].join('/')}`;
+/** Converts a document that is written to the root, to a client or to one of its keys. */
+export function* mappingLeaves(
+  {
+    path,
+    document,
+    network,
+  }: { readonly path: string; readonly document: JsonValue; readonly network: NamedNetwork },
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<Leaf[]>> {
+  const reader = new MappingReader(limits, size, network);
+  yield* reader.read(path, document);
+  return reader.problem === null ? ok([...reader.leaves]) : refuse(reader.problem);
 }
 
 /** Converts a document into leaves, up to the first problem. */
@@ -49,8 +73,10 @@ class MappingReader {
   problem: Problem | null = null;
   readonly #limits: LeafLimits;
   readonly #size: WriteSize;
+  readonly #network: NamedNetwork;
 
-  constructor(limits: LeafLimits, size: WriteSize) {
+  constructor(limits: LeafLimits, size: WriteSize, network: NamedNetwork) {
+    this.#network = network;
     this.#size = size;
     this.#limits = limits;
   }
@@ -69,7 +95,7 @@ class MappingReader {
     } else if (isJsonObject(document)) {
       yield* this.#readMembers(path, document);
     } else {
-      this.#readTarget(path, document);
+      yield* this.#readTarget(path, document);
     }
   }
 
@@ -86,8 +112,8 @@ class MappingReader {
 
   /** Refuses two spellings of one address, as it would be unclear which mapping counts. */
   #readHost(host: string, written: Set<string>): string | null {
-    const address = canonicalAddress(host);
-    if (address === null) this.problem = notAnAddress(host);
+    const address = clientIn(this.#network, host);
+    if (address === null) this.problem = notAClient(this.#network, host);
     else if (written.has(address)) this.problem = badRequest(`the IP address ${address} occurs twice`);
     else written.add(address);
     return address;
@@ -99,19 +125,36 @@ class MappingReader {
     return null;
   }
 
-  #readTarget(path: string, target: JsonValue): void {
-    if (typeof target !== 'string' || !target.startsWith('/')) {
-      this.problem = badRequest(`the target of ${path} must be a path that starts with "/"`);
-      return;
+  *#readTarget(path: string, target: JsonValue): Steps<void> {
+    const value = isJsonArray(target)
+      ? yield* this.#readLayers(path, target)
+      : this.#readPath(path, 'the target', target);
+    this.problem = value.type === 'ok' ? this.#size.addLeaf(this.leaves, path, value.value) : value.problem;
+  }
+
+  *#readLayers(path: string, list: readonly JsonValue[]): Steps<Checked<string>> {
+    if (list.length === 0 || list.length > MAX_LAYERS)
+      return refuse(
+        badRequest(`the target of ${path} has ${list.length} layers; expected 1 to ${MAX_LAYERS}`),
+      );
+    const layers: string[] = [];
+    for (const [i, item] of list.entries()) {
+      const layer = this.#readPath(path, `layer ${i + 1}`, item);
+      if (layer.type === 'problem') return layer;
+      layers.push(layer.value);
+      if (this.#size.steps.isFullWith(1, layer.value.length)) yield;
     }
+    return ok(JSON.stringify(layers));
+  }
+
+  #readPath(path: string, part: string, target: JsonValue): Checked<string> {
+    if (typeof target !== 'string' || !target.startsWith('/'))
+      return refuse(badRequest(`${part} of ${path} must be a path that starts with "/"`));
     const wellFormed = target.toWellFormed();
     const excess =
       Buffer.byteLength(wellFormed) > this.#limits.maxPathBytes
         ? 'tooLong'
         : (findPathExcess(path, this.#limits) ?? findPathExcess(canonicalPath(wellFormed), this.#limits));
-    this.problem =
-      excess === null
-        ? this.#size.addLeaf(this.leaves, path, wellFormed)
-        : badRequest(describePathExcess(excess, this.#limits));
+    return excess === null ? ok(wellFormed) : refuse(badRequest(describePathExcess(excess, this.#limits)));
   }
 }

@@ -1,34 +1,36 @@
 import type { AccessRule, ContentCommand } from '@metad/kv-store';
 import { z } from 'zod';
-import { canonicalAddress } from '../http/ip-address.ts';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
 import { type PathLimits, readPath } from '../http/target.ts';
 import { isJsonArray, isJsonObject, type JsonValue } from '../routes/json-body.ts';
 import type { StepMeter, Steps } from '../steps.ts';
-import { ADDRESS, notAnAddress } from './common.ts';
+import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 
 const MODE = z.literal([0, 1], {
   error: ({ input }) => `expected 0 or 1, not ${JSON.stringify(input)}`,
 });
 /** The OpenAPI library would describe only the first value of the literal. */
 const DESCRIBED = { type: 'integer', enum: [0, 1], description: '1 allows; 0, null or none forbids' };
-const RULE = z.object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) }).meta({ id: 'Rule' });
+export const RULE = z.object({ path: z.string(), mode: MODE.nullish().meta(DESCRIBED) }).meta({ id: 'Rule' });
 
 /** Lists of rules by client address. */
-export const RULES = z.record(ADDRESS, z.array(RULE).nullable()).meta({ id: 'Rules' });
+export const RULES = z.record(z.string(), z.array(RULE).nullable()).meta({ id: 'Rules' });
+
+export type RuleCommand = Extract<ContentCommand, { type: 'setRules' | 'deleteRules' }>;
 
 /** Replaces the list of rules of each client in the document `{address: [{path, mode}]}`. */
 export function* setRules(
   document: JsonValue,
   limits: PathLimits,
   steps: StepMeter,
-): Steps<Checked<ContentCommand>> {
+  network: NamedNetwork = null,
+): Steps<Checked<RuleCommand>> {
   if (!isJsonObject(document))
     return refuse(invalidJson('expected an object with a list of rules for each IP address'));
   const ruleSets = new Map<string, readonly AccessRule[]>();
   for (const host of Object.keys(document)) {
-    const address = canonicalAddress(host);
-    if (address === null) return refuse(notAnAddress(host));
+    const address = clientIn(network, host);
+    if (address === null) return refuse(notAClient(network, host));
     if (ruleSets.has(address)) return refuse(badRequest(`the IP address ${address} occurs twice`));
     const rules = yield* readRules(address, document[host] ?? [], limits, steps);
     if (rules.type === 'problem') return rules;
@@ -39,32 +41,38 @@ export function* setRules(
 }
 
 /** Names that are not IP addresses are ignored, as they have no rules. */
-export function* deleteRules(names: readonly string[], steps: StepMeter): Steps<ContentCommand> {
+export function* deleteRules(
+  names: readonly string[],
+  steps: StepMeter,
+  network: NamedNetwork = null,
+): Steps<RuleCommand> {
   const hosts = new Set<string>();
   for (const name of names) {
-    const host = canonicalAddress(name.trim());
+    const host = clientIn(network, name.trim());
     if (host !== null) hosts.add(host);
     if (steps.isFullWith(1, name.length)) yield;
   }
   return { type: 'deleteRules', hosts: [...hosts] };
 }
 
-/** A rule without a mode forbids. */
-function* readRules(
-  host: string,
+/** A rule without a mode forbids. `host` is the owner of the list, for messages; null if the request has only one. */
+export function* readRules(
+  host: string | null,
   list: JsonValue,
   limits: PathLimits,
   steps: StepMeter,
 ): Steps<Checked<AccessRule[]>> {
-  if (!isJsonArray(list)) return refuse(invalidJson(`rules of ${host}: expected a list of rules`));
+  const name = host === null ? 'rules' : `rules of ${host}`;
+  if (!isJsonArray(list)) return refuse(invalidJson(`${name}: expected a list of rules`));
   const rules = new Map<string, AccessRule>();
   for (const [i, item] of list.entries()) {
     const rule = RULE.safeParse(item);
-    if (!rule.success) return refuse(invalidJson(`rules of ${host}[${i}]${describe(rule.error)}`));
+    if (!rule.success) return refuse(invalidJson(`${name}[${i}]${describe(rule.error)}`));
     const read = readPath(rule.data.path, limits);
     if (read.type === 'problem') return read;
     const path = read.value;
-    if (rules.has(path)) return refuse(badRequest(`${host} has two rules for the path ${path}; keep one`));
+    if (rules.has(path))
+      return refuse(badRequest(`${host ?? 'the list'} has two rules for the path ${path}; keep one`));
     rules.set(path, { path, mode: rule.data.mode ?? 0 });
     if (steps.isFullWith(1, rule.data.path.length)) yield;
   }

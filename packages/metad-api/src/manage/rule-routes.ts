@@ -1,33 +1,40 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView, Version } from '@metad/kv-store';
+import { ROOT, type StateView, type Version } from '@metad/kv-store';
+import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { answerOf } from '../http/answer.ts';
 import { tagHeaders } from '../http/headers.ts';
-import { canonicalAddress } from '../http/ip-address.ts';
-import { type Checked, ok, refuse, tooLarge } from '../http/problem.ts';
+import { badRequest, type Checked, ok, refuse, tooLarge } from '../http/problem.ts';
 import type { TreeQuestion } from '../read/tree-answers.ts';
 import { nameOf, type RuleSets, renderRuleSets } from '../render/render.ts';
-import type { PortApp, RequestVariables, Result } from '../routes/context.ts';
+import type { PortApp, PortContext, Result } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, response } from '../routes/schemas.ts';
 import { compareUtf8 } from '../sort.ts';
 import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
 import type { ReadLimits } from '../view/leaf-reader.ts';
 import type { NamedChange } from '../wait/change-window.ts';
-import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY, WRITE_QUERY } from './common.ts';
+import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY } from './common.ts';
 import { catchUpWithTags, findUnchanged } from './conditional-read.ts';
-import { deleteRules, RULES, setRules } from './rule-commands.ts';
+import { clientIn, type NamedNetwork, NETWORK_QUERY, readNetwork } from './named-network.ts';
+import { deleteRules, RULES, type RuleCommand, setRules } from './rule-commands.ts';
 import { wholeTreeLimits } from './tree-reads.ts';
-import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
+import { CONDITIONAL_HEADERS, conditionsAt, type Plan, WRITE_RESPONSES, write } from './write.ts';
 
-const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...READ_QUERY });
+/** As many as the conditions of a batch. */
+const MAX_CONDITIONAL_CLIENTS = 1000;
+
+const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...NETWORK_QUERY, ...READ_QUERY });
+const CHANGE_QUERY = z.object({ ...NETWORK_QUERY, ...FORMAT_QUERY });
+
+type Headers = z.output<typeof CONDITIONAL_HEADERS>;
 
 const READ = createRoute({
   method: 'get',
   path: '/v1/rule',
   operationId: 'getRules',
   tags: ['rule'],
-  summary: 'Read the rules of all clients, or of some',
+  summary: 'Read the rules of all clients in a network, or of some clients',
   ...needs(['read', 'rules']),
   request: { query: queryOf(RULE_QUERY) },
   responses: {
@@ -41,8 +48,11 @@ const SET = createRoute({
   operationId: 'setRules',
   summary: 'Replace the list of rules of each client in the body',
   ...needs(['rules']),
-  middleware: refuseConditions,
-  request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(jsonDescribedBy(RULES)) },
+  request: {
+    query: queryOf(CHANGE_QUERY),
+    headers: CONDITIONAL_HEADERS,
+    body: jsonBody(jsonDescribedBy(RULES)),
+  },
   responses: WRITE_RESPONSES,
 });
 const DELETE = createRoute({
@@ -50,51 +60,82 @@ const DELETE = createRoute({
   method: 'delete',
   operationId: 'deleteRules',
   summary: 'Remove the rules of the clients that "hosts" names',
-  request: { query: queryOf(z.object({ hosts: NAMES.optional(), ...FORMAT_QUERY })), headers: WRITE_HEADERS },
+  request: {
+    query: queryOf(z.object({ hosts: NAMES.optional(), ...CHANGE_QUERY.shape })),
+    headers: CONDITIONAL_HEADERS,
+  },
 });
 
 /** `/v1/rule`: the rules that say which paths a client may read. */
 export function ruleRoutes(app: PortApp, parts: ManageParts): void {
-  app.openapi(READ, async (c) => respond(c, await readRules(c.var, c.req.valid('query'), parts)));
+  app.openapi(READ, async (c) => respond(c, await readRules(c, c.req.valid('query'), parts)));
   for (const route of [{ ...SET, method: 'post', operationId: 'postRules' } as const, SET]) {
     app.openapi(route, async (c) => {
-      const operation = await inTurns(setRules(c.req.valid('json'), parts.settings, new StepMeter()));
-      if (operation.type === 'problem') return respond(c, operation.problem);
-      const plan = { operations: [operation.value] };
-      return write(c, plan, parts);
+      const network = readNetwork(c);
+      if (network.type === 'problem') return respond(c, network.problem);
+      const operation = await inTurns(
+        setRules(c.req.valid('json'), parts.settings, new StepMeter(), network.value),
+      );
+      const plan = operation.type === 'ok' ? planOf(operation.value, c.req.valid('header')) : operation;
+      return plan.type === 'ok' ? write(c, plan.value, parts) : respond(c, plan.problem);
     });
   }
   app.openapi(DELETE, async (c) => {
     const { hosts } = c.req.valid('query');
-    const operations = [await inTurns(deleteRules(hosts ?? [], new StepMeter()))];
-    const plan = { operations, ...(hosts === undefined ? { note: NO_HOSTS } : {}) };
-    return write(c, plan, parts);
+    const network = readNetwork(c, hosts);
+    if (network.type === 'problem') return respond(c, network.problem);
+    const operation = await inTurns(deleteRules(hosts ?? [], new StepMeter(), network.value));
+    const plan = planOf(operation, c.req.valid('header'));
+    if (plan.type === 'problem') return respond(c, plan.problem);
+    return write(c, { ...plan.value, ...(hosts === undefined ? { note: NO_HOSTS } : {}) }, parts);
   });
+}
+
+/** A condition in the headers must hold for each client that the write names. */
+function planOf(operation: RuleCommand, headers: Headers): Checked<Plan> {
+  const operations = [operation];
+  const conditions = conditionsAt(headers, { tree: 'rules', path: ROOT });
+  if (conditions.type === 'problem') return conditions;
+  if (conditions.value.length === 0) return ok({ operations });
+  const clients = operation.type === 'setRules' ? operation.rules.map(([client]) => client) : operation.hosts;
+  if (clients.length === 0 || clients.length > MAX_CONDITIONAL_CLIENTS) {
+    const expected = `1 to ${MAX_CONDITIONAL_CLIENTS} clients, not ${clients.length}`;
+    return refuse(badRequest(`a write with If-Match or If-None-Match must name ${expected}`));
+  }
+  const preconditions = clients.flatMap((client) =>
+    conditions.value.map((one) => ({ ...one, path: `/${client}` })),
+  );
+  return ok({ operations, preconditions });
 }
 
 /** Like the original API, this is not an error. */
 const NO_HOSTS = 'no rules were removed; name the clients: hosts=IP,IP';
 
 async function readRules(
-  { http, search, form }: RequestVariables,
+  c: PortContext,
   query: z.output<typeof RULE_QUERY>,
   { feed, freshness, catchUp, settings, trees }: ManageParts,
 ): Promise<Result> {
+  const { http, search, form } = c.var;
+  const named = readNetwork(c, query.hosts);
+  if (named.type === 'problem') return named.problem;
   const problem = await freshness.ensure(http, search, 'linearizable');
   if (problem !== null) return problem;
   const { format } = form;
   await catchUpWithTags(http, { query: search, format }, catchUp);
-  const hosts = namedHosts(query.hosts);
+  const hosts = namedHosts(named.value, query.hosts);
+  const network = named.value ?? DEFAULT_NETWORK;
+  const takes = (host: string): boolean => hosts?.has(host) ?? networkNameOf(host) === network;
   const limits = wholeTreeLimits(settings);
-  const concerns = (change: NamedChange): boolean =>
-    change.type === 'rules' && (hosts === null || change.hosts.some((host) => hosts.has(host)));
+  const concerns = (change: NamedChange): boolean => change.type === 'rules' && change.hosts.some(takes);
   const ask = (view: StateView, version: Version): TreeQuestion => ({
-    key: `rules ${nameOf(form)} ${hosts === null ? '' : `of ${[...hosts].join(',')}`}`,
+    key: `rules ${nameOf(form)} ${hosts === null ? `in ${network}` : `of ${[...hosts].join(',')}`}`,
     form,
     version,
     known: findUnchanged(http, feed, { version, format, concerns }) ?? undefined,
     *read() {
-      const ruleSets = yield* readStoredRules(view, hosts, limits);
+      const stored = hosts === null ? allRuleSets(view) : ruleSetsOf(view, hosts);
+      const ruleSets = yield* takeRules(stored, takes, limits);
       if (ruleSets.type === 'problem') return ruleSets;
       const body: Buffer[] = [];
       for (const piece of renderRuleSets(ruleSets.value, form)) {
@@ -109,9 +150,9 @@ async function readRules(
 }
 
 /** Returns null for all clients. Names that are not IP addresses are ignored, as they have no rules. */
-function namedHosts(names: readonly string[] = ['']): ReadonlySet<string> | null {
+function namedHosts(network: NamedNetwork, names: readonly string[] = ['']): ReadonlySet<string> | null {
   if (names.length === 1 && names[0] === '') return null;
-  return new Set(names.map((name) => canonicalAddress(name.trim())).filter((host) => host !== null));
+  return new Set(names.map((name) => clientIn(network, name.trim())).filter((host) => host !== null));
 }
 
 type RuleSet = RuleSets[number];
@@ -119,23 +160,24 @@ type RuleSet = RuleSets[number];
 /** Clients per page. Most clients have at most some tens of rules. */
 const PAGE_HOSTS = 32;
 
-/** Reads the rules of these clients, or of all for null, sorted by address. An empty list counts as one rule. */
-function* readStoredRules(
-  view: StateView,
-  hosts: ReadonlySet<string> | null,
+/** Collects the rules of the selected clients. An empty list counts as one rule. */
+function* takeRules(
+  stored: Iterable<RuleSet>,
+  takes: (host: string) => boolean,
   limits: ReadLimits,
 ): Steps<Checked<RuleSets>> {
   const meter = new StepMeter();
   const taken: RuleSet[] = [];
   let count = 0;
   let bytes = 0;
-  for (const [host, rules] of hosts === null ? allRuleSets(view) : ruleSetsOf(view, hosts)) {
+  for (const [host, rules] of stored) {
     const characters = rules.reduce((sum, { path }) => sum + path.length, host.length);
+    if (meter.isFullWith(LOOK_LEAVES + rules.length, characters)) yield;
+    if (!takes(host)) continue;
     count += Math.max(1, rules.length);
     bytes += characters;
     if (count > limits.maxLeaves || bytes > limits.maxBytes) return refuse(tooManyRules(limits));
     taken.push([host, rules]);
-    if (meter.isFullWith(LOOK_LEAVES + rules.length, characters)) yield;
   }
   return ok(taken);
 }

@@ -1,4 +1,4 @@
-import { type ContentCommand, joinPath, type Leaf, type TreeName } from '@metad/kv-store';
+import { type ContentCommand, joinPath, type Leaf, ROOT, type TreeName } from '@metad/kv-store';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import type { PathLimits } from '../http/target.ts';
 import type { JsonValue } from '../routes/json-body.ts';
@@ -59,10 +59,12 @@ export function* deleteFromTree(
   const { tree } = kind;
   if (stored === null || names === null)
     return ok({ type: 'delete', tree, paths: stored === null ? [] : [stored] });
+  // The stored path of a network stands for its clients, which are not below it.
+  const parent = path === ROOT ? ROOT : stored;
   const paths = new Set<string>();
   for (const name of names) {
-    const child = kind.childName(stored, name);
-    if (child !== null && child !== '.' && child !== '..') paths.add(joinPath(stored, `/${child}`));
+    const child = kind.childName(parent, name);
+    if (child !== null && child !== '.' && child !== '..') paths.add(joinPath(parent, `/${child}`));
     const excess = size.addName(stored.length + name.length);
     if (excess !== null) return refuse(excess);
     if (size.steps.isFullWith(1, name.length)) yield;

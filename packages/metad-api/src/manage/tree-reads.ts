@@ -9,9 +9,9 @@ import {
   type Version,
   version as versionOf,
 } from '@metad/kv-store';
+import { hasLayers, networkNameOf, networkPath, targetsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Answer } from '../http/answer.ts';
-import type { ApiRequest } from '../http/api-request.ts';
 import { tagHeaders } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import { badRequest, type Checked, NOT_FOUND, ok, type Problem, refuse, tooLarge } from '../http/problem.ts';
@@ -21,12 +21,13 @@ import { type Document, record } from '../render/document.ts';
 import { foundIn } from '../render/read-result.ts';
 import { nameOf } from '../render/render.ts';
 import type { RequestVariables, Result } from '../routes/context.ts';
-import { finish } from '../steps.ts';
+import type { Steps } from '../steps.ts';
 import { LeafReader, type ReadLimits } from '../view/leaf-reader.ts';
 import type { NamedChange } from '../wait/change-window.ts';
 import { documentAnswer, documentForm, LIMIT, type ManageParts, READ_QUERY, VERSION } from './common.ts';
 import { catchUpWithTags, findUnchanged, waitForChange } from './conditional-read.ts';
-import { describeLimits, readPastTree } from './history/past-tree.ts';
+import { type Branch, describeLimits, readPastTree } from './history/past-tree.ts';
+import { showLayers } from './mapping-answer.ts';
 import { findReadLack } from './permissions.ts';
 import type { TreeKind } from './tree-commands.ts';
 
@@ -68,95 +69,118 @@ export class TreeReads {
 
   async get(request: ReadRequest): Promise<Result> {
     const { http, identity, path, query, search, form } = request;
-    const { feed, freshness, catchUp } = this.#parts;
+    const { feed, freshness, catchUp, settings, trees } = this.#parts;
     const lack = findReadLack(identity, this.#kind.tree, path);
     if (lack !== null) return lack;
     const stored = this.#kind.locate(path);
-    const asked = readWanted(query, stored ?? path);
+    const asked = readWanted(query, path === ROOT ? ROOT : (stored ?? path));
     if (asked.type === 'problem') return asked.problem;
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return problem;
     const { page, at } = asked.value;
-    if (at !== null && stored !== null) return this.#past(stored, at, request);
+    const selection = stored === null ? null : select(this.#kind.tree, path, stored);
+    if (at !== null && selection !== null) return this.#past(selection, at, request);
     const { format } = page === null ? form : documentForm(form);
     await catchUpWithTags(http, { query: search, format }, catchUp);
-    if (stored === null) return NOT_FOUND;
-    if (search !== null && isWait(search))
-      await waitForChange(http, { format, concerns: this.#concerns(stored) }, this.#parts);
-    if (page === null) return this.#whole(stored, request);
-    return feed.read((view, version) => this.#page(view, { path: stored, version }, page, request));
+    if (selection === null) return NOT_FOUND;
+    const { concerns } = selection;
+    if (search !== null && isWait(search)) await waitForChange(http, { format, concerns }, this.#parts);
+    const unchanged = (version: Version) => findUnchanged(http, feed, { version, format, concerns });
+    const ask = (view: StateView, version: Version): TreeQuestion => ({
+      key: `${nameOf(form)} ${JSON.stringify(page)} ${selection.key}`,
+      form,
+      version,
+      read: () =>
+        page === null
+          ? readWhole(view, selection, wholeTreeLimits(settings), form)
+          : readPage(view, selection, page, form),
+      unchanged: () => unchanged(version),
+    });
+    return unlessUnchanged(await trees.answer(ask, form, http), unchanged);
   }
 
   /** Answers with the content at an earlier version. */
-  async #past(path: string, version: Version, { http, query, form }: ReadRequest): Promise<Result> {
-    const { freshness, settings, trees } = this.#parts;
+  async #past(selection: Selection, version: Version, { http, query, form }: ReadRequest): Promise<Result> {
+    const { feed, freshness, settings, trees } = this.#parts;
     const problem = await freshness.ensureVersion(version, http, query.consistency ?? 'linearizable');
     if (problem !== null) return problem;
-    const { tree } = this.#kind;
-    const limits = wholeTreeLimits(settings);
     const ask = (view: StateView, now: Version): TreeQuestion => ({
-      key: `${tree} ${nameOf(form)} ${version} ${path}`,
+      key: `${nameOf(form)} ${version} ${selection.key}`,
       form,
       version,
       *read() {
-        const leaves = yield* readPastTree(view, { tree, path, version }, limits);
-        return leaves.type === 'problem' ? { ...leaves, version: now } : readingOf(path, leaves.value);
+        const leaves = yield* readPastTree(view, { ...selection, version }, wholeTreeLimits(settings));
+        if (leaves.type === 'problem') return { ...leaves, version: now };
+        return yield* show(selection, leaves.value, form, version);
       },
     });
-    const answer = await trees.answer(ask, form, http);
-    // Only a path with content can be unchanged. This is checked after the read, as clients that share the answer may have
-    // sent different ETags.
-    const unchanged = answer.status === 200 ? this.#unchanged(http, form, { path, version }) : null;
-    return unchanged ?? answer;
-  }
-
-  #whole(path: string, { http, form }: ReadRequest): Answer | Promise<Answer> {
-    const { settings, trees } = this.#parts;
-    const { tree } = this.#kind;
-    const limits = wholeTreeLimits(settings);
-    const ask = (view: StateView, version: Version): TreeQuestion => ({
-      key: `${tree} ${nameOf(form)} ${path}`,
-      form,
-      version,
-      *read() {
-        const reader = new LeafReader(view, limits);
-        const leaves = yield* reader.read({ tree, path, as: '', takes: null });
-        return reader.isOver ? refuse(moreThan(limits)) : readingOf(path, leaves);
-      },
-      unchanged: () => this.#unchanged(http, form, { path, version }),
-    });
-    return trees.answer(ask, form, http);
-  }
-
-  #unchanged(http: ApiRequest, { format }: Form, { path, version }: Location): Answer | null {
-    return findUnchanged(http, this.#parts.feed, { version, format, concerns: this.#concerns(path) });
-  }
-
-  #concerns(path: string): (change: NamedChange) => boolean {
-    return (change) => concernsTree(change, this.#kind.tree, path);
-  }
-
-  #page(view: StateView, { path, version }: Location, { limit, after }: Page, request: ReadRequest): Result {
-    const { http, form } = request;
-    const { tree } = this.#kind;
-    const limits: ReadLimits = { maxLeaves: limit, maxBytes: MAX_PAGE_BYTES };
-    const reader = new LeafReader(view, limits);
-    const leaves = finish(reader.read({ tree, path, as: null, takes: null, after }));
-    const last = leaves.at(-1);
-    if (last === undefined && after === null && path !== ROOT) return NOT_FOUND;
-    const shown = documentForm(form);
-    const unchanged = this.#unchanged(http, shown, { path, version });
-    if (unchanged !== null) return unchanged;
-    const cursor = reader.isOver && last !== undefined ? cursorOf(last[0]) : null;
-    const document = record({ leaves: new Map<string, Document>(leaves), cursor });
-    return documentAnswer(document, form, { version, headers: tagHeaders(version, shown.format) });
+    const read = { version, format: form.format, concerns: selection.concerns };
+    return unlessUnchanged(await trees.answer(ask, form, http), () => findUnchanged(http, feed, read));
   }
 }
 
-interface Location {
-  /** The stored path. */
-  readonly path: string;
-  readonly version: Version;
+/**
+ * Only a path with content can be unchanged. This is checked after the read, as clients that share the answer may have sent
+ * different ETags.
+ */
+function unlessUnchanged(answer: Answer, unchanged: (version: Version) => Answer | null): Answer {
+  return (answer.status === 200 && answer.version !== null ? unchanged(answer.version) : null) ?? answer;
+}
+
+/** The leaves that a request asks for. */
+interface Selection extends Branch {
+  /** Equal for equal selections. */
+  readonly key: string;
+  readonly concerns: (change: NamedChange) => boolean;
+}
+
+/** The root of the mappings stands for the clients of one network. Those of other networks are stored between them. */
+function select(tree: TreeName, path: string, stored: string): Selection {
+  const key = `${tree} ${stored}`;
+  if (tree === 'data' || path !== ROOT)
+    return { tree, path: stored, takes: null, key, concerns: (change) => concernsTree(change, tree, stored) };
+  const isMember = (client: string): boolean => networkPath(networkNameOf(client)) === stored;
+  return {
+    tree,
+    path,
+    takes: (leaf) => isMember(leaf.slice(1, leaf.indexOf('/', 1))),
+    key,
+    concerns: (change) => change.type === 'mapping' && change.hosts.some(isMember),
+  };
+}
+
+function* readWhole(view: StateView, branch: Branch, limits: ReadLimits, form: Form): Steps<Reading> {
+  const reader = new LeafReader(view, limits);
+  const leaves = yield* reader.read({ ...branch, as: '' });
+  return reader.isOver ? refuse(moreThan(limits)) : yield* show(branch, leaves, form, view.version());
+}
+
+function* show(
+  { tree, path }: Branch,
+  leaves: readonly Leaf[],
+  form: Form,
+  version: Version,
+): Steps<Reading> {
+  const reading = readingOf(path, leaves);
+  return tree === 'data' ? reading : yield* showLayers(reading, form, version);
+}
+
+function* readPage(view: StateView, branch: Branch, { limit, after }: Page, form: Form): Steps<Reading> {
+  const reader = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_PAGE_BYTES });
+  const leaves = yield* reader.read({ ...branch, as: null, after });
+  const last = leaves.at(-1);
+  if (last === undefined && after === null && branch.path !== ROOT) return refuse(NOT_FOUND);
+  // Released clients refuse a whole page if one of its leaves is not a string.
+  const layered = branch.tree === 'mapping' ? leaves.filter(([, value]) => hasLayers(value)) : [];
+  const layers = new Map(layered.map(([path, value]) => [path, targetsOf(value)]));
+  const document = record({
+    leaves: new Map<string, Document>(leaves),
+    ...(layers.size === 0 ? {} : { layers }),
+    cursor: reader.isOver && last !== undefined ? cursorOf(last[0]) : null,
+  });
+  const version = view.version();
+  const headers = tagHeaders(version, documentForm(form).format);
+  return { type: 'made', answer: documentAnswer(document, form, { version, headers }) };
 }
 
 function readWanted({ limit, cursor, version }: ReadRequest['query'], path: string): Checked<Wanted> {
@@ -211,6 +235,5 @@ function readingOf(path: string, leaves: readonly Leaf[]): Reading {
 function concernsTree(change: NamedChange, tree: TreeName, path: string): boolean {
   if (change.type !== tree) return false;
   if (change.type === 'data') return change.paths.some((changed) => isAtOrBelow(changed, path));
-  const [host] = segmentsOf(path);
-  return host === undefined || change.hosts.includes(host);
+  return change.hosts.includes(segmentsOf(path)[0] ?? '');
 }

@@ -1,19 +1,23 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { ContentCommand } from '@metad/kv-store';
+import { type ContentCommand, ROOT, segmentsOf } from '@metad/kv-store';
 import { z } from 'zod';
-import type { Checked } from '../http/problem.ts';
+import { type Checked, ok } from '../http/problem.ts';
 import type { PortApp, PortContext } from '../routes/context.ts';
 import { shapeLimits } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, REST, response } from '../routes/schemas.ts';
 import { inTurns, type Steps } from '../steps.ts';
-import { contentOf, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from './common.ts';
+import { contentOf, FORMAT_QUERY, type ManageParts } from './common.ts';
+import { mappingTree } from './mapping-tree.ts';
+import { NETWORK_QUERY, readNetwork } from './named-network.ts';
 import { deleteFromTree, type TreeKind, writeTree } from './tree-commands.ts';
 import { TREE_QUERY, TreeReads } from './tree-reads.ts';
 import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from './write.ts';
 import { WriteSize } from './write-size.ts';
 
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
+/** The parameters that only one tree has. */
+const OWN_QUERY: Record<TreeKind['tree'], Record<never, never>> = { data: {}, mapping: NETWORK_QUERY };
 const SHOWN = contentOf(z.unknown());
 
 type Headers = z.output<typeof CONDITIONAL_HEADERS>;
@@ -57,7 +61,6 @@ export function treeRoutes(app: PortApp, kind: TreeKind, documents: TreeDocument
 }
 
 function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts): void {
-  const reads = new TreeReads(kind, parts);
   const route = createRoute({
     method: 'get',
     path,
@@ -65,7 +68,7 @@ function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts
     tags: [kind.tree],
     summary: 'Read a path, at the current or an earlier version, as a whole or in pages',
     ...NEEDED[kind.tree].reading,
-    request: { query: queryOf(TREE_QUERY) },
+    request: { query: queryOf(TREE_QUERY.extend(OWN_QUERY[kind.tree])) },
     // Not in the schema: other routes ignore it, and any value is allowed.
     parameters: [
       { name: 'wait', in: 'query', description: 'Long poll; see 304', schema: { type: 'boolean' } },
@@ -77,7 +80,20 @@ function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts
       ),
     },
   });
-  app.openapi(route, async (c) => respond(c, await reads.get({ ...c.var, query: c.req.valid('query') })));
+  app.openapi(route, async (c) => {
+    const asked = kindFor(c, kind, parts);
+    if (asked.type === 'problem') return respond(c, asked.problem);
+    return respond(c, await new TreeReads(asked.value, parts).get({ ...c.var, query: c.req.valid('query') }));
+  });
+}
+
+/** The tree as a request sees it: the mappings depend on the network that it names. */
+function kindFor(c: PortContext, kind: TreeKind, { settings }: ManageParts): Checked<TreeKind> {
+  if (kind.tree === 'data') return ok(kind);
+  const { path, search } = c.var;
+  const clients = path === ROOT ? search?.getAll('subs').join().split(',') : segmentsOf(path).slice(0, 1);
+  const network = readNetwork(c, clients);
+  return network.type === 'ok' ? ok(mappingTree(settings, network.value)) : network;
 }
 
 function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts: ManageParts): void {
@@ -85,11 +101,13 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts:
   const change = async (
     c: PortContext,
     headers: Headers,
-    planning: Steps<Checked<ContentCommand>>,
+    planning: (asked: TreeKind, size: WriteSize) => Steps<Checked<ContentCommand>>,
   ): Promise<Response> => {
-    const conditions = readConditions(headers, kind, c.get('path'));
+    const asked = kindFor(c, kind, parts);
+    if (asked.type === 'problem') return respond(c, asked.problem);
+    const conditions = readConditions(headers, asked.value, c.get('path'));
     if (conditions.type === 'problem') return respond(c, conditions.problem);
-    const operation = await inTurns(planning);
+    const operation = await inTurns(planning(asked.value, new WriteSize(parts.settings)));
     if (operation.type === 'problem') return respond(c, operation.problem);
     const plan = { operations: [operation.value], preconditions: conditions.value };
     return write(c, plan, parts);
@@ -101,7 +119,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts:
       operationId: `${how}${name}`,
       summary,
       request: {
-        query: WRITE_QUERY,
+        query: queryOf(z.object({ ...FORMAT_QUERY, ...OWN_QUERY[kind.tree] })),
         headers: CONDITIONAL_HEADERS,
         body: jsonBody(jsonDescribedBy(document)),
       },
@@ -109,7 +127,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts:
     });
     app.openapi(route, (c) => {
       const written = { path: c.get('path'), document: c.req.valid('json') };
-      return change(c, c.req.valid('header'), writeTree(kind, how, written, new WriteSize(parts.settings)));
+      return change(c, c.req.valid('header'), (asked, size) => writeTree(asked, how, written, size));
     });
   }
   const route = createRoute({
@@ -117,10 +135,10 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts:
     method: 'delete',
     operationId: `delete${name}`,
     summary: 'Remove a path, or some of its children',
-    request: { query: queryOf(DELETE_QUERY), headers: CONDITIONAL_HEADERS },
+    request: { query: queryOf(DELETE_QUERY.extend(OWN_QUERY[kind.tree])), headers: CONDITIONAL_HEADERS },
   });
   app.openapi(route, (c) => {
     const deleted = { path: c.get('path'), names: c.req.valid('query').subs ?? null };
-    return change(c, c.req.valid('header'), deleteFromTree(kind, deleted, new WriteSize(parts.settings)));
+    return change(c, c.req.valid('header'), (asked, size) => deleteFromTree(asked, deleted, size));
   });
 }

@@ -7,10 +7,12 @@ import {
   type Version,
   version as versionOf,
 } from '@metad/kv-store';
+import { hasLayers, isRecordKind, targetsOf } from '@metad/kv-store/internal';
 import type { Problem } from '../../http/problem.ts';
 import { type Document, isScalar, record } from '../../render/document.ts';
 import { writeJson } from '../../render/json-writer.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { recordDocument } from './records.ts';
 
 /** Selects changes by their paths. */
 export interface HistoryScope {
@@ -131,26 +133,57 @@ function keyOf(kind: Kind, path: string): string {
 
 type ChangedPath = Pick<HistoryChange, 'kind' | 'path'>;
 
-/** The current value at the path itself, even if leaves below hide it, or the list of rules. Null if there is none. */
+/** The current value at the path itself, even if leaves below hide it, the list of rules, or the record. Null for none. */
 export function presentDocument(view: StateView, { kind, path }: ChangedPath): Document {
   if (kind === 'data' || kind === 'mapping') return view.value(kind, path) ?? null;
-  if (kind !== 'rules') return view.registry().row(kind, path)?.value ?? null;
+  if (kind !== 'rules') return priorDocument(kind, view.registry().row(kind, path)?.value ?? null);
   const rules = view.rules(path);
   return rules === undefined ? null : rulesDocument(rules);
 }
 
 /** Converts a replaced value, as the history stores it, to a document. */
 export function priorDocument(kind: ChangedPath['kind'], before: string | null): Document {
-  return before === null || kind !== 'rules' ? before : rulesDocument(decodeRules(before));
+  if (before === null || kind === 'data' || kind === 'mapping') return before;
+  return kind === 'rules' ? rulesDocument(decodeRules(before)) : recordDocument(kind, before);
 }
 
-/** `after` is undefined if it is unknown, and then missing in the document. */
-export function changeDocument(
-  { kind, path }: ChangedPath,
-  { before, after }: { readonly before: Document; readonly after: Document | undefined },
-): Document {
-  const known = after === undefined ? {} : { after };
-  return record({ kind: kind === 'rules' ? 'rule' : kind, path, before, ...known });
+/** The work of showing a change, in leaves. A file is hashed, and its size is unknown until it is read. */
+export function costOf({ kind }: ChangedPath): number {
+  return kind === 'file' ? MAX_STEP_LEAVES : LOOK_LEAVES;
+}
+
+/**
+ * The changes of a version or a diff. Released clients refuse a whole response for one unknown kind, or for a mapping target
+ * that is not a string. So records and layers have members of their own.
+ */
+export class ChangeList {
+  readonly #plain: Document[] = [];
+  readonly #records: Document[] = [];
+
+  get length(): number {
+    return this.#plain.length + this.#records.length;
+  }
+
+  /** `after` is undefined if it is unknown, and then missing in the document. */
+  add(
+    { kind, path }: ChangedPath,
+    { before, after }: { readonly before: Document; readonly after: Document | undefined },
+  ): void {
+    const members: Record<string, Document> = { kind: kind === 'rules' ? 'rule' : kind, path, before };
+    if (after !== undefined) members.after = after;
+    if (kind === 'mapping' && isLayered(before)) members.beforeLayers = targetsOf(before);
+    if (kind === 'mapping' && isLayered(after)) members.afterLayers = targetsOf(after);
+    (isRecordKind(kind) ? this.#records : this.#plain).push(record(members));
+  }
+
+  /** `name` is the member for data, mappings and rules. */
+  members(name: string): Record<string, Document> {
+    return { [name]: this.#plain, ...(this.#records.length === 0 ? {} : { records: this.#records }) };
+  }
+}
+
+function isLayered(target: Document | undefined): target is string {
+  return typeof target === 'string' && hasLayers(target);
 }
 
 export function isSameDocument(a: Document, b: Document): boolean {

@@ -2,9 +2,10 @@ import type { StateView, Version } from '@metad/kv-store';
 import { type Checked, ok, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { StepMeter, type Steps } from '../../steps.ts';
 import {
-  changeDocument,
+  ChangeList,
+  costOf,
   type HistoryScope,
   isSameDocument,
   lengthOf,
@@ -40,16 +41,16 @@ export function* readDiff(view: StateView, query: DiffQuery): Steps<Checked<Docu
   if (problem !== null) return refuse(problem);
   const to = query.to ?? view.version();
   const { listed, truncated } = yield* differences(view, { from: atFrom, to: atTo }, query.limit);
-  return ok(record({ from, to, changes: listed, truncated }));
+  return ok(record({ from, to, ...listed.members('changes'), truncated }));
 }
 
 function* differences(
   view: StateView,
   at: { readonly from: PastValues; readonly to: PastValues | null },
   limit: number,
-): Steps<{ readonly listed: readonly Document[]; readonly truncated: boolean }> {
+): Steps<{ readonly listed: ChangeList; readonly truncated: boolean }> {
   const meter = new StepMeter();
-  const listed: Document[] = [];
+  const listed = new ChangeList();
   let characters = 0;
   for (const prior of yield* sorted([...at.from.all()], byPath)) {
     const { kind, path } = prior;
@@ -57,11 +58,11 @@ function* differences(
     const later = at.to?.get(kind, path);
     const after = later === undefined ? presentDocument(view, prior) : priorDocument(kind, later.value);
     const length = lengthOf(before) + lengthOf(after);
-    if (meter.isFullWith(LOOK_LEAVES, length)) yield;
+    if (meter.isFullWith(costOf(prior), length)) yield;
     if (isSameDocument(before, after)) continue;
     if (listed.length >= limit || characters > MAX_LISTED_CHARACTERS) return { listed, truncated: true };
     characters += length;
-    listed.push(changeDocument(prior, { before, after }));
+    listed.add(prior, { before, after });
   }
   return { listed, truncated: false };
 }

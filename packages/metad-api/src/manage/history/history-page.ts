@@ -10,8 +10,9 @@ import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import {
-  changeDocument,
+  ChangeList,
   charactersIn,
+  costOf,
   entriesWithUndoable,
   type HistoryScope,
   isSameDocument,
@@ -171,16 +172,16 @@ function* entryDocument(
       within: within.map(({ tree, path }) => record({ kind: tree, path })),
     });
   }
-  const changed: Document[] = [];
+  const changed = new ChangeList();
   for (const change of changes) {
     const after = values.of(change);
     const before = priorDocument(change.kind, change.before);
     values.replace(change, before);
     const isUnchanged = after !== undefined && isSameDocument(before, after);
-    if (!isUnchanged) changed.push(changeDocument(change, { before, after }));
-    if (meter.isFullWith(LOOK_LEAVES, charactersIn(change))) yield;
+    if (!isUnchanged) changed.add(change, { before, after });
+    if (meter.isFullWith(costOf(change), charactersIn(change))) yield;
   }
-  return changed.length === 0 ? null : record({ ...head, changed });
+  return changed.length === 0 ? null : record({ ...head, ...changed.members('changed') });
 }
 
 function isForeign(view: StateView, entry: HistoryEntry, { branches, name }: HistoryQuery): boolean {

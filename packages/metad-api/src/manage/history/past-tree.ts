@@ -13,9 +13,11 @@ import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
 import { PastValues, visitChangesAfter } from './changes.ts';
 
-interface Branch {
+export interface Branch {
   readonly tree: TreeName;
   readonly path: string;
+  /** Selects leaves; null for all. */
+  readonly takes: ((leaf: string) => boolean) | null;
 }
 
 /**
@@ -27,14 +29,15 @@ export function* readPastTree(
   at: Branch & { readonly version: Version },
   limits: ReadLimits,
 ): Steps<Checked<readonly Leaf[]>> {
-  const { tree, path, version } = at;
+  const { tree, path, takes, version } = at;
   const past = new PastValues(version);
   const problem = yield* visitChangesAfter(view, version, (changedAt, change) => {
-    if (change.kind === tree && isAtOrBelow(change.path, path)) past.add(changedAt, change);
+    if (change.kind === tree && isAtOrBelow(change.path, path) && (takes?.(change.path) ?? true))
+      past.add(changedAt, change);
   });
   if (problem !== null) return refuse(problem);
   const reader = new LeafReader(view, limits);
-  const present = yield* reader.read({ tree, path, as: null, takes: null });
+  const present = yield* reader.read({ tree, path, as: null, takes });
   if (reader.isOver) return refuse(moreThan(limits));
   const leaves = yield* shownLeaves(yield* pastValues(view, at, { present, past }), path, limits);
   return leaves === null ? refuse(moreThan(limits)) : ok(leaves);

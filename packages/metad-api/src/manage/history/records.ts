@@ -1,0 +1,37 @@
+import { hash } from 'node:crypto';
+import type { HostRecord, RecordKind } from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import { type Document, record, type Scalar } from '../../render/document.ts';
+import { grantDocument } from '../../render/grant-document.ts';
+
+/** Shows the stored text of a record. A boot file may be large or binary, so it has only a size and a hash. */
+export function recordDocument(kind: RecordKind, text: string): Document {
+  switch (kind) {
+    case 'host':
+      return hostDocument(JSON.parse(text));
+    case 'file': {
+      const bytes = Buffer.from(text, 'base64');
+      return record({ size: bytes.length, sha256: hash('sha256', bytes) });
+    }
+    case 'session':
+      return text;
+    case 'range':
+      return record(grantDocument(JSON.parse(text)));
+    case 'network':
+      return record(JSON.parse(text) as Record<string, Scalar | string[]>);
+    default:
+      return unreachable(kind);
+  }
+}
+
+/** The mappings and rules of its addresses are changes of their own. */
+function hostDocument({ id, instanceId, tenant, addresses, networks, parked }: HostRecord): Document {
+  return record({
+    id,
+    instanceId,
+    ...(tenant === '' ? {} : { tenant }),
+    addresses,
+    networks,
+    ...(parked === null ? {} : grantDocument(parked)),
+  });
+}

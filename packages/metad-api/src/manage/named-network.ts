@@ -1,0 +1,50 @@
+import { networkNameOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { canonicalClient, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../http/client-name.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
+import type { PortContext } from '../routes/context.ts';
+import { notAnAddress } from './common.ts';
+
+/** The parameter `network` of a request. Null if it has none. */
+export type NamedNetwork = string | null;
+
+export const NETWORK = z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional();
+
+/** For `/v1/mapping` and `/v1/rule`. */
+export const NETWORK_QUERY = {
+  network: NETWORK.describe('The network of the whole collection, and of addresses without "@NETWORK"'),
+};
+
+/** For a route that has validated `NETWORK_QUERY`. `names` are the clients in the path and the query. */
+export function readNetwork(c: PortContext, names: readonly string[] = []): Checked<NamedNetwork> {
+  const network = c.var.search?.get('network') ?? null;
+  // An unset shell variable must not select the default network.
+  const problem =
+    network === '' ? badRequest(`network: ${EXPECTED_NETWORK}, not ""`) : findForeign(network, names);
+  return problem === null ? ok(network) : refuse(problem);
+}
+
+/** Returns the stored name of a client; null if the text is none, or is outside the named network. */
+export function clientIn(network: NamedNetwork, text: string): string | null {
+  const client = canonicalClient(text);
+  if (client === null || network === null) return client;
+  if (!text.includes('@')) return inNetwork(client, network);
+  return networkNameOf(client) === network ? client : null;
+}
+
+/** Says why `clientIn` has refused a text. */
+export function notAClient(network: NamedNetwork, text: string): Problem {
+  const foreign = findForeign(network, [text]);
+  if (foreign !== null || !text.includes('@')) return foreign ?? notAnAddress(text);
+  return badRequest(`${JSON.stringify(text)} is not an IP address with a network, such as 10.0.0.5@red`);
+}
+
+/** Finds a client outside the named network. Ignoring it like an unknown name would confirm a deletion that did not happen. */
+function findForeign(network: NamedNetwork, names: readonly string[]): Problem | null {
+  if (network === null) return null;
+  const foreign = names
+    .map((name) => name.trim())
+    .find((name) => clientIn(network, name) === null && canonicalClient(name) !== null);
+  if (foreign === undefined) return null;
+  return badRequest(`${foreign} is not in the network ${network}, which the parameter "network" names`);
+}
