@@ -80,6 +80,13 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     ],
     'GET /v1/rule': [{}, { at: '?hosts=10.0.0.1' }],
     'DELETE /v1/rule': [{ at: '?hosts=10.0.0.2' }],
+    'PUT /v1/ranges/{name}': [
+      { at: '10.0.8.0/24@red', body: { mapping: { config: ['/a', '/b'] } } },
+      { at: '10.0.8.1/24', body: { mapping: {} }, status: 400 },
+    ],
+    'GET /v1/ranges/{name}': [{ at: '10.0.8.0/24@red' }, { at: '10.0.8.0/24', status: 404 }],
+    'GET /v1/ranges': [{ at: '?network=red' }],
+    'DELETE /v1/ranges/{name}': [{ at: '10.0.8.0/24@red' }],
     'POST /v1/batch': [
       { body: { do: [{ put: '/v1/data/x', value: '1' }] } },
       { body: { do: [] }, status: 400 },

@@ -15,6 +15,7 @@ import { dataTree } from './data-tree.ts';
 import { historyRoutes } from './history-routes.ts';
 import { MAPPING_DOCUMENTS, mappingTree } from './mapping-tree.ts';
 import { type MetricsPage, nodeRoutes } from './node-routes.ts';
+import { rangeRoutes } from './range-routes.ts';
 import { ruleRoutes } from './rule-routes.ts';
 import { sessionRoutes } from './session-routes.ts';
 import { treeRoutes } from './tree-routes.ts';
@@ -64,6 +65,7 @@ export function createManageApp(options: {
   treeRoutes(app, kinds.data, DATA_DOCUMENTS, parts);
   treeRoutes(app, kinds.mapping, MAPPING_DOCUMENTS, parts);
   ruleRoutes(app, parts);
+  rangeRoutes(app, parts);
   batchRoute(app, kinds, parts);
   clientRoutes(app, parts);
   historyRoutes(app, kinds, parts);

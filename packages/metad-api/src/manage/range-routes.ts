@@ -65,7 +65,7 @@ const LIST = createRoute({
 });
 const READ = createRoute({
   ...LIST,
-  path: '/v1/ranges/:range{[^]+}',
+  path: '/v1/ranges/:name{[^]+}',
   operationId: 'getRange',
   summary: 'Read a range, such as 10.0.8.0/24 or 10.0.8.0/24@red',
   request: { query: queryOf(z.object(READ_QUERY)) },
