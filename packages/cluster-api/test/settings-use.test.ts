@@ -63,6 +63,16 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
     words: ['--manage_token_file', tokenFile],
     metad: { manageTokens: ['from-a-file'] },
   },
+  // Each listener takes a file, which may lower the default number of waits.
+  network_listen: {
+    words: ['--network_listen', 'red=127.0.0.1:8081', '--max_waiters', '7'],
+    metad: { maxWaiters: 7 },
+  },
+  neutron_secret: { words: ['--neutron_secret', 'secret'], metad: { neutronSecrets: ['secret'] } },
+  neutron_secret_file: {
+    words: ['--neutron_secret_file', tokenFile],
+    metad: { neutronSecrets: ['from-a-file'] },
+  },
   allowed_hosts: {
     words: ['--allowed_hosts', 'Metad.example.com,two'],
     metad: { allowedHosts: ['metad.example.com', 'two'] },

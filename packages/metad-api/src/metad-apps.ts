@@ -1,7 +1,9 @@
 import type { RequestListener } from 'node:http';
+import { Callers } from './hosts/callers.ts';
+import { Networks } from './hosts/networks.ts';
+import { createOwners } from './hosts/owners.ts';
 import type { ApiRequest, ResponseWriter } from './http/api-request.ts';
 import { Budget, type BudgetUse } from './http/budget.ts';
-import { createClientIp } from './http/ip-address.ts';
 import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
@@ -32,6 +34,10 @@ export interface MetadApps {
   readonly metadata: (request: ApiRequest, writer: ResponseWriter) => void;
   /** The metadata API for a `node:http` server. */
   readonly metadataListener: RequestListener;
+  /** Like `metadataListener`, for a server whose clients are all in this network. It trusts no proxy. */
+  networkListener(network: string): RequestListener;
+  /** Replaces the setting `neutronSecrets`. */
+  setNeutronSecrets(secrets: readonly string[]): void;
   readonly manage: ManageApp;
   readonly claimants: Claimants;
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
@@ -69,6 +75,8 @@ export interface MetadDependencies {
   readonly onAudit?: (entry: AuditEntry) => void;
   /** With `xff`: called for each request whose `X-Forwarded-For` is ignored, because its peer is not a trusted proxy. */
   readonly onUntrustedProxy?: (peer: string) => void;
+  /** Called for each request that names a network or an instance in vain. */
+  readonly onUnidentified?: (peer: string, reason: string) => void;
   /** Responses are marked as stale when no read barrier of this period has succeeded. Default: no limit, and no probes. */
   readonly staleAfterMs?: number;
   readonly clock?: Clock;
@@ -89,9 +97,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const feed = new ChangeFeed(replica, settings);
   const profiles = followProfiles(feed, settings);
   const { catchUpTimeoutMs } = settings;
-  const clientIp = createClientIp(settings, dependencies.onUntrustedProxy);
-  // Budgets look a client up again, which must not report its request twice.
-  const claimants = createClaimants({ feed, profiles, clientIp: createClientIp(settings), settings });
+  const networks = new Networks(feed);
+  const owners = createOwners(feed, settings.maxCachedClients);
+  const callers = new Callers({ ...dependencies, feed, networks });
+  const claimants = createClaimants({ feed, profiles, callers });
   const common = { feed, clock };
   const catchUp = new CatchUp({
     ...common,
@@ -113,7 +122,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
   const answers = new Answers({ feed, profiles, trees, settings });
   const transfers = new Transfers({ maxReceivedBytes: settings.maxBodiesBytes });
-  const sessions = new Sessions({ feed, clientIp, settings });
+  const sessions = new Sessions({ feed, callers, networks, owners });
   const passes = new OpenPasses({ sessions, feed, clock });
   const permitted = new PermittedAnswers({ answers, feed, profiles });
   const parts = {
@@ -128,9 +137,21 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     settings,
   };
   const opener = new StreamOpener({ ...parts, streams });
-  const metadata = new MetadataApi({ ...parts, deliveries, waiters, streams: opener, clientIp, observer });
+  const metadata = new MetadataApi({ ...parts, deliveries, waiters, streams: opener, callers, observer });
   const manage = createManageApp({
-    parts: { replica, feed, freshness, catchUp, profiles, answers, trees, sessions, settings, clock },
+    parts: {
+      replica,
+      feed,
+      freshness,
+      catchUp,
+      profiles,
+      answers,
+      trees,
+      networks,
+      sessions,
+      settings,
+      clock,
+    },
     transfers,
     observer,
     metrics: dependencies.metrics,
@@ -139,11 +160,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const held = () => waits.used + catchUp.count + deliveries.count;
   return {
     metadata: (request, writer) => metadata.handle(request, writer),
-    metadataListener(incoming, outgoing) {
-      const exchange = new NodeExchange(incoming, outgoing, claimants.ofRequest);
-      exchange.dropBody();
-      metadata.handle(exchange, exchange);
-    },
+    metadataListener: listenerOf(metadata, claimants),
+    networkListener: (network) => listenerOf(metadata, claimants, network),
+    setNeutronSecrets: (secrets) => callers.setNeutronSecrets(secrets),
     manage,
     claimants,
     staleness,
@@ -172,6 +191,14 @@ function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfil
     }
   });
   return profiles;
+}
+
+function listenerOf(metadata: MetadataApi, { ofRequest }: Claimants, network?: string): RequestListener {
+  return (incoming, outgoing) => {
+    const exchange = new NodeExchange(incoming, outgoing, ofRequest, network);
+    exchange.dropBody();
+    metadata.handle(exchange, exchange);
+  };
 }
 
 function waitBudget({ maxWaiters, maxWaitersPerAddress }: MetadSettings): Budget {

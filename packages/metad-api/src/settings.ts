@@ -7,6 +7,8 @@ export interface MetadSettings {
    * one of them. Empty for the proxies on this machine.
    */
   readonly trustedProxies: readonly string[];
+  /** OpenStack's metadata proxy may sign instance ids with each of these. Default: none. */
+  readonly neutronSecrets?: readonly string[];
   /** Origins of web pages that may read the metadata API; `*` for all. */
   readonly allowedOrigins: readonly string[];
   /** Maximum size of one request body. */

@@ -103,6 +103,14 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { body: { version: 999 }, status: 410 },
       { body: {}, status: 400 },
     ],
+    'PUT /v1/networks/{name}': [
+      { at: 'red', body: { proxies: ['10.0.9.0/28'], maxLag: 5, session: 'off' } },
+      { at: 'blue', body: { neutron: true } },
+      { at: 'red', body: { proxies: ['proxy'] }, status: 400 },
+    ],
+    'GET /v1/networks': [{}, { at: '?limit=1' }],
+    'GET /v1/networks/{name}': [{ at: 'red' }, { at: 'green', status: 404 }],
+    'DELETE /v1/networks/{name}': [{ at: 'blue' }],
     'GET /v1/sessions': [{}],
     'PUT /v1/sessions': [
       { body: { default: 'reported', clients: { '10.0.0.1': 'off', '10.0.0.2': null } } },

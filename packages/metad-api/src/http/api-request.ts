@@ -10,6 +10,8 @@ export interface ApiRequest {
   readonly target: string;
   /** The remote address of the connection. Undefined once the connection is closed. */
   readonly peerAddress: string | undefined;
+  /** Set if the request arrived at the listener of one network. */
+  readonly network?: string | undefined;
   /** The connection, for what TLS knows of the client. Null for a request without one, as in tests. */
   readonly socket: Socket | null;
   /** The client whose budgets this request uses. A getter that computes: few requests need it. */
@@ -27,7 +29,10 @@ export interface ApiRequest {
 /** A client that waits for an answer, and may disconnect before it gets one. */
 export type Asker = Pick<ApiRequest, 'claimant' | 'onGone'>;
 
-export type ClaimantOf = (request: Pick<ApiRequest, 'peerAddress' | 'header'>) => Claimant;
+/** The parts of a request that say who sent it. */
+export type Sender = Pick<ApiRequest, 'peerAddress' | 'network' | 'header'>;
+
+export type ClaimantOf = (request: Sender) => Claimant;
 
 /** On the manage and cluster ports every address is a client of its own. */
 export const operatorOf: ClaimantOf = ({ peerAddress = '' }) => claimantAt(peerAddress);

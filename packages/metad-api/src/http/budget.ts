@@ -3,7 +3,7 @@ import { type Checked, ok, type Problem, refuse, tooManyRequests, unavailable } 
 
 /** A client that uses budgets. */
 export interface Claimant {
-  /** The client's address, or its IPv6 network: see `networkOf`. */
+  /** The client's address, or its IPv6 network: see `networkOf`. Outside the default network, `@NETWORK` follows. */
   readonly name: string;
   /** `proxy`: it carries many clients, so it has no share of its own. `stranger`: a client that may see nothing. */
   readonly rank: 'proxy' | 'client' | 'stranger';

@@ -55,10 +55,8 @@ const THIS_MACHINE = ['127.0.0.0/8', '::1'];
  * Clients can write anything into X-Forwarded-For, and each proxy appends the address that it was called from. So the
  * client is the right-most address that is not a trusted proxy. If all addresses are trusted, the client may have written
  * the header itself, and is unknown.
- *
- * With `xff`, `onUntrusted` is called with each peer whose header is ignored.
  */
-export function createClientIp(settings: ProxySettings, onUntrusted?: (peer: string) => void): ClientIp {
+export function createClientIp(settings: ProxySettings): ClientIp {
   const trusted = trustedPrefixes(settings);
   const peers = new BoundedCache<Peer>({ maxWeight: MAX_REMEMBERED });
   const headers = new BoundedCache<string | null>({ maxWeight: MAX_REMEMBERED });
@@ -66,11 +64,7 @@ export function createClientIp(settings: ProxySettings, onUntrusted?: (peer: str
   return (peerAddress, forwardedFor) => {
     if (peerAddress === undefined) return null;
     const peer = remembered(peers, peerAddress, (text) => readPeer(text, trusted));
-    if (!settings.xff || forwardedFor === undefined) return peer.address;
-    if (!peer.isTrusted) {
-      onUntrusted?.(peer.address ?? peerAddress);
-      return peer.address;
-    }
+    if (!settings.xff || forwardedFor === undefined || !peer.isTrusted) return peer.address;
     const named = remembered(headers, forwardedFor, (header) => rightMostUntrusted(header, trusted));
     return named === '' ? peer.address : named;
   };
@@ -83,7 +77,9 @@ export function createClientIp(settings: ProxySettings, onUntrusted?: (peer: str
 export function createProxyCheck(settings: ProxySettings): (peerAddress: string) => boolean {
   if (!settings.xff) return () => false;
   const trusted = trustedPrefixes(settings);
-  return (peerAddress) => readPeer(peerAddress, trusted).isTrusted;
+  const peers = new BoundedCache<boolean>({ maxWeight: MAX_REMEMBERED });
+  const check = (text: string): boolean => readPeer(text, trusted).isTrusted;
+  return (peerAddress) => remembered(peers, peerAddress, check);
 }
 
 /**
@@ -150,7 +146,7 @@ function rightMostUntrusted(header: string, trusted: readonly Prefix[]): string 
 }
 
 /** Reads an address from a header or a socket. It may have a port, brackets and a zone. */
-function readAddress(text: string): string | null {
+export function readAddress(text: string): string | null {
   const bracketed = /^\[([^\]]*)\](?::\d{1,5})?$/.exec(text);
   const withPort = /^([\d.]+):\d{1,5}$/.exec(text);
   const bare = bracketed?.[1] ?? withPort?.[1] ?? text;
@@ -173,7 +169,7 @@ function parsePrefix(text: string): Prefix {
 }
 
 /** An IPv4-mapped IPv6 range becomes its IPv4 range. Returns null if the range also contains other IPv6 addresses. */
-function readPrefix(text: string): Prefix | null {
+export function readPrefix(text: string): Prefix | null {
   const [address = '', length, ...rest] = text.split('/');
   const canonical = canonicalAddress(address);
   if (canonical === null || rest.length > 0) return null;

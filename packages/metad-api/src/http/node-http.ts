@@ -15,13 +15,15 @@ export const MAX_PAUSE_MS = 60_000;
 export class NodeExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
   readonly target: string;
+  readonly network: string | undefined;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
   readonly #claimantOf: ClaimantOf;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, claimantOf: ClaimantOf) {
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse, claimantOf: ClaimantOf, network?: string) {
     this.method = incoming.method ?? 'GET';
     this.target = incoming.url ?? '/';
+    this.network = network;
     this.#incoming = incoming;
     this.#outgoing = outgoing;
     this.#claimantOf = claimantOf;

@@ -10,6 +10,8 @@ export interface RequestReport {
   readonly status: number;
   readonly seconds: number;
   readonly requestId: string;
+  /** On the metadata port: `ADDRESS` or `ADDRESS@NETWORK`, if the client is known. */
+  readonly client?: string | undefined;
 }
 
 /** The route of event streams. */
@@ -45,6 +47,7 @@ export class Exchange {
   readonly requestId: string;
   /** Whether the request belongs into the audit log even if it is answered. */
   isAudited = false;
+  client: string | undefined;
   readonly #observer: Observer;
   readonly #app: RequestReport['app'];
   readonly #method: string;
@@ -64,7 +67,7 @@ export class Exchange {
   end(route: string, status: number): void {
     const seconds = (performance.now() - this.startedAt) / 1000;
     const [app, method, requestId] = [this.#app, this.#method, this.requestId];
-    this.#observer.onRequest?.({ app, method, route, status, seconds, requestId });
+    this.#observer.onRequest?.({ app, method, route, status, seconds, requestId, client: this.client });
   }
 
   /** Reports a request for the audit log. */

@@ -1,5 +1,6 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
+import type { Networks } from '../hosts/networks.ts';
 import { type Answer, answerOf } from '../http/answer.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
@@ -32,6 +33,7 @@ export interface ManageParts {
   readonly answers: Answers;
   /** Answers all other reads of the state. */
   readonly trees: TreeAnswers;
+  readonly networks: Networks;
   readonly sessions: Sessions;
   readonly settings: MetadSettings;
   readonly clock: Clock;

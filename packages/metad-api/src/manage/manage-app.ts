@@ -14,6 +14,7 @@ import { credentialRoutes } from './credential-routes.ts';
 import { dataTree } from './data-tree.ts';
 import { historyRoutes } from './history-routes.ts';
 import { MAPPING_DOCUMENTS, mappingTree } from './mapping-tree.ts';
+import { networkRoutes } from './network-routes.ts';
 import { type MetricsPage, nodeRoutes } from './node-routes.ts';
 import { rangeRoutes } from './range-routes.ts';
 import { ruleRoutes } from './rule-routes.ts';
@@ -69,6 +70,7 @@ export function createManageApp(options: {
   batchRoute(app, kinds, parts);
   clientRoutes(app, parts);
   historyRoutes(app, kinds, parts);
+  networkRoutes(app, parts);
   sessionRoutes(app, parts);
   credentialRoutes(app, parts, () => tokens.length > 0);
   nodeRoutes(app, parts, metrics);

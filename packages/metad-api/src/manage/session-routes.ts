@@ -1,21 +1,16 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import { canonicalAddress } from '../http/ip-address.ts';
-import { tooLarge } from '../http/problem.ts';
+import { findSessionProblem, tokensDropped } from '../hosts/networks.ts';
+import { canonicalClient } from '../http/client-name.ts';
+import { type Problem, tooLarge } from '../http/problem.ts';
 import { record } from '../render/document.ts';
 import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, needs, queryOf, response } from '../routes/schemas.ts';
 import { MODE, type PolicyChange, settingsFor } from '../sessions/policy.ts';
-import {
-  ADDRESS,
-  documentAnswer,
-  documentContent,
-  type ManageParts,
-  READ_QUERY,
-  WRITE_QUERY,
-} from './common.ts';
+import { documentAnswer, documentContent, type ManageParts, READ_QUERY, WRITE_QUERY } from './common.ts';
+import { findLevelProblem } from './hosts/level.ts';
 import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 /** Each node keeps the modes of all clients in memory. */
@@ -30,11 +25,15 @@ const SESSIONS = z
       .describe('Clients that this node has seen without a valid token, the latest first'),
   })
   .meta({ id: 'Sessions' });
+const CLIENT = z.string().refine((text) => canonicalClient(text.trim()) !== null);
 const CHANGE = z.strictObject({
-  default: MODE.optional().describe('The mode of all clients that are not in "clients"'),
+  default: MODE.optional().describe(
+    'The mode of clients that have none in "clients", from their host or from their network',
+  ),
   clients: z
-    .record(ADDRESS, MODE.nullable(), {
-      error: ({ code }) => (code === 'invalid_key' ? 'expected an IP address' : undefined),
+    .record(CLIENT, MODE.nullable(), {
+      error: ({ code }) =>
+        code === 'invalid_key' ? 'expected an IP address, or ADDRESS@NETWORK' : undefined,
     })
     .default({})
     .describe('Modes by client. null removes one. Other clients keep theirs'),
@@ -95,9 +94,22 @@ export function sessionRoutes(app: PortApp, parts: ManageParts): void {
       );
       return respond(c, excess);
     }
+    const conflict = findConflict(change, parts);
+    if (conflict !== null) return respond(c, conflict);
     const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
     return write(c, { operations: [operation] }, parts);
   });
+}
+
+function findConflict({ standard, clients }: PolicyChange, { feed, networks }: ManageParts): Problem | null {
+  for (const name of standard === 'required' ? networks.neutron : [])
+    if (networks.get(name)?.session === null)
+      return tokensDropped(name, 'the default mode', '; first give that network "session": "off"');
+  const namesNetwork = clients.some(([client]) => client.includes('@'));
+  const strict = clients.flatMap(([client, mode]) => (mode === 'required' ? client : []));
+  return feed.read(
+    (view) => (namesNetwork ? findLevelProblem(view) : null) ?? findSessionProblem(view, strict, 'required'),
+  );
 }
 
 function changeOf(
@@ -106,7 +118,7 @@ function changeOf(
 ): PolicyChange {
   return {
     standard,
-    clients: Object.entries(clients).map(([name, mode]) => [canonicalAddress(name.trim()) ?? name, mode]),
+    clients: Object.entries(clients).map(([name, mode]) => [canonicalClient(name.trim()) ?? name, mode]),
     hasNewKey: newKey || !hasKey,
   };
 }

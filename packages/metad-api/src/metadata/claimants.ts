@@ -1,7 +1,9 @@
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Callers } from '../hosts/callers.ts';
 import type { ClaimantOf } from '../http/api-request.ts';
 import type { Claimant } from '../http/budget.ts';
-import { type ClientIp, createProxyCheck, networkOf } from '../http/ip-address.ts';
-import type { MetadSettings } from '../settings.ts';
+import { addressOf, inNetwork } from '../http/client-name.ts';
+import { networkOf } from '../http/ip-address.ts';
 import { type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 
@@ -9,8 +11,8 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 export interface Claimants {
   /** The client that sent a request, possibly through proxies. */
   readonly ofRequest: ClaimantOf;
-  /** The peer of a connection: a client or a proxy. */
-  readonly ofConnection: (peerAddress: string) => Claimant;
+  /** The peer of a connection: a client or a proxy. `network` is that of its listener, if it has one. */
+  readonly ofConnection: (peerAddress: string, network?: string) => Claimant;
 }
 
 const UNIDENTIFIED: Claimant = { name: '', rank: 'stranger' };
@@ -19,11 +21,9 @@ const UNIDENTIFIED: Claimant = { name: '', rank: 'stranger' };
 export function createClaimants(parts: {
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
-  readonly clientIp: ClientIp;
-  readonly settings: MetadSettings;
+  readonly callers: Callers;
 }): Claimants {
-  const { feed, profiles, clientIp, settings } = parts;
-  const isProxy = createProxyCheck(settings);
+  const { feed, profiles, callers } = parts;
 
   const maySeeAnything = (host: string): boolean => {
     const at = { version: feed.version, changesKnownTo: feed.deliveredVersion };
@@ -36,13 +36,13 @@ export function createClaimants(parts: {
     if (host === null) return UNIDENTIFIED;
     return maySeeAnything(host)
       ? { name: host, rank: 'client' }
-      : { name: networkOf(host), rank: 'stranger' };
+      : { name: inNetwork(networkOf(addressOf(host)), networkNameOf(host)), rank: 'stranger' };
   };
   return {
-    ofRequest: (request) => claimantOf(clientIp(request.peerAddress, request.header('x-forwarded-for'))),
-    ofConnection: (peerAddress) =>
-      isProxy(peerAddress)
+    ofRequest: (request) => claimantOf(callers.identify(request).client),
+    ofConnection: (peerAddress, network) =>
+      network === undefined && callers.isProxy(peerAddress)
         ? { name: peerAddress, rank: 'proxy' }
-        : claimantOf(clientIp(peerAddress, undefined)),
+        : claimantOf(callers.peer(peerAddress, network)),
   };
 }

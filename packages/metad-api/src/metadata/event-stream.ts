@@ -21,8 +21,8 @@ interface StreamRequest extends WaitQuery {
   read(): Answer | Promise<Answer>;
   /** Reserves memory for an answer until the returned function is called; null when there is none. */
   admit(answer: Answer): (() => void) | null;
-  /** Whether the client may still get data. */
-  isAllowed(): boolean;
+  /** Withdraws the stream if the client may get no more data. */
+  checkPass(): void;
   /** Returns why this node must not serve the stream any longer; null if it may. */
   findProblem(): Problem | null | Promise<Problem | null>;
   onGone(listener: () => void): () => void;
@@ -75,7 +75,7 @@ export class EventStream implements Timed {
       this.#streams.delete(this);
       this.#request.onClosed();
     }
-    if (this.#end === 'stopped') this.#sendStopping();
+    if (this.#end === 'stopped') this.#endWith(STOPPING);
   }
 
   /** Ends the stream with a `stopping` event, so that the client connects to another node. */
@@ -84,15 +84,15 @@ export class EventStream implements Timed {
   }
 
   /** Like `stop`, but does not wait for a read in progress, and drops data that are not sent yet. */
-  withdraw(): void {
+  withdraw(lastEvent: string): void {
     if (this.#end !== null) return;
     this.#finish('gone');
     if (this.#isBlocked || this.#isWithinEvent) this.#sink?.destroy();
-    else this.#sendStopping();
+    else this.#endWith(lastEvent);
   }
 
-  #sendStopping(): void {
-    this.#sink?.write(STOPPING);
+  #endWith(event: string): void {
+    this.#sink?.write(event);
     this.#sink?.end();
   }
 
@@ -150,7 +150,7 @@ export class EventStream implements Timed {
       return answer.version;
     }
     const { frame, digest } = await stateEventOf(answer);
-    if (this.#end === null && !this.#request.isAllowed()) this.withdraw();
+    if (this.#end === null) this.#request.checkPass();
     if (this.#end !== null || digest === this.#lastDigest) return answer.version;
     const release = this.#request.admit(answer);
     if (release === null) {

@@ -1,4 +1,5 @@
 import type { Version } from '@metad/kv-store';
+import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
@@ -9,7 +10,6 @@ import {
   PREFLIGHT_HEADERS,
   STALE_HEADER,
 } from '../http/headers.ts';
-import type { ClientIp } from '../http/ip-address.ts';
 import { type Form, negotiate, prefersEvents } from '../http/negotiate.ts';
 import type { Observer } from '../http/observer.ts';
 import {
@@ -65,7 +65,7 @@ interface MetadataParts {
   /** Limits the number of waits and streams. */
   readonly waits: Budget;
   readonly streams: StreamOpener;
-  readonly clientIp: ClientIp;
+  readonly callers: Callers;
   readonly sessions: Sessions;
   readonly passes: OpenPasses;
   readonly transfers: Transfers;
@@ -127,13 +127,18 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const target = parseTarget(request.target, this.#parts.settings);
     const query = target.type === 'ok' ? target.value.query : null;
     const form = { format, pretty: isPretty(query) };
+    const caller = this.#parts.callers.identify(request);
+    this.#parts.callers.report(request, caller);
+    reply.addressTo(caller, form);
+    if (caller.refusal) return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return this.#answerOther(request, target, form);
+      return this.#answerOther(request, caller, target, form);
     if (target.type === 'problem') return this.#problem(target.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
-    const host = this.#parts.clientIp(request.peerAddress, request.header('x-forwarded-for'));
-    reply.pass = this.#parts.sessions.admit(request, host);
+    const host = caller.client;
+    reply.isLinearizable = query !== null && isLinearizable(query);
+    reply.pass = this.#parts.sessions.admit(request, caller);
     if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     const question = { host, path, form };
     if (prefersEvents(accept)) return this.#openStream(question, query, reply);
@@ -146,14 +151,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   /** Answers a request that reads nothing. */
-  #answerOther(request: ApiRequest, target: Checked<Target>, form: Form): Answer {
+  #answerOther(request: ApiRequest, caller: Caller, target: Checked<Target>, form: Form): Answer {
     const { method } = request;
     if (method === 'OPTIONS' && this.#crossOriginFields(request).length > 0) return PREFLIGHT;
     const isForToken = method === 'PUT' && target.type === 'ok' && target.value.path === TOKEN_PATH;
     // A node without the newest state may not know yet that there are tokens.
     const problem = isForToken ? this.#freshness.findProblem() : null;
     if (problem !== null) return this.#problem(problem, form);
-    const issued = isForToken ? this.#parts.sessions.issue(request) : null;
+    const issued = isForToken ? this.#parts.sessions.issue(request, caller) : null;
     if (issued === null) return this.#problem(methodNotAllowed('GET, HEAD'), form);
     return issued.type === 'ok' ? issued.value : this.#problem(issued.problem, form);
   }
@@ -166,6 +171,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   async #answerWithOptions(read: Read, query: URLSearchParams | null): Promise<Answer | null> {
     const problem = await this.#freshness.ensure(read.reply.request, query, 'local');
     if (problem !== null) return this.#problem(problem, read.form);
+    read.reply.followOwner();
     if (query !== null && isWait(query)) return this.#wait(read, query);
     const refusal = await this.#catchUp(read.has === 'any' ? null : read.has, read.reply.request);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);

@@ -1,16 +1,19 @@
 import { isAtOrBelow, type Version } from '@metad/kv-store';
+import type { Caller } from '../hosts/callers.ts';
 import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
-import { ERROR_HEADER } from '../http/headers.ts';
-import { type Exchange, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
-import { INTERNAL_ERROR, type Problem, STATUS_OF } from '../http/problem.ts';
+import { CACHE_HEADERS, ERROR_HEADER } from '../http/headers.ts';
+import type { Form } from '../http/negotiate.ts';
+import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
+import { INTERNAL_ERROR, NOT_FOUND, type Problem, STATUS_OF, unavailable } from '../http/problem.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
-import { PASS_ENDED, type Pass, type Sessions } from '../sessions/sessions.ts';
+import { PASS_ENDED, type Pass, type PassEnd, type Sessions } from '../sessions/sessions.ts';
 import { SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { EventStream } from './event-stream.ts';
+import { farewell, STOPPING } from './state-event.ts';
 
 /** Shared by all replies of a node. */
 export interface ReplyContext {
@@ -28,7 +31,11 @@ export class Reply {
   /** Set when a read is admitted. No data are sent after it has ended. */
   pass: Pass | null = null;
   /** Ends the wait or the stream of this request, when its pass ends. */
-  onWithdrawn: (() => void) | null = null;
+  onWithdrawn: ((end: PassEnd) => void) | null = null;
+  /** The owner before the barrier of a linearizable read may be out of date. Such a read calls `followOwner` after it. */
+  isLinearizable = false;
+  #form: Form = PLAIN_TEXT;
+  #isForNeutron = false;
   #hasBegun = false;
   #isWatched = false;
   readonly #writer: ResponseWriter;
@@ -53,15 +60,28 @@ export class Reply {
     return this.#hasBegun;
   }
 
-  /** Whether the client may still get data. */
-  get isAllowed(): boolean {
-    return this.pass === null || this.#context.sessions.honors(this.pass);
+  /** Names the receiver, and the format that it accepts. */
+  addressTo({ client, via }: Caller, form: Form): void {
+    this.#exchange.client = client ?? undefined;
+    this.#isForNeutron = via === 'neutron';
+    this.#form = form;
+  }
+
+  /** From now on, the request ends when its address changes hands. */
+  followOwner(): void {
+    if (this.pass !== null) this.#context.sessions.follow(this.pass);
+  }
+
+  /** Withdraws the request if the client may get no more data. */
+  checkPass(): void {
+    const end = this.#findEnd();
+    if (end !== null) this.withdraw(end);
   }
 
   /** Refuses the request now, whatever it waits for. */
-  withdraw(): void {
-    this.send(() => this.#refusal());
-    this.onWithdrawn?.();
+  withdraw(end: PassEnd): void {
+    this.send(() => this.#refusal(end));
+    this.onWithdrawn?.(end);
   }
 
   /** Sends the answer that `make` returns. Null means that the reply comes later, from a wait or a stream. Never throws. */
@@ -69,8 +89,8 @@ export class Reply {
     try {
       const made = make();
       if (made instanceof Promise) {
-        this.#watchPass();
         made.then((answer) => this.#send(answer)).catch((error) => this.#fail(error));
+        this.#watchPass();
       } else this.#send(made);
     } catch (error) {
       this.#fail(error);
@@ -82,7 +102,8 @@ export class Reply {
     const fields = [...stream.fields, ...this.#context.fieldsFor(this.request)];
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
-    this.onWithdrawn = () => stream.withdraw();
+    this.onWithdrawn = (end) =>
+      stream.withdraw(end === 'tokenNeeded' ? STOPPING : farewell(this.#context.feed.version));
     stream
       .run(sink)
       .finally(() => this.#releasePass())
@@ -99,6 +120,7 @@ export class Reply {
   #watchPass(): void {
     if (this.pass === null || this.#hasBegun) return;
     this.#isWatched = true;
+    if (!this.isLinearizable) this.followOwner();
     this.#context.passes.add(this.pass, this);
   }
 
@@ -106,18 +128,27 @@ export class Reply {
     if (this.#isWatched && this.pass !== null) this.#context.passes.delete(this.pass);
   }
 
-  #refusal(): Answer {
-    return errorAnswer(PASS_ENDED, this.#context.feed.version);
+  #findEnd(): PassEnd | null {
+    return this.pass && this.#context.sessions.findEnd(this.pass);
+  }
+
+  #refusal(end: PassEnd): Answer {
+    const { version } = this.#context.feed;
+    if (end === 'tokenNeeded') return errorAnswer(PASS_ENDED, version);
+    if (end === 'reassigned' && !isHeldRoute(this.#route)) return errorAnswer(REASSIGNED, version);
+    return problemAnswer(MISSING, this.#form, version);
   }
 
   #send(ready: Answer | null): void {
     if (ready === null || this.#hasBegun) return;
     this.#releasePass();
     // A failure shows no data, and the state that has the policy may be unreadable.
-    const made = ready.status >= STATUS_OF.clientGone || this.isAllowed ? ready : this.#refusal();
+    const end = ready.status >= STATUS_OF.clientGone ? null : this.#findEnd();
+    const made = end === null ? ready : this.#refusal(end);
     const { transfers, fieldsFor } = this.#context;
     const problem = transfers.admit(made, this.request);
-    const answer = problem === null ? made : errorAnswer(problem, made.version);
+    const admitted = problem === null ? made : errorAnswer(problem, made.version);
+    const answer = this.#isForNeutron ? forNeutron(admitted) : admitted;
     this.#exchange.end(this.#route, answer.status);
     this.#writer.answer(withFields(answer, fieldsFor(this.request)), this.#exchange.requestId);
     this.#hasBegun = true;
@@ -130,6 +161,27 @@ export class Reply {
 }
 
 const PLAIN_TEXT = { format: 'text', pretty: false } as const;
+
+const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
+/** The sender may be the new owner, at a node that was behind. It would take a 404 for an answer about its own data. */
+const REASSIGNED = unavailable('this address got a new owner during the request; try again');
+
+/** Neutron's proxy raises an exception for the statuses on the left. */
+const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
+  [
+    STATUS_OF.unauthorized,
+    { reason: 'forbidden', message: "this client needs a session token, which Neutron's proxy drops" },
+  ],
+  [STATUS_OF.methodNotAllowed, NOT_FOUND],
+  [STATUS_OF.tooLarge, { reason: 'badRequest', message: 'the answer is too large' }],
+  [STATUS_OF.pathTooLong, { reason: 'badRequest', message: 'the path is too long' }],
+  [STATUS_OF.tooManyRequests, unavailable('this client has too many requests')],
+]);
+
+function forNeutron(answer: Answer): Answer {
+  const substitute = NEUTRON_SUBSTITUTES.get(answer.status);
+  return substitute === undefined ? answer : errorAnswer(substitute, answer.version);
+}
 
 /**
  * Any error of the metadata API except 404, which has a format of its own. It is plain text, because clients that ignore

@@ -16,6 +16,14 @@ export const OPENING = 'retry: 1000\n\n';
 /** The last event, when the node can't continue. It has data, because browsers ignore an event without data. */
 export const STOPPING = 'event: stopping\ndata: null\n\n';
 
+/**
+ * The last event for a machine that has lost its address. A client that connects again is the next owner, and has seen nothing.
+ * So the empty `id` clears its `Last-Event-ID`.
+ */
+export function farewell(version: number): string {
+  return `event: missing\nid: ${version}\ndata: null\n\nid\n\n`;
+}
+
 /** Cached answers are shared between clients, and so are their events. */
 const events = new WeakMap<Answer, Promise<StateEvent>>();
 

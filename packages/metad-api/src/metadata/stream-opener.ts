@@ -56,6 +56,7 @@ export class StreamOpener {
     const { request } = reply;
     const problem = await freshness.ensure(request, query, 'local');
     if (problem !== null) return refuse(problem);
+    reply.followOwner();
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return jitterMs;
     const maxLagMs = readMaxLagMs(query);
@@ -76,7 +77,7 @@ export class StreamOpener {
         since,
         jitterMs: jitterMs.value,
         fields,
-        read: () => answers.answer({ host, path, form: EVENT_FORM }, request),
+        read: () => answers.answer({ host, path, form: EVENT_FORM, isEvent: true }, request),
         admit: (answer) => {
           let release = (): void => undefined;
           const onDone = (listener: () => void): void => {
@@ -84,8 +85,8 @@ export class StreamOpener {
           };
           return transfers.admit(answer, { claimant, onDone }) === null ? release : null;
         },
-        isAllowed: () => reply.isAllowed,
-        findProblem: () => freshness.ensureLag(maxLagMs.value),
+        checkPass: () => reply.checkPass(),
+        findProblem: freshness.streamCheck(host, maxLagMs.value),
         onGone: (listener) => request.onGone(listener),
         onClosed: () => waits.giveBack(share.value),
       },

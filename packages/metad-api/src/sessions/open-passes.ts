@@ -1,8 +1,9 @@
 import type { Change } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { SessionPolicy } from './policy.ts';
-import type { Pass, Sessions } from './sessions.ts';
+import type { Pass, PassEnd, Sessions } from './sessions.ts';
 
 /** Tokens expire by the wall clock, which can jump. So expiry is polled, not scheduled. */
 const SWEEP_EVERY_MS = 100;
@@ -12,7 +13,7 @@ const MAX_CHECKS_PER_TURN = 64;
 
 interface PassHolder {
   /** Called once, when the pass has ended. Must not throw. */
-  withdraw(): void;
+  withdraw(end: PassEnd): void;
 }
 
 interface PassParts {
@@ -21,41 +22,64 @@ interface PassParts {
   readonly clock: Clock;
 }
 
-/** The store reports a write of settings as a change of data without paths. */
-function mayChangeSettings(change: Change): boolean {
-  return change.type === 'reset' || (change.type === 'data' && change.paths.length === 0);
-}
-
-/** The passes of all open requests and streams. Tells their holders when a token expires, or a new policy refuses them. */
+/** The passes of all open requests and streams. Tells their holders when they end. */
 export class OpenPasses {
   readonly #parts: PassParts;
-  readonly #holders = new Map<Pass, PassHolder>();
-  /** The policy at the start of the last sweep. */
-  #sweptPolicy: SessionPolicy | null = null;
+  /** By client, so that a change of one client costs the others nothing. */
+  readonly #holders = new Map<string | null, Map<Pass, PassHolder>>();
+  /** These may wait some turns for their check. Nothing leaks meanwhile, because each holder checks its pass before it sends. */
+  readonly #doubted = new Map<Pass, PassHolder>();
+  /** The last policy for which all passes were doubted. */
+  #policy: SessionPolicy | null = null;
   /** The next sweep is due at this time, in ms since 1970. */
   #nextExpiry = Number.POSITIVE_INFINITY;
-  #isSweeping = false;
+  #isChecking = false;
   #stopTimer: (() => void) | null = null;
 
   constructor(parts: PassParts) {
     this.#parts = parts;
     parts.feed.listen((changes) => {
-      if (changes.some(mayChangeSettings)) this.#sweepIfDue();
+      if (this.#holders.size > 0) this.#deliver(changes);
     });
   }
 
   add(pass: Pass, holder: PassHolder): void {
-    this.#holders.set(pass, holder);
+    const { client } = pass.caller;
+    this.#holders.set(client, (this.#holders.get(client) ?? new Map()).set(pass, holder));
     this.#expect(pass);
   }
 
   delete(pass: Pass): void {
-    this.#holders.delete(pass);
+    const { client } = pass.caller;
+    const holders = this.#holders.get(client);
+    holders?.delete(pass);
+    if (holders?.size === 0) this.#holders.delete(client);
+    this.#doubted.delete(pass);
   }
 
   stop(): void {
     this.#holders.clear();
+    this.#doubted.clear();
     this.#forgetExpiry();
+  }
+
+  #deliver(changes: readonly Change[]): void {
+    // The store reports a write of settings as a change of data without paths.
+    if (changes.every((change) => change.type === 'data' && change.paths.length > 0)) return;
+    const { policy } = this.#parts.sessions;
+    const concernsAll = policy !== this.#policy || changes.some(({ type }) => type === 'reset');
+    this.#policy = policy;
+    const networks = new Set(changes.flatMap((change) => (change.type === 'network' ? change.hosts : [])));
+    for (const client of concernsAll || networks.size > 0 ? this.#holders.keys() : [])
+      if (concernsAll || client === null || networks.has(networkNameOf(client))) this.#doubt(client);
+    for (const change of changes)
+      if ('hosts' in change && change.type !== 'network')
+        for (const client of change.hosts) this.#doubt(client);
+    if (!this.#isChecking) this.#check();
+  }
+
+  #doubt(client: string | null): void {
+    for (const [pass, holder] of this.#holders.get(client) ?? []) this.#doubted.set(pass, holder);
   }
 
   #expect({ expiresAt }: Pass): void {
@@ -71,36 +95,32 @@ export class OpenPasses {
   }
 
   #sweepIfDue(): void {
-    if (this.#isSweeping) return;
-    if (this.#holders.size === 0) {
-      this.#forgetExpiry();
-      return;
-    }
-    const { policy } = this.#parts.sessions;
-    if (policy === this.#sweptPolicy && Date.now() < this.#nextExpiry) return;
-    this.#sweptPolicy = policy;
-    this.#isSweeping = true;
-    this.#forgetExpiry();
-    this.#sweep(this.#holders.entries());
-  }
-
-  /** May take several turns. Nothing leaks meanwhile, because each holder checks its pass before it sends. */
-  #sweep(rest: MapIterator<[Pass, PassHolder]>): void {
     const now = Date.now();
-    let checks = 0;
-    for (const [pass, holder] of rest) {
-      const isInDoubt = pass.policy !== this.#sweptPolicy || pass.expiresAt <= now;
-      if (isInDoubt) checks += 1;
-      if (isInDoubt && !this.#parts.sessions.honors(pass)) {
-        this.#holders.delete(pass);
-        holder.withdraw();
-      } else this.#expect(pass);
-      if (checks === MAX_CHECKS_PER_TURN) {
-        setImmediate(() => this.#sweep(rest));
-        return;
+    if (this.#holders.size > 0 && now < this.#nextExpiry) return;
+    this.#forgetExpiry();
+    for (const holders of this.#holders.values()) {
+      for (const [pass, holder] of holders) {
+        if (pass.expiresAt <= now) this.#doubted.set(pass, holder);
+        else this.#expect(pass);
       }
     }
-    this.#isSweeping = false;
-    this.#sweepIfDue();
+    if (!this.#isChecking) this.#check();
+  }
+
+  #check(): void {
+    let checks = 0;
+    for (const [pass, holder] of this.#doubted) {
+      checks += 1;
+      if (checks > MAX_CHECKS_PER_TURN) break;
+      this.#doubted.delete(pass);
+      const end = this.#parts.sessions.findEnd(pass);
+      if (end === null) this.#expect(pass);
+      else {
+        this.delete(pass);
+        holder.withdraw(end);
+      }
+    }
+    this.#isChecking = this.#doubted.size > 0;
+    if (this.#isChecking) setImmediate(() => this.#check());
   }
 }

@@ -1,6 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { randomUUID } from 'node:crypto';
-import type { Setting, StateView } from '@metad/kv-store';
+import type { ContentCommand, Setting, StateView } from '@metad/kv-store';
+import { CLIENT_MODE_SETTING, SESSION_MODES, SESSION_STAMP_SETTING } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { keyOf, newKey } from './token.ts';
 
@@ -8,16 +9,16 @@ import { keyOf, newKey } from './token.ts';
  * How the metadata port treats a read without a valid token. `off`: like any other. `reported`: it is answered and counted.
  * `required`: it is refused.
  */
-export const MODE = z.enum(['off', 'reported', 'required']);
+export const MODE = z.enum(SESSION_MODES);
 export type Mode = z.output<typeof MODE>;
 
 /** The settings of sessions, which all nodes share. */
 export interface SessionPolicy {
   /** Signs the tokens. Null until sessions are first set up. */
   readonly key: KeyObject | null;
-  /** The mode of all clients that are not in `clients`. */
+  /** The mode of clients that have none in `clients`, from their host or from their network. */
   readonly standard: Mode;
-  /** By canonical address. */
+  /** By canonical client. */
   readonly clients: ReadonlyMap<string, Mode>;
 }
 
@@ -27,13 +28,11 @@ const ALL = 'session/';
 const KEY = `${ALL}key`;
 const STANDARD = `${ALL}default`;
 /** Each client has a setting of its own, so that two operators can change different clients at the same time. */
-const CLIENT = `${ALL}client/`;
-/** Differs after each change, so that a node notices a change by reading one setting. */
-const STAMP = `${ALL}stamp`;
+const CLIENT = CLIENT_MODE_SETTING;
 
 /** Returns a text that differs whenever the policy does. */
 export function stampOf(view: Pick<StateView, 'setting'>): string {
-  return view.setting(STAMP) ?? '';
+  return view.setting(SESSION_STAMP_SETTING) ?? '';
 }
 
 export function readPolicy(view: Pick<StateView, 'setting' | 'settings'>): SessionPolicy {
@@ -59,10 +58,18 @@ export interface PolicyChange {
 /** The settings to write for a change. */
 export function settingsFor({ standard, clients, hasNewKey }: PolicyChange): Setting[] {
   return [
-    [STAMP, randomUUID()],
+    [SESSION_STAMP_SETTING, randomUUID()],
     ...(hasNewKey ? [[KEY, newKey()] as const] : []),
     ...(standard === undefined ? [] : [[STANDARD, standard] as const]),
     ...clients.map(([client, mode]) => [`${CLIENT}${client}`, mode ?? ''] as const),
+  ];
+}
+
+/** Belongs into each write that gives a host or a network a mode: tokens need the signing key. */
+export function keyCommands({ key }: SessionPolicy): ContentCommand[] {
+  if (key !== null) return [];
+  return [
+    { type: 'initSettings', settings: settingsFor({ standard: undefined, clients: [], hasNewKey: true }) },
   ];
 }
 

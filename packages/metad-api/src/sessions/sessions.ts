@@ -1,9 +1,12 @@
+import type { KeyObject } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Caller, Callers } from '../hosts/callers.ts';
+import type { Networks } from '../hosts/networks.ts';
+import { isSameMachine, type Owner, type Owners } from '../hosts/owners.ts';
 import { type Answer, answerOf } from '../http/answer.ts';
-import type { ApiRequest } from '../http/api-request.ts';
-import { type ClientIp, createForwardCheck } from '../http/ip-address.ts';
+import type { Sender } from '../http/api-request.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
-import type { MetadSettings } from '../settings.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Mode, NO_POLICY, readPolicy, type SessionPolicy, stampOf } from './policy.ts';
 import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
@@ -40,16 +43,31 @@ const FORWARDED: Problem = {
     'a forwarded request gets no session token; ask without a proxy, or start the nodes with --xff and name the proxy in --trusted_proxies',
 };
 
-type TokenRequest = Pick<ApiRequest, 'peerAddress' | 'header'>;
+/** Why a pass has ended. `released`: its machine has lost the address. `reassigned`: and another one has it now. */
+export type PassEnd = 'tokenNeeded' | 'released' | 'reassigned';
 
-/** The right of an admitted request to its answer. It ends when a new request like it would be refused. */
+/** The right of an admitted request to its answer. It ends when a new request like it would be refused, or be another machine's. */
 export interface Pass {
-  readonly request: TokenRequest;
-  readonly client: string | null;
-  /** The policy under which `expiresAt` was found. */
-  policy: SessionPolicy;
+  readonly request: Sender;
+  readonly caller: Caller;
+  /** The first owner of the address that the request has met. Null: none yet. Undefined: the request does not follow owners. */
+  owner: Owner | null | undefined;
+  /** The text for which its token must be signed. It stays, so a token from before the registration of a host ends no wait. */
+  subject: string | null;
+  /** The key with which the token was verified. */
+  key: KeyObject | null;
   /** In ms since 1970. `Infinity` if the client needs no token. */
   expiresAt: number;
+  /** The value of `Sessions.#epoch` at the last judgement. */
+  judgedAt: number;
+  end: PassEnd | null;
+}
+
+interface SessionParts {
+  readonly feed: ChangeFeed;
+  readonly callers: Callers;
+  readonly networks: Networks;
+  readonly owners: Owners;
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -64,31 +82,28 @@ export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
 export class Sessions {
   readonly clientsWithoutToken = new RecentClients();
   readonly #feed: ChangeFeed;
-  readonly #clientIp: ClientIp;
-  readonly #isFromClient: ReturnType<typeof createForwardCheck>;
+  readonly #parts: SessionParts;
   readonly #counts = { reported: 0, required: 0 };
   #policy = NO_POLICY;
   #stamp = '';
+  /** While no host has a mode, a plain read needs no look-up of its host. */
+  #hasHostModes = false;
+  /** Grows with each new state. */
+  #epoch = 0;
   /** The version up to which `#policy` is known to be current. */
   #readAt: Version | null = null;
 
-  constructor(parts: {
-    readonly feed: ChangeFeed;
-    readonly clientIp: ClientIp;
-    readonly settings: MetadSettings;
-  }) {
+  constructor(parts: SessionParts) {
     this.#feed = parts.feed;
-    this.#clientIp = parts.clientIp;
-    this.#isFromClient = createForwardCheck(parts.settings);
+    this.#parts = parts;
     parts.feed.listen((changes) => {
       // A replaced state may have another policy at the same version.
       if (changes.some((change) => change.type === 'reset')) this.#readAt = null;
     });
   }
 
-  /** This is in the path of every read, so it reads the state only once per version. */
   get policy(): SessionPolicy {
-    if (this.#readAt === null || this.#readAt < this.#feed.version) this.#refresh();
+    this.#refresh();
     return this.#policy;
   }
 
@@ -97,31 +112,52 @@ export class Sessions {
   }
 
   /** Judges a new read, and counts it if it has no valid token. Null: it must be refused. */
-  admit(request: TokenRequest, client: string | null): Pass | null {
-    const pass = { request, client, policy: this.policy, expiresAt: NEVER };
-    const mode = modeOf(pass);
+  admit(request: Sender, caller: Caller): Pass | null {
+    this.#refresh();
+    const { client, owner, via } = caller;
+    // An instance was looked up in a transaction of its own, which may be older than this epoch.
+    const judgedAt = via === 'neutron' ? 0 : this.#epoch;
+    const pass: Pass = {
+      request,
+      caller,
+      owner,
+      subject: null,
+      key: null,
+      expiresAt: NEVER,
+      judgedAt,
+      end: null,
+    };
+    const mode = this.#modeOf(client);
     if (mode === 'off') return pass;
-    const expiresAt = tokenExpiry(pass);
+    const expiresAt =
+      mode === 'required'
+        ? this.#verify(pass)
+        : tokenExpiry(request, this.#policy.key, client && subjectOf(client, this.#parts.owners.get(client)));
     if (expiresAt === 0) {
       this.#counts[mode] += 1;
       if (client !== null) this.clientsWithoutToken.add(client);
     }
-    if (mode === 'required') pass.expiresAt = expiresAt;
     return pass.expiresAt === 0 ? null : pass;
   }
 
-  /** Whether an admitted request may still get data. Verifies its token again only after a change of the policy. */
-  honors(pass: Pass): boolean {
-    const { policy } = this;
-    if (pass.policy !== policy) {
-      pass.policy = policy;
-      pass.expiresAt = modeOf(pass) === 'required' ? tokenExpiry(pass) : NEVER;
-    }
-    return pass.expiresAt === NEVER || Date.now() < pass.expiresAt;
+  /** Ties a pass to the present owner of its address, or to the first one. Every request that stays open needs this. */
+  follow(pass: Pass): void {
+    const { client } = pass.caller;
+    if (client !== null) pass.owner ??= this.#parts.owners.get(client);
+  }
+
+  /** Null if an admitted request may still get data. Call it after the data are read: it then sees a state at least as new. */
+  findEnd(pass: Pass): PassEnd | null {
+    this.#refresh();
+    if (pass.end === null && pass.judgedAt !== this.#epoch) this.#judge(pass);
+    if (pass.expiresAt !== NEVER && Date.now() >= pass.expiresAt) pass.end ??= 'tokenNeeded';
+    return pass.end;
   }
 
   /** Answers a request for a token. Null: sessions were never set up, and the client can do without one. */
-  issue(request: TokenRequest): Checked<Answer> | null {
+  issue(request: Sender, caller: Caller): Checked<Answer> | null {
+    // Neutron's proxy would drop the token.
+    if (caller.via === 'neutron') return null;
     const name = TTL_HEADERS.find((header) => request.header(header.toLowerCase()) !== undefined);
     // cloud-init gives up if EC2 refuses it a token. No read needs one before sessions are set up, so any key will do.
     const key = this.policy.key ?? (name === EC2_TTL_HEADER ? keyOf(newKey()) : null);
@@ -129,35 +165,83 @@ export class Sessions {
     const ttl = name === undefined ? '' : (request.header(name.toLowerCase()) ?? '');
     const seconds = /^\d{1,5}$/.test(ttl) ? Number(ttl) : 0;
     if (name === undefined || seconds < 1 || seconds > MAX_TTL_SECONDS) return refuse(INVALID_TTL);
-    const forwardedFor = request.header('x-forwarded-for');
-    const client = this.#clientIp(request.peerAddress, forwardedFor);
-    if (client === null || !this.#isFromClient(request.peerAddress, forwardedFor)) return refuse(FORWARDED);
-    const body = makeToken(key, { client, expiresAt: Date.now() + seconds * 1000 });
+    const { client } = caller;
+    if (client === null || !this.#parts.callers.isOwnRequest(request, caller)) return refuse(FORWARDED);
+    const subject = subjectOf(client, this.#parts.owners.get(client));
+    const body = makeToken(key, { client: subject, expiresAt: Date.now() + seconds * 1000 });
     const headers = { [name]: String(seconds), 'Cache-Control': 'no-store' };
     return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
   }
 
+  #judge(pass: Pass): void {
+    pass.judgedAt = this.#epoch;
+    pass.end = this.#findNewOwner(pass);
+    if (pass.end !== null) return;
+    if (this.#modeOf(pass.caller.client) !== 'required') pass.expiresAt = NEVER;
+    else if (pass.expiresAt === NEVER || pass.key !== this.#policy.key) this.#verify(pass);
+  }
+
+  #findNewOwner(pass: Pass): PassEnd | null {
+    const { client, via } = pass.caller;
+    const { callers, owners } = this.#parts;
+    const isNamedByState = via === 'proxy' || via === 'neutron';
+    if (isNamedByState && callers.identify(pass.request).client !== client) return 'released';
+    if (client === null || pass.owner === undefined) return null;
+    const now = owners.get(client);
+    if (pass.owner !== null && !isSameMachine(pass.owner, now))
+      return now === null ? 'released' : 'reassigned';
+    pass.owner = now ?? pass.owner;
+    return null;
+  }
+
+  /** Lets the pass expire with its token, and returns that time. */
+  #verify(pass: Pass): number {
+    const { client } = pass.caller;
+    this.follow(pass);
+    pass.subject ??= client && subjectOf(client, pass.owner ?? null);
+    pass.key = this.#policy.key;
+    pass.expiresAt = tokenExpiry(pass.request, pass.key, pass.subject);
+    return pass.expiresAt;
+  }
+
+  #modeOf(client: string | null): Mode {
+    const { standard, clients } = this.#policy;
+    if (client === null) return standard;
+    const { owners, networks } = this.#parts;
+    return (
+      (clients.size === 0 ? undefined : clients.get(client)) ??
+      (this.#hasHostModes ? owners.get(client)?.session : undefined) ??
+      networks.get(networkNameOf(client))?.session ??
+      standard
+    );
+  }
+
+  /** This is in the path of every read, so it reads the state only once per version. */
   #refresh(): void {
+    if (this.#readAt !== null && this.#readAt >= this.#feed.version) return;
     this.#feed.read((view, version) => {
       const stamp = stampOf(view);
       if (stamp !== this.#stamp) this.#policy = readPolicy(view);
       this.#stamp = stamp;
+      this.#hasHostModes = view.registry().names('session', { limit: 1 }).length > 0;
       this.#readAt = version;
+      this.#epoch += 1;
     });
   }
 }
 
-function modeOf({ policy: { standard, clients }, client }: Pass): Mode {
-  return client === null || clients.size === 0 ? standard : (clients.get(client) ?? standard);
+/** Without a tenure, it is the text that release 0.2.0 signs. So its tokens stay valid during an upgrade. */
+function subjectOf(client: string, owner: Owner | null): string {
+  return owner?.bindsTokens ? `${client} ${owner.tenure}` : client;
 }
 
 /** When the token of the request expires, in ms since 1970; 0 without a valid token. */
-function tokenExpiry({ policy: { key }, request, client }: Pass): number {
-  if (client === null || key === null) return 0;
+function tokenExpiry(request: Sender, key: KeyObject | null, subject: string | null): number {
+  if (subject === null || key === null) return 0;
   const now = Date.now();
   for (const name of TOKEN_HEADERS) {
     const token = request.header(name);
-    if (token !== undefined && isValidToken(token, key, { client, now })) return expiryOf(token);
+    if (token !== undefined && isValidToken(token, key, { client: subject, now })) return expiryOf(token);
   }
   return 0;
 }

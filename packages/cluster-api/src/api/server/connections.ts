@@ -1,6 +1,13 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { Budget, type Claimant, claimantAt, type Problem, type Share } from '@metad/metad-api';
+import {
+  Budget,
+  type Claimant,
+  type Claimants,
+  claimantAt,
+  type Problem,
+  type Share,
+} from '@metad/metad-api';
 
 /** Part of a port's connections for refused clients. They get the reason as an answer, so they need a connection. */
 const REFUSED_PART = 1 / 4;
@@ -64,24 +71,25 @@ export class Connections {
   readonly budget: Budget;
   readonly pipelined = new PipelinedRequests();
   readonly #maxRefused: number;
-  readonly #claimantOf: (peerAddress: string) => Claimant;
+  readonly #claimantOf: Claimants['ofConnection'];
   readonly #counted = new Map<Socket, Counted>();
   /** Connections over a limit, oldest first. Their first request is answered with the problem. */
   readonly #refused = new Map<Socket, Problem>();
   #lastSweep = Number.NEGATIVE_INFINITY;
 
   /** `max` includes refused connections. */
-  constructor(max: number, claimantOf: (peerAddress: string) => Claimant = claimantAt) {
+  constructor(max: number, claimantOf: Claimants['ofConnection'] = claimantAt) {
     this.#claimantOf = claimantOf;
     this.#maxRefused = Math.min(Math.ceil(max * REFUSED_PART), MAX_REFUSED);
     this.budget = new Budget({ things: 'connections', limit: max - this.#maxRefused });
   }
 
-  add(socket: Socket): void {
+  /** `network` is that of the listener. All metadata ports share their limits. */
+  add(socket: Socket, network?: string): void {
     // The first call of setTimeout adds two fields to a socket. When sockets get them at different moments, V8 has to handle
     // objects of many shapes, and Node.js needs 3 µs more for each request.
     socket.setTimeout(0);
-    const claimant = this.#claimantOf(socket.remoteAddress ?? '');
+    const claimant = this.#claimantOf(socket.remoteAddress ?? '', network);
     let share = this.budget.take(claimant);
     if (share.type === 'problem' && this.#sweep()) share = this.budget.take(claimant);
     if (share.type === 'ok') this.#counted.set(socket, { share: share.value, since: performance.now() });

@@ -15,7 +15,7 @@ const KEEP_ALIVE_TIMEOUT_MS = 75_000;
 const CLIENT_CHECK_SHARE = 0.1;
 
 /** Monitoring gets an answer even on a refused connection. On the metadata port, these paths can be data. */
-const PROBES: ReadonlySet<string | undefined> = new Set(['/ready', '/health']);
+const PROBES: ReadonlySet<string | undefined> = new Set(['/ready', '/current', '/health']);
 const NO_PROBES: ReadonlySet<string | undefined> = new Set();
 
 /** Handles requests with an Upgrade header. */
@@ -29,6 +29,8 @@ export interface Upgrades {
 export interface PortOptions {
   readonly setting: ListenSetting;
   readonly address: ListenAddress;
+  /** For `network_listen`: the network of all clients. */
+  readonly network?: string;
   readonly handler: RequestListener;
   readonly connections: Connections;
   readonly upgrades?: Upgrades;
@@ -48,7 +50,7 @@ export async function listen(options: PortOptions): Promise<ServerPort> {
     return isAccepted;
   });
   const secure = secureConnections(server, options);
-  if (secure === null) server.on('connection', (socket: Socket) => connections.add(socket));
+  if (secure === null) server.on('connection', (socket: Socket) => connections.add(socket, options.network));
   const port = new ServerPort(server, { ...options, secure });
   const take = requestListener(port, options, declined);
   server.on('request', (request, response) => {
@@ -88,10 +90,18 @@ function createPortServer(
 /** Lets the server accept TLS connections, if the port has TLS. */
 function secureConnections(
   server: Server,
-  { tls, connections, limits }: PortOptions,
+  { tls, connections, limits, network }: PortOptions,
 ): SecureConnections | null {
   if (tls === undefined || tls.mode === 'off') return null;
-  return new SecureConnections(server, { tls, connections, handshakeTimeoutMs: limits.headerTimeoutMs });
+  return new SecureConnections(server, {
+    tls,
+    connections: {
+      add: (socket) => connections.add(socket, network),
+      replace: (socket, secure) => connections.replace(socket, secure),
+      refuse: (socket, problem) => connections.refuse(socket, problem),
+    },
+    handshakeTimeoutMs: limits.headerTimeoutMs,
+  });
 }
 
 /** Refuses requests of refused connections, and begins the others in order. */
@@ -100,7 +110,7 @@ function requestListener(
   { setting, connections, handler }: PortOptions,
   declined: WeakSet<IncomingMessage>,
 ): RequestListener {
-  const probes = setting === 'listen' ? NO_PROBES : PROBES;
+  const probes = setting === 'listen' || setting === 'network_listen' ? NO_PROBES : PROBES;
   const begin: RequestListener = (request, response) => {
     // Node.js drops the rest of the packet after a declined upgrade. So close the connection: the client must send it again.
     if (declined.has(request)) response.shouldKeepAlive = false;

@@ -21,7 +21,7 @@ export class ListenError extends Error {
 }
 
 /** The setting with the address of a port. */
-export type ListenSetting = 'listen' | 'listen_manage' | 'listen_cluster';
+export type ListenSetting = 'listen' | 'network_listen' | 'listen_manage' | 'listen_cluster';
 
 /** One HTTP port of a node. `listen` in listener.ts creates it. */
 export class ServerPort {

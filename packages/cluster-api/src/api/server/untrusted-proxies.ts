@@ -11,6 +11,12 @@ export class UntrustedProxies {
     this.#limit = new LogLimit(logger);
   }
 
+  /** For a request whose network or instance is not accepted. */
+  noteUnidentified(address: string, reason: string): void {
+    if (this.#limit.allows('unidentified client'))
+      this.#logger.warn({ address }, `cannot identify the client of a request from ${address}: ${reason}`);
+  }
+
   note(address: string): void {
     if (!this.#limit.allows('ignored X-Forwarded-For')) return;
     // Any client can send the header, so the advice has a condition.

@@ -114,8 +114,8 @@ export class HttpThread {
     this.#outbox.post({ type: 'drain' });
   }
 
-  reload({ logLevel, manageTokens, tls }: Reloaded): void {
-    this.#outbox.post({ type: 'reload', logLevel, manageTokens, tls });
+  reload({ logLevel, manageTokens, neutronSecrets, tls }: Reloaded): void {
+    this.#outbox.post({ type: 'reload', logLevel, manageTokens, neutronSecrets, tls });
   }
 
   /** Answers all open requests, waits included, and closes the ports. Resolves when the thread has ended. */

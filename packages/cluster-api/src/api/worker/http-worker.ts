@@ -22,7 +22,7 @@ import { AppliedVersion } from './applied-version.ts';
 import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
-import type { HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
+import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
 import { staleAfterMs, stalenessMetrics } from './staleness.ts';
 
 /** How long open requests may take to end when the node stops. */
@@ -33,16 +33,17 @@ interface WorkerData extends HttpThreadData {
   readonly channel: MessagePort;
 }
 
-/** The metadata port and the manage port. */
+/** The metadata ports and the manage port. */
 interface Ports {
-  /** Open ports, the metadata port first. */
-  readonly open: ServerPort[];
+  readonly open: Readonly<Record<'metadata' | 'manage', ServerPort[]>>;
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
 }
 
 /** Serves the node on both ports. Exists from the message `serve` on. */
 interface Service {
   readonly metadata: RequestListener;
+  /** The metadata API for each network that has a listener. */
+  readonly networks: ReadonlyMap<string, RequestListener>;
   readonly manage: RequestListener;
   readonly claimants: Claimants;
   readonly receive: (message: ToHttp) => void;
@@ -55,9 +56,10 @@ async function run(data: WorkerData): Promise<void> {
   const post = (message: ToConsensus) => channel.postMessage(message);
   let service: Service | null = null;
   const { metadata, manage } = config.limits.connections;
-  const claimantOf = (address: string) => service?.claimants.ofConnection(address) ?? claimantAt(address);
+  const claimantOf = (address: string, network?: string) =>
+    service?.claimants.ofConnection(address, network) ?? claimantAt(address);
   const ports: Ports = {
-    open: [],
+    open: { metadata: [], manage: [] },
     connections: { metadata: new Connections(metadata, claimantOf), manage: new Connections(manage) },
   };
   channel.on('message', (message: Serve | ToHttp) => {
@@ -75,34 +77,45 @@ async function run(data: WorkerData): Promise<void> {
   };
   process.on('uncaughtException', handleException);
   process.on('unhandledRejection', handleException);
-  const open = async (options: Omit<PortOptions, 'limits'>): Promise<number> => {
-    const port = await listen({ ...options, limits: config.limits });
-    ports.open.push(port);
-    return port.number;
-  };
   try {
-    const numbers = {
-      metadata: await open({
-        setting: 'listen',
-        address: config.listen,
-        connections: ports.connections.metadata,
-        handler: (request, response) => (service?.metadata ?? resetWhileStarting)(request, response),
-        tls: serverTls(config.tls, 'metadata'),
-      }),
-      manage: await open({
-        setting: 'listen_manage',
-        address: config.listenManage,
-        connections: ports.connections.manage,
-        handler: (request, response) => (service?.manage ?? answerStarting)(request, response),
-        tls: serverTls(config.tls, 'manage'),
-      }),
-    };
-    // Now it is certain that the address is free. The port refuses clients until this node can answer them.
-    await ports.open[0]?.accept(false);
-    post({ type: 'listening', ports: numbers });
+    post({ type: 'listening', ports: await openAll(config, ports, () => service) });
   } catch (error) {
     post({ type: 'notListening', message: reasonOf(error) });
   }
+}
+
+async function openAll(config: NodeConfig, ports: Ports, service: () => Service | null): Promise<HttpPorts> {
+  const open = async (
+    kind: keyof HttpPorts,
+    options: Omit<PortOptions, 'limits' | 'connections'>,
+  ): Promise<number> => {
+    const shared = {
+      limits: config.limits,
+      connections: ports.connections[kind],
+      tls: serverTls(config.tls, kind),
+    };
+    const port = await listen({ ...options, ...shared });
+    ports.open[kind].push(port);
+    return port.number;
+  };
+  const metadata = await open('metadata', {
+    setting: 'listen',
+    address: config.listen,
+    handler: (request, response) => (service()?.metadata ?? resetWhileStarting)(request, response),
+  });
+  for (const { network, address } of config.networkListen ?? []) {
+    const handler: RequestListener = (request, response) =>
+      (service()?.networks.get(network) ?? resetWhileStarting)(request, response);
+    await open('metadata', { setting: 'network_listen', network, address, handler });
+  }
+  const manage = await open('manage', {
+    setting: 'listen_manage',
+    address: config.listenManage,
+    handler: (request, response) => (service()?.manage ?? answerStarting)(request, response),
+  });
+  // Now it is certain that the addresses are free. The ports refuse clients until this node can answer them.
+  for (const port of ports.open.metadata) await port.accept(false);
+  return { metadata, manage };
 }
 
 /** Clients of the manage port may show a certificate. Those of the metadata port have none. */
@@ -133,11 +146,12 @@ function serveNode(
       apps.stop();
       void closeAll(ports, channel).then(() => state.close());
     },
-    onReload: ({ logLevel, manageTokens, tls }) => {
+    onReload: ({ logLevel, manageTokens, neutronSecrets, tls }) => {
       logger.level = logLevel;
-      ports.open[0]?.reload(serverTls(tls, 'metadata'));
-      ports.open[1]?.reload(serverTls(tls, 'manage'));
+      for (const port of ports.open.metadata) port.reload(serverTls(tls, 'metadata'));
+      for (const port of ports.open.manage) port.reload(serverTls(tls, 'manage'));
       apps.manage.setTokens(manageTokens);
+      if (neutronSecrets !== undefined) apps.setNeutronSecrets(neutronSecrets);
     },
   });
   const apps = createApps(replica, { config, ports, logger, post });
@@ -148,18 +162,22 @@ function serveNode(
   /** Clients may take any answer of the metadata port for data. So it refuses connections while the node can't serve. */
   const acceptClients = (): void => {
     const isServing = findServingProblem(replica.status()) === null;
-    ports.open[0]
-      ?.accept(isServing)
-      .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
+    for (const port of ports.open.metadata)
+      port
+        .accept(isServing)
+        .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
   };
   acceptClients();
   post({ type: 'serving' });
   return {
     metadata: demand.noting(apps.metadataListener),
+    networks: new Map(
+      config.networkListen?.map(({ network }) => [network, demand.noting(apps.networkListener(network))]),
+    ),
     manage: demand.noting(apps.manage.listener),
     claimants: apps.claimants,
     receive: (message) => {
-      if (message.type === 'drain') for (const port of ports.open) port.drain();
+      if (message.type === 'drain') for (const port of Object.values(ports.open).flat()) port.drain();
       replica.receive(message);
       if (message.type === 'status') acceptClients();
       // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
@@ -201,6 +219,7 @@ function createApps(
       metrics.ignoredForwards.inc();
       untrusted.note(peer);
     },
+    onUnidentified: (peer, reason) => untrusted.noteUnidentified(peer, reason),
     onAudit: auditLog(logger),
     onError: (err, requestId) => {
       if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });
@@ -213,7 +232,11 @@ function createApps(
 
 /** Answers all open requests and closes the ports. Then nothing keeps the thread running. */
 async function closeAll({ open }: Ports, channel: MessagePort): Promise<void> {
-  await Promise.all(open.map((port) => port.close(STOP_GRACE_MS)));
+  await Promise.all(
+    Object.values(open)
+      .flat()
+      .map((port) => port.close(STOP_GRACE_MS)),
+  );
   channel.close();
 }
 

@@ -74,7 +74,7 @@ export type ToHttp =
   | { readonly type: 'stop' };
 
 /** The settings that can change while a node runs. */
-export type Reloaded = Pick<NodeConfig, 'logLevel' | 'manageTokens' | 'tls'>;
+export type Reloaded = Pick<NodeConfig, 'logLevel' | 'manageTokens' | 'neutronSecrets' | 'tls'>;
 
 export interface PackedOutcomes {
   /** Pairs of id and version, in a flat list: writes that were applied for the first time. These are nearly all writes. */

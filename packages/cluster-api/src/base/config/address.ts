@@ -8,6 +8,12 @@ export interface ListenAddress {
   readonly port: number;
 }
 
+/** A further metadata port, whose clients are in one network. */
+export interface NetworkListener {
+  readonly network: string;
+  readonly address: ListenAddress;
+}
+
 const HOST_AND_PORT = /^(?:\[([^\]]+)\]|([^:[\]]*)):(\d{1,5})$/;
 const NAME = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_])?\.?$/;
 const DIGITS_AND_DOTS = /^[\d.]+$/;

@@ -52,9 +52,12 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
     warnings.push(...checked.warnings);
     errors.push(...checked.errors);
   }
-  const { clusterTokens, manageTokens, tls } = checked.config;
+  const { clusterTokens, manageTokens, neutronSecrets, tls } = checked.config;
   if (errors.length > 0)
-    return { ...refusal(errors, warnings), trust: { clusterTokens, manageTokens, ca: tls.ca } };
+    return {
+      ...refusal(errors, warnings),
+      trust: { clusterTokens, manageTokens, neutronSecrets, ca: tls.ca },
+    };
   return { type: 'config', config: checked.config, warnings, isCheck: flags.check };
 }
 

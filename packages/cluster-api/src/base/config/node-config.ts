@@ -2,7 +2,7 @@ import type { NodeIdentity } from '@metad/kv-store';
 import type { MetadSettings } from '@metad/metad-api';
 import { DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { DEFAULT_RAFT_LIMITS, type NodeId, type RaftConfig } from '@metad/raft-core';
-import type { ListenAddress } from './address.ts';
+import type { ListenAddress, NetworkListener } from './address.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import type { Settings } from './settings.ts';
 import type { TlsConfig } from './tls.ts';
@@ -32,6 +32,7 @@ export interface NodeConfig {
   readonly pidFile: string | null;
 
   readonly listen: ListenAddress;
+  readonly networkListen?: readonly NetworkListener[];
   readonly listenManage: ListenAddress;
   readonly listenCluster: ListenAddress;
   /** `HOST:PORT` for the membership. Null when `listenCluster` has port 0: the port is known once it is open. */
@@ -50,6 +51,8 @@ export interface NodeConfig {
   readonly clusterTokens: readonly string[];
   /** All are accepted. Empty: no token is needed. */
   readonly manageTokens: readonly string[];
+  /** All are accepted. Empty or absent: no signed instance id is. */
+  readonly neutronSecrets?: readonly string[] | undefined;
   readonly tls: TlsConfig;
   /** The files with tokens, certificates and keys. When one changes, the configuration must be read again. */
   readonly secretFiles: readonly string[];
@@ -107,6 +110,7 @@ export function metadSettings({
   xff,
   trustedProxies,
   manageTokens,
+  neutronSecrets = [],
   allowedHosts,
   allowedOrigins,
   limits,
@@ -116,6 +120,7 @@ export function metadSettings({
     xff,
     trustedProxies,
     manageTokens,
+    neutronSecrets,
     allowedHosts,
     allowedOrigins,
     maxBodyBytes: limits.maxBodyBytes,

@@ -46,14 +46,22 @@ type Loaded = Pick<ReloadPlan, 'config' | 'warnings'>;
 
 /** Takes only what a running node can change. A port that was opened without TLS can't get it. */
 function withinRunning(running: NodeConfig, { config, warnings }: Loaded): Loaded {
-  const { logLevel, secretFiles, manageTokens, clusterTokens, tls } = config;
+  const { logLevel, secretFiles, manageTokens, clusterTokens, neutronSecrets, tls } = config;
   const ports = { ...tls.ports };
   const plain = PORT_NAMES.filter(
     (name) => running.tls.ports[name].mode === 'off' && ports[name].mode !== 'off',
   );
   for (const name of plain) ports[name] = running.tls.ports[name];
   return {
-    config: { ...running, logLevel, secretFiles, manageTokens, clusterTokens, tls: { ...tls, ports } },
+    config: {
+      ...running,
+      logLevel,
+      secretFiles,
+      manageTokens,
+      clusterTokens,
+      neutronSecrets,
+      tls: { ...tls, ports },
+    },
     warnings: [
       ...warnings,
       ...plain.map((name) => `the ${name} port has no TLS until the node is restarted`),
@@ -76,12 +84,17 @@ function findLosses(running: NodeConfig, wanted: NodeConfig): string[] {
     'remove the manage token': running.manageTokens.length > 0 && wanted.manageTokens.length === 0,
     'remove or weaken the cluster token':
       isEnough(running.clusterTokens, running) && !isEnough(wanted.clusterTokens, running),
+    'remove the Neutron secret': hasNeutronSecret(running) && !hasNeutronSecret(wanted),
     'remove tls_ca': running.tls.ca !== null && wanted.tls.ca === null,
     'turn TLS off': PORT_NAMES.some((name) => before[name].mode !== 'off' && after[name].mode === 'off'),
     [`leave the manage port without a certificate for ${lostHost}`]: lostHost !== undefined,
   };
   const found = Object.keys(losses).filter((text) => losses[text]);
   return found.length === 0 ? [] : [`They would ${found.join(', and ')}; if you want that, restart the node`];
+}
+
+function hasNeutronSecret({ neutronSecrets = [] }: Pick<Trust, 'neutronSecrets'>): boolean {
+  return neutronSecrets.length > 0;
 }
 
 function isFor(host: string, { mode, certificate }: TlsConfig['ports']['manage']): boolean {
@@ -116,12 +129,14 @@ async function applyTrust(
   const isUsable = {
     cluster_token: isEnough(trust.clusterTokens, running),
     manage_token: trust.manageTokens.length > 0,
+    neutron_secret: hasNeutronSecret(trust),
     tls_ca: trust.ca !== null && (await compare(running.tls, tls)).added.length === 0,
   };
   const config = {
     ...running,
     clusterTokens: (isUsable.cluster_token ? trust : running).clusterTokens,
     manageTokens: (isUsable.manage_token ? trust : running).manageTokens,
+    neutronSecrets: (isUsable.neutron_secret ? trust : running).neutronSecrets,
     tls: isUsable.tls_ca ? tls : running.tls,
   };
   const applied = Object.entries(isUsable).flatMap(([name, isApplied]) => (isApplied ? name : []));

@@ -29,7 +29,8 @@ export interface CheckedConfig {
 }
 
 /** The tokens and authorities that a node accepts. Empty or null: not set, or the file can't be used. */
-export type Trust = Pick<NodeConfig, 'clusterTokens' | 'manageTokens'> & Pick<TlsConfig, 'ca'>;
+export type Trust = Pick<NodeConfig, 'clusterTokens' | 'manageTokens' | 'neutronSecrets'> &
+  Pick<TlsConfig, 'ca'>;
 
 export interface Check {
   readonly settings: Settings;
@@ -61,11 +62,21 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   const connections = checkOpenFiles(check);
   const clusterTokens = readTokens(check, 'cluster_token');
   const manageTokens = readTokens(check, 'manage_token');
+  const neutronSecrets = readTokens(check, 'neutron_secret');
   const tls = readTls(check, clusterTokens.length > 0);
   const start = chooseStart(check);
   const advertiseCluster = chooseAdvertised(check, start);
   const restore = chooseRestore(check, advertiseCluster);
-  const derived = { connections, start, restore, advertiseCluster, clusterTokens, manageTokens, tls };
+  const derived = {
+    connections,
+    start,
+    restore,
+    advertiseCluster,
+    clusterTokens,
+    manageTokens,
+    neutronSecrets,
+    tls,
+  };
   const config = nodeConfig(settings, derived);
   for (const port of GUARDED_PORTS) checkExposure(check, port, config);
   return { errors, warnings, config };
@@ -113,12 +124,18 @@ function checkLog({ settings, named, fail }: Check): void {
 }
 
 function checkPorts({ settings, named, fail }: Check): void {
-  const ports = ['listen', 'listen_manage', 'listen_cluster'] as const;
-  for (const [i, name] of ports.entries()) {
-    const taken = ports.slice(0, i).find((other) => overlaps(settings[name], settings[other]));
+  const ports = [
+    ...(['listen', 'listen_manage', 'listen_cluster'] as const).map((name) => ({
+      name,
+      address: settings[name],
+    })),
+    ...(settings.network_listen ?? []).map(({ address }) => ({ name: 'network_listen' as const, address })),
+  ];
+  for (const [i, { name, address }] of ports.entries()) {
+    const taken = ports.slice(0, i).find((other) => overlaps(address, other.address))?.name;
     if (taken) {
       fail(
-        `${named(name)}: ${formatAddress(settings[name])} is the same port as ${named(taken)}; choose another port`,
+        `${named(name)}: ${formatAddress(address)} is the same port as ${named(taken)}; choose another port`,
       );
     }
   }
@@ -154,7 +171,10 @@ function checkDirectory({ settings, named, warn }: Check): void {
 /** Warns when `ulimit -n` allows less than half of `max_waiters`. */
 function checkOpenFiles({ settings, named, warn }: Check): ConnectionLimits {
   const openFiles = readOpenFilesLimit();
-  const connections = connectionLimits(openFiles, settings.max_waiters);
+  const connections = connectionLimits(
+    openFiles - (settings.network_listen?.length ?? 0),
+    settings.max_waiters,
+  );
   const waiters = waitersWithin(connections, settings);
   if (waiters < settings.max_waiters / 2) {
     warn(
@@ -257,7 +277,7 @@ function allowedHosts(settings: Settings, advertised: string | null): string[] {
 interface Derived
   extends Pick<
     NodeConfig,
-    'start' | 'restore' | 'advertiseCluster' | 'clusterTokens' | 'manageTokens' | 'tls'
+    'start' | 'restore' | 'advertiseCluster' | 'clusterTokens' | 'manageTokens' | 'neutronSecrets' | 'tls'
   > {
   readonly connections: ConnectionLimits;
 }
@@ -273,6 +293,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     maxFeatureLevel: settings.max_feature_level,
     pidFile: settings.pid_file,
     listen: settings.listen,
+    networkListen: settings.network_listen ?? [],
     listenManage: settings.listen_manage,
     listenCluster: settings.listen_cluster,
     secretFiles: [...TOKEN_FILES, ...TLS_FILES].flatMap((name) => settings[name] ?? []),

@@ -35,10 +35,10 @@ function permissionsOf(path: string): number {
   }
 }
 
-type TokenName = 'cluster_token' | 'manage_token';
+type TokenName = 'cluster_token' | 'manage_token' | 'neutron_secret';
 
 /** The settings that name a file with tokens. */
-export const TOKEN_FILES = ['cluster_token_file', 'manage_token_file'] as const;
+export const TOKEN_FILES = ['cluster_token_file', 'manage_token_file', 'neutron_secret_file'] as const;
 
 /** A shorter token is only a warning: an existing cluster may use one, and all its nodes need the same token. */
 const MIN_TOKEN_LENGTH = 16;

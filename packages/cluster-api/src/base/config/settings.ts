@@ -11,6 +11,7 @@ import {
   integer,
   listenAddress,
   members,
+  networkListeners,
   nodeAddress,
   nodeAddresses,
   origins,
@@ -75,6 +76,12 @@ export const SETTINGS = z.object({
     ':80',
     'Address of the metadata port, for virtual machines',
   ),
+  network_listen: addresses(
+    networkListeners().nullable(),
+    '<listeners>',
+    null,
+    'Further metadata ports, each for the clients of one network: NAME=HOST:PORT,...',
+  ),
   listen_manage: addresses(
     listenAddress(),
     '<address>',
@@ -134,6 +141,13 @@ export const SETTINGS = z.object({
     null,
     'Proxies whose X-Forwarded-For header is trusted, such as 10.0.0.2,10.0.9.0/28. Default: proxies on this machine',
   ),
+  neutron_secret: secret(clients)(
+    token().nullable(),
+    '<secret>',
+    null,
+    "Secret with which OpenStack's metadata proxy signs instance ids",
+  ),
+  neutron_secret_file: clients(path().nullable(), '<path>', null, 'File with the Neutron secret'),
   manage_token: secret(clients)(token().nullable(), '<token>', null, 'Secret of the manage port'),
   manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
   allowed_hosts: clients(

@@ -1,8 +1,16 @@
 import { resolve } from 'node:path';
 import { isAddressRange } from '@metad/metad-api';
+import { EXPECTED_NETWORK, NETWORK_NAME } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
-import { formatAddress, isHostName, isWildcard, type ListenAddress, parseAddress } from './address.ts';
+import {
+  formatAddress,
+  isHostName,
+  isWildcard,
+  type ListenAddress,
+  type NetworkListener,
+  parseAddress,
+} from './address.ts';
 
 /** A value before it is parsed. Flags and variables always give text. The file can also contain lists and maps of texts. */
 export type RawValue = string | readonly string[] | Readonly<Record<string, string>>;
@@ -124,6 +132,22 @@ export function listenAddress() {
   return text(
     (raw): ListenAddress =>
       parseAddress(raw) ?? reject('expected HOST:PORT, [IPV6]:PORT, or :PORT for all interfaces'),
+  );
+}
+
+const MAX_NETWORK_LISTENERS = 256;
+
+/** `NAME=HOST:PORT` for each listener. A network may have several. */
+export function networkListeners() {
+  return list('a list of NAME=HOST:PORT', (item): NetworkListener => {
+    const [network, text] = splitMember(item);
+    const address = parseAddress(text);
+    if (network === '' || address === null || address.port === 0)
+      return reject('expected NAME=HOST:PORT for each listener, with a port from 1 to 65535');
+    return NETWORK_NAME.test(network) ? { network, address } : reject(EXPECTED_NETWORK);
+  }).refine(
+    ({ length }) => length <= MAX_NETWORK_LISTENERS,
+    `expected at most ${MAX_NETWORK_LISTENERS} listeners`,
   );
 }
 

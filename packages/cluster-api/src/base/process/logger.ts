@@ -17,7 +17,15 @@ const STDOUT = 1;
 const TERMINAL_FORMAT = isatty(STDOUT) ? await coloured() : null;
 
 /** Fields with secrets, at the first two levels of a log object. */
-const SECRETS = ['clusterTokens', 'manageTokens', 'clusterToken', 'manageToken', 'token', 'authorization'];
+const SECRETS = [
+  'clusterTokens',
+  'manageTokens',
+  'neutronSecrets',
+  'clusterToken',
+  'manageToken',
+  'token',
+  'authorization',
+];
 const REDACTED_PATHS = [...SECRETS, ...SECRETS.map((name) => `*.${name}`), '*.headers.authorization'];
 
 /**

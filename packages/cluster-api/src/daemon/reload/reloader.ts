@@ -59,11 +59,11 @@ export class Reloader {
 
   #apply({ config, warnings, error, isEarly }: ReloadPlan, daemon: Daemon): void {
     const { logger } = this.#options;
-    const { logLevel, manageTokens, clusterTokens, tls } = config;
+    const { logLevel, manageTokens, clusterTokens, neutronSecrets, tls } = config;
     this.#config = config;
     for (const warning of warnings) logger.warn(warning);
     logger.level = logLevel;
-    daemon.reload({ logLevel, manageTokens, clusterTokens, tls });
+    daemon.reload({ logLevel, manageTokens, clusterTokens, neutronSecrets, tls });
     clearTimeout(this.#retry);
     if (isEarly) this.#retry = setTimeout(() => void this.reload(daemon), RETRY_MS).unref();
     const report = () => logger.info({ logLevel }, 'reloaded the tokens, the certificates and the log level');

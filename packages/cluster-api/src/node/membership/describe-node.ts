@@ -16,6 +16,10 @@ export function describeNode(config: NodeConfig, warnings: readonly string[]): s
     ['start', planOf(config)],
     ['data', dataDir],
     ['metadata port', `${formatAddress(listen)}, ${TLS[ports.metadata.mode]}`],
+    ...(config.networkListen ?? []).map(({ network, address }) => [
+      'metadata port',
+      `${formatAddress(address)}, for the network ${network}`,
+    ]),
     ['manage port', `${formatAddress(listenManage)}, ${tokenText(manageTokens)}, ${TLS[ports.manage.mode]}`],
     [
       'cluster port',

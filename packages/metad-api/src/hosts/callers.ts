@@ -1,0 +1,149 @@
+import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import type { Sender } from '../http/api-request.ts';
+import { inNetwork, NETWORK_NAME } from '../http/client-name.ts';
+import {
+  type ClientIp,
+  createClientIp,
+  createForwardCheck,
+  createProxyCheck,
+  readAddress,
+} from '../http/ip-address.ts';
+import { isAmong } from '../http/prefix-set.ts';
+import { NOT_FOUND, type Problem } from '../http/problem.ts';
+import type { MetadSettings } from '../settings.ts';
+import type { Networks } from './networks.ts';
+import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
+import { type Owner, readOwner } from './owners.ts';
+import type { Feed } from './record-cache.ts';
+
+/** The sender of a request to the metadata port. */
+export interface Caller {
+  /** `ADDRESS` or `ADDRESS@NETWORK`. Null: nobody, who sees nothing. */
+  readonly client: string | null;
+  /** The source of the name. `forwarded`: `trusted_proxies`. `proxy`: the `proxies` of a network. */
+  readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron';
+  /** The owner of the address, if the request names a machine. */
+  readonly owner?: Owner | null;
+  /** Answers the request at once. */
+  readonly refusal?: Problem;
+  /** Why the request is nobody's, for the log. */
+  readonly fault?: string;
+}
+
+const NETWORK_HEADER = 'x-metad-network';
+const FORWARDED_HEADER = 'x-forwarded-for';
+
+const UNSIGNED: Problem = { reason: 'forbidden', message: 'X-Instance-ID-Signature is not accepted' };
+
+interface CallerParts {
+  readonly feed: Feed;
+  readonly networks: Networks;
+  readonly settings: MetadSettings;
+  readonly onUntrustedProxy?: ((peer: string) => void) | undefined;
+  readonly onUnidentified?: ((peer: string, reason: string) => void) | undefined;
+}
+
+/** Decides who is asking. A request that claims a network or an instance is never served under another name. */
+export class Callers {
+  readonly #parts: CallerParts;
+  readonly #clientIp: ClientIp;
+  readonly #isTrusted: (peerAddress: string) => boolean;
+  readonly #isFromClient: ReturnType<typeof createForwardCheck>;
+  #secrets: readonly string[] = [];
+
+  /** Throws a RangeError for an invalid setting. */
+  constructor(parts: CallerParts) {
+    this.#parts = parts;
+    this.#clientIp = createClientIp(parts.settings);
+    this.#isTrusted = createProxyCheck(parts.settings);
+    this.#isFromClient = createForwardCheck(parts.settings);
+    this.setNeutronSecrets(parts.settings.neutronSecrets ?? []);
+  }
+
+  setNeutronSecrets(secrets: readonly string[]): void {
+    if (secrets.includes('')) throw new RangeError('neutronSecrets: anybody can sign with an empty secret');
+    this.#secrets = secrets;
+  }
+
+  /** This is in the path of every read. */
+  identify(request: Sender): Caller {
+    const { networks } = this.#parts;
+    // Until Neutron is set up here, its proxy is one like any other.
+    const expectsNeutron = this.#secrets.length > 0 || networks.neutron.size > 0;
+    if (expectsNeutron && request.header(INSTANCE_HEADER) !== undefined) return this.#instance(request);
+    const { peerAddress = '', network: listener } = request;
+    // The addresses on a network's listener are the tenant's choice, so none of them is a proxy.
+    if (listener !== undefined) return { client: this.peer(peerAddress, listener), via: 'connection' };
+    const named = request.header(NETWORK_HEADER) ?? DEFAULT_NETWORK;
+    const forwardedFor = request.header(FORWARDED_HEADER);
+    if (named !== DEFAULT_NETWORK) return this.#behindProxy(peerAddress, named, forwardedFor);
+    if (forwardedFor !== undefined) {
+      if (this.#isTrusted(peerAddress))
+        return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
+      if (networks.hasProxy(peerAddress) || this.#isProxyOf(named, peerAddress))
+        return this.#behindProxy(peerAddress, named, forwardedFor);
+    }
+    return { client: this.peer(peerAddress), via: 'connection' };
+  }
+
+  /** Tells the log about a proxy that may be set up wrongly. Call it once for each request. */
+  report(request: Sender, { client, via, fault }: Caller): void {
+    const { settings, onUnidentified, onUntrustedProxy } = this.#parts;
+    if (fault !== undefined) onUnidentified?.(this.peer(request.peerAddress, request.network) ?? '', fault);
+    if (!settings.xff || via !== 'connection' || client === null || request.network !== undefined) return;
+    if (request.header(FORWARDED_HEADER) !== undefined) onUntrustedProxy?.(client);
+  }
+
+  /** The client at the other end of a connection. */
+  peer(peerAddress: string | undefined, listener = DEFAULT_NETWORK): string | null {
+    const address = this.#clientIp(peerAddress, undefined);
+    return address && inNetwork(address, listener);
+  }
+
+  /** Whether a connection to the metadata port carries the requests of many clients. */
+  isProxy(peerAddress: string): boolean {
+    return this.#isTrusted(peerAddress) || this.#parts.networks.hasProxy(peerAddress);
+  }
+
+  /** False if the client only passes on the request of somebody else, as an open proxy does. */
+  isOwnRequest(request: Sender, { via }: Caller): boolean {
+    const forwardedFor = request.header(FORWARDED_HEADER);
+    if (via === 'forwarded') return this.#isFromClient(request.peerAddress, forwardedFor);
+    return via === 'proxy' ? !forwardedFor?.includes(',') : forwardedFor === undefined;
+  }
+
+  #isProxyOf(network: string, peerAddress: string): boolean {
+    return isAmong(peerAddress, this.#parts.networks.get(network)?.proxies ?? []);
+  }
+
+  #behindProxy(peerAddress: string, network: string, forwardedFor = ''): Caller {
+    const nobody = (fault: string): Caller => ({ client: null, via: 'proxy', fault });
+    if (!NETWORK_NAME.test(network)) return nobody('X-Metad-Network is not the name of one network');
+    if (!this.#isProxyOf(network, peerAddress))
+      return nobody(`it is not in the "proxies" of the network ${network}`);
+    // Only the last element: a guest may have the address of a proxy, and may have written the elements before it.
+    const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
+    if (address === null) return nobody('X-Forwarded-For does not end with an address');
+    return { client: inNetwork(address, network), via: 'proxy' };
+  }
+
+  #instance(request: Sender): Caller {
+    const nobody = (refusal: Problem, fault: string): Caller => ({
+      client: null,
+      via: 'neutron',
+      refusal,
+      fault,
+    });
+    if (request.network !== undefined)
+      return nobody(UNSIGNED, "a network's listener accepts no X-Instance-ID");
+    if (this.#secrets.length === 0) return nobody(UNSIGNED, 'this node has no neutron_secret');
+    if (!isSigned(request, this.#secrets))
+      return nobody(UNSIGNED, 'X-Instance-ID is not signed with neutron_secret');
+    // One transaction: the address may have its next owner a moment later.
+    return this.#parts.feed.read((view) => {
+      const found = findInstance(view, request);
+      if (found.type === 'problem') return nobody(NOT_FOUND, found.problem.message);
+      return { client: found.value, via: 'neutron', owner: readOwner(view, found.value) };
+    });
+  }
+}

@@ -1,0 +1,143 @@
+import type { StateView } from '@metad/kv-store';
+import { networkNameOf, SESSION_MODES, type SessionMode } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { isAddressRange } from '../http/ip-address.ts';
+import { PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
+import type { Problem } from '../http/problem.ts';
+import { type Feed, RecordCache } from './record-cache.ts';
+
+/** Each node keeps all records in memory. Networks without a record don't count. */
+export const MAX_NETWORKS = 10_000;
+const MAX_PROXIES = 32;
+const MAX_LAG_SECONDS = 86_400;
+
+const EXPECTED_PROXY = 'expected an IP address, or a range such as 10.0.9.0/28';
+const EXPECTED_LAG = `expected null, or 0 to ${MAX_LAG_SECONDS} seconds`;
+
+const PROXY = z
+  .string(EXPECTED_PROXY)
+  .refine(isAddressRange, { error: EXPECTED_PROXY, abort: true })
+  .refine((text) => prefixLengthOf(text) > 0, 'this range would trust every address; list only the proxies');
+
+/** The settings of a network. The state has them as JSON. */
+export const NETWORK = z.strictObject({
+  proxies: z
+    .array(PROXY)
+    .max(MAX_PROXIES, `expected at most ${MAX_PROXIES} addresses or ranges`)
+    .default([])
+    .describe('Addresses and ranges of the proxies that may name this network in X-Metad-Network'),
+  maxLag: z
+    .number(EXPECTED_LAG)
+    .min(0, EXPECTED_LAG)
+    .max(MAX_LAG_SECONDS, EXPECTED_LAG)
+    .nullable()
+    .default(null)
+    .describe('Seconds that a node may be behind and still serve this network. null: no limit'),
+  session: z
+    .enum(SESSION_MODES)
+    .nullable()
+    .default(null)
+    .describe(
+      'Session mode of the clients that have none from /v1/sessions or their host. null: the default',
+    ),
+  neutron: z.boolean().default(false).describe("Whether OpenStack's metadata proxy may ask for its hosts"),
+});
+
+export type Network = Readonly<z.output<typeof NETWORK>>;
+
+const UNSET: Network = { proxies: [], maxLag: null, session: null, neutron: false };
+
+export function readNetwork(view: StateView, name: string): Network | undefined {
+  const row = view.registry().row('network', name);
+  return row && { ...UNSET, ...JSON.parse(row.value) };
+}
+
+/** Refuses to require session tokens from clients that can't send them. */
+export function findSessionProblem(
+  view: StateView,
+  clients: readonly string[],
+  mode: SessionMode | null | undefined,
+): Problem | null {
+  if (mode !== 'required') return null;
+  for (const [network, client] of new Map(clients.map((one) => [networkNameOf(one), one])))
+    if (readNetwork(view, network)?.neutron) return tokensDropped(network, client);
+  return null;
+}
+
+/** `holder` has the mode `required`, or would get it. */
+export function tokensDropped(network: string, holder: string, advice = ''): Problem {
+  return {
+    reason: 'conflict',
+    message: `${holder} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them${advice}`,
+  };
+}
+
+/** The records of all networks. Create it before the listeners of the feed that use it. */
+export class Networks {
+  readonly #feed: Feed;
+  /** These three follow the delivered changes. */
+  readonly #records = new Map<string, Network>();
+  readonly #neutron = new Set<string>();
+  readonly #proxies = new PrefixSet();
+  /** For the moments in which the state is ahead of the feed. */
+  readonly #ahead: RecordCache<Network | undefined>;
+
+  constructor(feed: Feed) {
+    this.#feed = feed;
+    this.#ahead = new RecordCache({
+      feed,
+      maxEntries: MAX_NETWORKS,
+      changedBy: ['network'],
+      load: readNetwork,
+    });
+    this.#loadAll();
+    feed.listen((changes) => {
+      for (const change of changes) {
+        if (change.type === 'reset') this.#loadAll();
+        else if (change.type === 'network') this.#load(change.hosts);
+      }
+    });
+  }
+
+  /** Never older than `feed.version`. This is in the path of every read. Inside a transaction, use `readNetwork`. */
+  get(name: string): Network | undefined {
+    const feed = this.#feed;
+    return feed.version === feed.deliveredVersion ? this.#records.get(name) : this.#ahead.get(name);
+  }
+
+  get size(): number {
+    return this.#records.size;
+  }
+
+  /** The names of the networks with `neutron`. */
+  get neutron(): ReadonlySet<string> {
+    return this.#neutron;
+  }
+
+  /** Whether any network lists this peer as a proxy. */
+  hasProxy(peerAddress: string): boolean {
+    return this.#proxies.covers(peerAddress);
+  }
+
+  #loadAll(): void {
+    const stored = this.#feed.read((view) =>
+      view.registry().names('network', { limit: Number.MAX_SAFE_INTEGER }),
+    );
+    this.#load(new Set([...this.#records.keys(), ...stored]));
+  }
+
+  #load(names: Iterable<string>): void {
+    this.#feed.read((view) => {
+      for (const name of names) this.#set(name, readNetwork(view, name));
+    });
+  }
+
+  #set(name: string, network: Network | undefined): void {
+    for (const proxy of this.#records.get(name)?.proxies ?? []) this.#proxies.delete(proxy);
+    for (const proxy of network?.proxies ?? []) this.#proxies.add(proxy);
+    if (network === undefined) this.#records.delete(name);
+    else this.#records.set(name, network);
+    if (network?.neutron) this.#neutron.add(name);
+    else this.#neutron.delete(name);
+  }
+}

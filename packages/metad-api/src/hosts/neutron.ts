@@ -1,0 +1,40 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { StateView } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Sender } from '../http/api-request.ts';
+import { addressOf } from '../http/client-name.ts';
+import { readAddress } from '../http/ip-address.ts';
+import { type Checked, ok, refuse } from '../http/problem.ts';
+import { readNetwork } from './networks.ts';
+
+// The metadata proxies of Neutron and OVN name the guest in headers that are meant for Nova.
+
+export const INSTANCE_HEADER = 'x-instance-id';
+
+/** Whether the instance id is signed with one of the secrets. */
+export function isSigned(request: Sender, secrets: readonly string[]): boolean {
+  const signature = request.header('x-instance-id-signature') ?? '';
+  if (!/^[0-9a-f]{64}$/.test(signature)) return false;
+  const [id, given] = [request.header(INSTANCE_HEADER) ?? '', Buffer.from(signature, 'hex')];
+  return secrets.some((secret) => timingSafeEqual(given, createHmac('sha256', secret).update(id).digest()));
+}
+
+/** The client of a signed request. The message of a problem is for the log, not for the guest. */
+export function findInstance(view: StateView, request: Sender): Checked<string> {
+  const registry = view.registry();
+  const id = request.header(INSTANCE_HEADER) ?? '';
+  const unknown = (why: string) =>
+    refuse({ reason: 'notFound', message: `the instance ${encodeURIComponent(id.slice(0, 128))} ${why}` });
+  const [name, second] = registry.hostsBy('instance', id, { limit: 2 });
+  const host = name === undefined ? undefined : registry.host(name);
+  if (host === undefined) return unknown('is not registered');
+  if (second !== undefined) return unknown('belongs to several hosts');
+  if (host.tenant !== '' && host.tenant !== request.header('x-tenant-id'))
+    return unknown('has another tenant');
+  const isServed = (client: string) => readNetwork(view, networkNameOf(client))?.neutron;
+  const address = readAddress(request.header('x-forwarded-for') ?? '');
+  const client =
+    host.addresses.find((one) => addressOf(one) === address && isServed(one)) ??
+    host.addresses.find(isServed);
+  return client === undefined ? unknown('has no address in a network with "neutron": true') : ok(client);
+}

@@ -1,0 +1,50 @@
+import type { Change, StateView, Version } from '@metad/kv-store';
+import { BoundedCache } from '../bounded-cache.ts';
+
+/** See `ChangeFeed`, whose folder depends on this one. */
+export interface Feed {
+  readonly version: Version;
+  readonly deliveredVersion: Version;
+  listen(listener: (changes: readonly Change[]) => void): void;
+  read<T>(look: (view: StateView, version: Version) => T): T;
+}
+
+interface CacheOptions<V> {
+  readonly feed: Feed;
+  readonly maxEntries: number;
+  /** The changes whose `hosts` are names in this cache. */
+  readonly changedBy: readonly Change['type'][];
+  readonly load: (view: StateView, name: string) => V;
+}
+
+/**
+ * Values from the state, by name. They are never older than `feed.version`, and a write drops only those that it names.
+ * Create it before the listeners of the feed that use it.
+ */
+export class RecordCache<V> {
+  readonly #options: CacheOptions<V>;
+  readonly #entries: BoundedCache<{ readonly value: V; readonly readAt: Version }>;
+
+  constructor(options: CacheOptions<V>) {
+    this.#options = options;
+    this.#entries = new BoundedCache({ maxWeight: options.maxEntries });
+    options.feed.listen((changes) => {
+      for (const change of changes) {
+        if (change.type === 'reset') this.#entries.clear();
+        else if (change.type !== 'data' && options.changedBy.includes(change.type))
+          for (const name of change.hosts) this.#entries.delete(name);
+      }
+    });
+  }
+
+  /** May open a read transaction, so it must not run inside one. */
+  get(name: string): V {
+    const { feed, load } = this.#options;
+    const cached = this.#entries.get(name);
+    if (cached !== undefined && feed.version <= Math.max(cached.readAt, feed.deliveredVersion))
+      return cached.value;
+    const entry = feed.read((view, readAt) => ({ value: load(view, name), readAt }));
+    this.#entries.set(name, entry);
+    return entry.value;
+  }
+}

@@ -1,0 +1,54 @@
+import { BoundedCache } from '../bounded-cache.ts';
+import { readPrefix } from './ip-address.ts';
+
+const parsed = new BoundedCache<string>({ maxWeight: 8192 });
+
+/** The family, then one character for each bit of the prefix. So a range is the start of each of its addresses. */
+function bitsOf(text: string): string {
+  const known = parsed.get(text);
+  if (known !== undefined) return known;
+  const [address, length = 0] = readPrefix(text.replace(/%.*$/s, '')) ?? [];
+  if (address === undefined) return '?';
+  const all = address.toByteArray().map((byte) => byte.toString(2).padStart(8, '0'));
+  const bits = (address.kind() === 'ipv4' ? '4' : '6') + all.join('').slice(0, length);
+  parsed.set(text, bits);
+  return bits;
+}
+
+export function prefixLengthOf(range: string): number {
+  return bitsOf(range).length - 1;
+}
+
+/** Whether one of a few valid addresses or ranges contains the address. */
+export function isAmong(address: string, ranges: readonly string[]): boolean {
+  return ranges.some((range) => bitsOf(address).startsWith(bitsOf(range)));
+}
+
+/** Valid addresses and ranges; each may be added several times. The cost of a look-up does not depend on their number. */
+export class PrefixSet {
+  readonly #counts = new Map<string, number>();
+  readonly #lengths = new Map<number, number>();
+
+  add(range: string): void {
+    count(this.#counts, bitsOf(range), 1);
+    count(this.#lengths, bitsOf(range).length, 1);
+  }
+
+  delete(range: string): void {
+    count(this.#counts, bitsOf(range), -1);
+    count(this.#lengths, bitsOf(range).length, -1);
+  }
+
+  covers(address: string): boolean {
+    if (this.#counts.size === 0) return false;
+    const bits = bitsOf(address);
+    for (const length of this.#lengths.keys()) if (this.#counts.has(bits.slice(0, length))) return true;
+    return false;
+  }
+}
+
+function count<K>(counts: Map<K, number>, key: K, change: number): void {
+  const total = (counts.get(key) ?? 0) + change;
+  if (total > 0) counts.set(key, total);
+  else counts.delete(key);
+}
