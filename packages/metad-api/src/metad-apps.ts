@@ -185,10 +185,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
 function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfiles {
   const profiles = new ClientProfiles(settings);
   feed.listen((changes) => {
-    for (const change of changes) {
-      if (change.type === 'reset') profiles.clear();
-      else if (change.type !== 'data') for (const host of change.hosts) profiles.forget(host, change.version);
-    }
+    for (const change of changes) profiles.follow(change);
   });
   return profiles;
 }

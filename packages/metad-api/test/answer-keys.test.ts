@@ -35,7 +35,7 @@ let profiles = 0;
 function profileOf(rules: readonly AccessRule[] | null, mapped: readonly Leaf[]): ClientProfile {
   profiles += 1;
   const read = readMapping('/ip', mapped);
-  const targets = read?.map(({ target }) => target) ?? null;
+  const targets = read?.flatMap((key) => key.targets) ?? null;
   const access = rules ? Access.ofRules(rules) : targets && Access.ofTargets(targets);
   return { id: profiles, access, mapping: read, hasRules: rules !== null };
 }

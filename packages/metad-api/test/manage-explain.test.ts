@@ -39,7 +39,7 @@ const asked = fc.oneof(
 /** Builds the profile of a client from its stored rules and mapping. */
 function profileOf(rules: readonly AccessRule[] | null, mapped: readonly Leaf[]): ClientProfile {
   const mapping = readMapping('/10.1.0.1', mapped);
-  const targets = mapping?.map(({ target }) => target) ?? null;
+  const targets = mapping?.flatMap((key) => key.targets) ?? null;
   const access = rules ? Access.ofRules(rules) : targets && Access.ofTargets(targets);
   return { id: 1, access, mapping, hasRules: rules !== null };
 }
@@ -56,7 +56,7 @@ test('the leaves explained as visible are exactly those of a read', () => {
       replica.state.read((view) => {
         const profile = profileOf(rules, mapped);
         const reader = new LeafReader(view, UNLIMITED);
-        const explaining = explain(reader, profile, { path: at, maxBranches: 100 });
+        const explaining = explain({ reader, searcher: reader }, profile, { path: at, maxBranches: 100 });
         const { branches, truncated } = finish(explaining);
         expect(truncated).toBe(false);
         const found = readWhole(view, profile, at);
@@ -113,6 +113,9 @@ describe('explain', () => {
       {
         version,
         ip: CLIENT,
+        host: null,
+        network: 'default',
+        range: null,
         path: '/self/node',
         rules: 2,
         mapping: 1,

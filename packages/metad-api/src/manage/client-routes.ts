@@ -1,8 +1,9 @@
 import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
-import { canonicalAddress } from '../http/ip-address.ts';
+import { canonicalClient } from '../http/client-name.ts';
 import { type Checked, NOT_FOUND, ok } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
@@ -11,19 +12,13 @@ import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, REST, response } from '../routes/schemas.ts';
 import type { Steps } from '../steps.ts';
+import { fileDocument, readBootFile } from '../view/boot-files.ts';
 import { type ClientProfile, profileAt } from '../view/client-profiles.ts';
+import { bootAt } from '../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { FAVICON } from '../view/mapping.ts';
 import { readMetadata } from '../view/metadata-read.ts';
-import {
-  ADDRESS,
-  answerDocument,
-  contentOf,
-  documentContent,
-  LIMIT,
-  type ManageParts,
-  READ_QUERY,
-} from './common.ts';
+import { answerDocument, contentOf, documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
 import { type Branch, explain, type LeafVerdict } from './explanation.ts';
 
 const LIMITS = { standard: 100, max: 1000 };
@@ -32,14 +27,33 @@ const MAX_LISTED_BYTES = 4 * 1024 * 1024;
 /** The client's answer when a path has more content than the metadata API sends. */
 const TOO_LARGE = record({ status: 413, document: null, truncated: false });
 
+const EXPECTED_ADDRESS = 'expected an IP address, or ADDRESS@NETWORK';
+const ADDRESS = z
+  .string(EXPECTED_ADDRESS)
+  .refine((text) => canonicalClient(text.trim()) !== null, EXPECTED_ADDRESS)
+  .describe('An IPv4 or IPv6 address, with @NETWORK outside the default network');
 const CLIENT = z.object({ ip: ADDRESS, ...READ_QUERY });
 
-const LEAF = z.looseObject({ path: z.string(), data: z.string(), visible: z.boolean() });
-const BRANCH = z.looseObject({ path: z.string(), data: z.string(), leaves: z.array(LEAF) });
+const LEAF = z.looseObject({
+  path: z.string(),
+  data: z.string(),
+  visible: z.boolean(),
+  shadowedBy: z.string().optional(),
+});
+const BRANCH = z.looseObject({
+  path: z.string(),
+  data: z.string(),
+  layer: z.int().optional(),
+  leaves: z.array(LEAF),
+});
 const EXPLANATION = z
   .object({
     version: z.int(),
     ip: z.string(),
+    host: z.string().nullable(),
+    network: z.string(),
+    range: z.string().nullable(),
+    bootFiles: z.array(z.string()).optional(),
     path: z.string(),
     rules: z.int().nullable(),
     mapping: z.int().nullable(),
@@ -121,7 +135,7 @@ function previewRoute(
 }
 
 function clientOf({ ip }: z.output<typeof CLIENT>): string {
-  const host = canonicalAddress(ip.trim());
+  const host = canonicalClient(ip.trim());
   assert(host !== null, 'the schema has checked the address');
   return host;
 }
@@ -137,15 +151,21 @@ function* report(
   { host, path, limit }: Question,
 ): Steps<Checked<Document>> {
   const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
-  const { branches, truncated } = yield* explain(listed, profile, { path, maxBranches: limit });
-  const reader = new LeafReader(view, METADATA_LIMITS);
-  const found = yield* readMetadata(reader, profile, path);
-  const answer = reader.isOver ? TOO_LARGE : previewDocument(found, limit);
+  const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
+  const { branches, truncated } = yield* explain(readers, profile, { path, maxBranches: limit });
+  const answer = yield* preview(view, profile, { host, path, limit });
+  const { range = null } = profile;
+  const rules = range === null ? view.rules(host) : view.registry().range(range)?.rules;
+  const boot = bootAt(profile, path);
   const document = record({
     version: view.version(),
     ip: host,
+    host: view.registry().binding(host)?.host ?? null,
+    network: networkNameOf(host),
+    range,
+    ...(boot && { bootFiles: boot.files.map(({ name }) => name) }),
     path,
-    rules: view.rules(host)?.length ?? null,
+    rules: rules?.length ?? null,
     mapping: profile.mapping?.length ?? null,
     branches: branches.map((branch) => branchDocument(branch, profile)),
     truncated,
@@ -154,12 +174,24 @@ function* report(
   return ok(document);
 }
 
+function* preview(view: StateView, profile: ClientProfile, { path, limit }: Question): Steps<Document> {
+  const boot = bootAt(profile, path);
+  if (boot !== null) {
+    const bytes = readBootFile(view.registry(), boot, path);
+    return record({ status: bytes ? 200 : 404, document: bytes && fileDocument(bytes), truncated: false });
+  }
+  const reader = new LeafReader(view, METADATA_LIMITS);
+  const found = yield* readMetadata(reader, profile, path);
+  return reader.isOver ? TOO_LARGE : previewDocument(found, limit);
+}
+
 function branchDocument({ path, data, mapped, leaves }: Branch, profile: ClientProfile): Document {
   const mapping = mapped === null ? {} : { key: mapped.key, target: mapped.target };
   return record({
     path,
     data,
     ...mapping,
+    ...(mapped !== null && mapped.targets.length > 1 ? { layer: mapped.layer } : {}),
     leaves: leaves.map((leaf) => verdictDocument(leaf, profile)),
   });
 }
@@ -169,7 +201,11 @@ function verdictDocument(leaf: LeafVerdict, profile: ClientProfile): Document {
   return record({ path, data, visible, ...reason(leaf, profile) });
 }
 
-function reason({ ruling, isBehindSelf }: LeafVerdict, profile: ClientProfile): Record<string, Document> {
+function reason(
+  { ruling, isBehindSelf, shadowedBy }: LeafVerdict,
+  profile: ClientProfile,
+): Record<string, Document> {
+  if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer shadows it' };
   if (isBehindSelf) return { reason: "this client's mapping replaces /self" };
   if (ruling === null) {
     const { access, hasRules } = profile;
@@ -178,7 +214,17 @@ function reason({ ruling, isBehindSelf }: LeafVerdict, profile: ClientProfile): 
   }
   const { path, allows, index } = ruling;
   if (profile.hasRules) return { rule: record({ path, mode: allows ? 1 : 0, index }) };
-  return { target: record({ key: profile.mapping?.[index]?.key ?? '', path }) };
+  return { target: record({ key: keyOfTarget(profile, index), path }) };
+}
+
+/** `index` counts the targets of all keys. */
+function keyOfTarget({ mapping }: ClientProfile, index: number): string {
+  let count = 0;
+  for (const { key, targets } of mapping ?? []) {
+    count += targets.length;
+    if (index < count) return key;
+  }
+  return '';
 }
 
 /** The client's answer, from the same read as on the metadata port. A long tree is truncated. */

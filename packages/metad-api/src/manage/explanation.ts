@@ -2,8 +2,10 @@ import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import type { Steps } from '../steps.ts';
 import type { Ruling } from '../view/access.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
+import { bootAt } from '../view/cloud-init.ts';
+import { Layers } from '../view/layers.ts';
 import type { LeafReader } from '../view/leaf-reader.ts';
-import { findMapped, type MappedKey, SELF } from '../view/mapping.ts';
+import { belowSelf, type MappedKey, relativeTo, SELF } from '../view/mapping.ts';
 
 /** Explains the content that a client sees at a path of the metadata API. */
 export interface Explanation {
@@ -20,8 +22,15 @@ export interface Branch {
   /** The path in the data tree. */
   readonly data: string;
   /** The mapping key that leads to the branch. Null when the client reads it directly. */
-  readonly mapped: MappedKey | null;
+  readonly mapped: MappedTarget | null;
   readonly leaves: readonly LeafVerdict[];
+}
+
+/** One target of a key. Each layer is a branch of its own. */
+interface MappedTarget extends MappedKey {
+  readonly target: string;
+  /** Its index in `targets`. */
+  readonly layer: number;
 }
 
 export interface LeafVerdict {
@@ -32,16 +41,18 @@ export interface LeafVerdict {
   readonly ruling: Ruling | null;
   /** Whether the leaf is hidden because the client's own `/self` replaces that branch. */
   readonly isBehindSelf: boolean;
+  /** The later layer that wins over this readable leaf. */
+  readonly shadowedBy?: string;
 }
 
 type BranchPaths = Omit<Branch, 'leaves'>;
 
 /**
  * Lists the leaves at a canonical path of the metadata API, visible or not, and the rule that decides about each. Stops at
- * the limits of the reader.
+ * the limits of `reader`. `searcher` looks into the other layers, also after that.
  */
 export function* explain(
-  reader: LeafReader,
+  { reader, searcher }: { readonly reader: LeafReader; readonly searcher: LeafReader },
   profile: ClientProfile,
   at: { readonly path: string; readonly maxBranches: number },
 ): Steps<Explanation> {
@@ -49,45 +60,56 @@ export function* explain(
   for (const branch of branchesAt(profile, at.path)) {
     if (reader.isOver || branches.length >= at.maxBranches) return { branches, truncated: true };
     const leaves = yield* reader.read({ tree: 'data', path: branch.data, as: null, takes: null });
-    branches.push({ ...branch, leaves: leaves.map(([data]) => verdictOf(data, branch, profile)) });
+    const verdicts = leaves.map(([data]) => verdictOf(data, branch, profile));
+    const { mapped } = branch;
+    const isLast = mapped === null || mapped.layer === mapped.targets.length - 1;
+    const judged = isLast
+      ? verdicts
+      : yield* withShadows(verdicts, mapped, new Layers(searcher, profile.access, mapped.targets));
+    branches.push({ ...branch, leaves: judged });
   }
   return { branches, truncated: reader.isOver };
 }
 
+function* withShadows(
+  verdicts: readonly LeafVerdict[],
+  { target, targets, layer }: MappedTarget,
+  layers: Layers,
+): Steps<LeafVerdict[]> {
+  const judged: LeafVerdict[] = [];
+  for (const verdict of verdicts) {
+    const overlays = verdict.visible ? yield* layers.overlaysTo(relativeTo(verdict.data, target)) : [];
+    const shadow = overlays.find(({ first }) => first > layer);
+    const shadowedBy = shadow && targets[shadow.winner];
+    judged.push(shadowedBy === undefined ? verdict : { ...verdict, visible: false, shadowedBy });
+  }
+  return judged;
+}
+
 /** The branches of the data tree that a path shows, in the order of a normal read. */
 function branchesAt(profile: ClientProfile, path: string): BranchPaths[] {
+  if (bootAt(profile, path) !== null) return [];
   if (isAtOrBelow(path, SELF)) return mappedBranches(profile, path);
   const branch = { path, data: path, mapped: null };
   return path === ROOT ? [branch, ...mappedBranches(profile, SELF)] : [branch];
 }
 
 function mappedBranches({ mapping }: ClientProfile, path: string): BranchPaths[] {
-  const below = path === SELF ? ROOT : path.slice(SELF.length);
-  const found = findMapped(mapping, below);
-  switch (found.type) {
-    case 'unmapped':
-      return [];
-    case 'key': {
-      const mapped = mapping?.find(({ key }) => isAtOrBelow(below, key)) ?? null;
-      return [{ path, data: found.path, mapped }];
-    }
-    case 'group':
-      return found.keys.map(({ key, target }) => ({
-        path: joinPath(path, key),
-        data: target,
-        mapped: { key: joinPath(below, key), target },
-      }));
-  }
+  const below = belowSelf(path);
+  return (mapping ?? []).flatMap(({ key, targets }) => {
+    if (!isAtOrBelow(below, key) && !isAtOrBelow(key, below)) return [];
+    const rest = isAtOrBelow(below, key) ? relativeTo(below, key) : ROOT;
+    return targets.map((target, layer) => ({
+      path: joinPath(SELF + key, rest),
+      data: joinPath(target, rest),
+      mapped: { key, targets, target, layer },
+    }));
+  });
 }
 
 function verdictOf(data: string, branch: BranchPaths, { access, mapping }: ClientProfile): LeafVerdict {
   const ruling = access?.ruling(data) ?? null;
   const isBehindSelf = branch.path === ROOT && mapping !== null && isAtOrBelow(data, SELF);
-  const path = joinPath(branch.path, data === branch.data ? ROOT : below(data, branch.data));
+  const path = joinPath(branch.path, relativeTo(data, branch.data));
   return { path, data, visible: !isBehindSelf && (ruling?.allows ?? false), ruling, isBehindSelf };
-}
-
-/** Returns the path relative to `ancestor`. */
-function below(path: string, ancestor: string): string {
-  return ancestor === ROOT ? path : path.slice(ancestor.length);
 }

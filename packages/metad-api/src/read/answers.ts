@@ -1,18 +1,21 @@
+import { isUtf8 } from 'node:buffer';
 import type { StateView, Version } from '@metad/kv-store';
 import { BoundedCache } from '../bounded-cache.ts';
-import { type Answer, prepared } from '../http/answer.ts';
+import { type Answer, answerOf, prepared } from '../http/answer.ts';
 import type { Asker } from '../http/api-request.ts';
-import { CACHE_HEADERS } from '../http/headers.ts';
-import type { Form } from '../http/negotiate.ts';
+import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
+import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
-import { nameOf } from '../render/render.ts';
+import { nameOf, renderDocument } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
+import { fileDocument, readBootFile } from '../view/boot-files.ts';
 import { type ClientProfile, type ClientProfiles, NO_PROFILE, profileAt } from '../view/client-profiles.ts';
+import { bootAt } from '../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { readMetadata } from '../view/metadata-read.ts';
 import { sharedPath } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { TreeAnswers, TreeQuestion } from './tree-answers.ts';
+import type { Reading, TreeAnswers, TreeQuestion } from './tree-answers.ts';
 
 /** A read of the metadata API. */
 export interface Question {
@@ -97,6 +100,8 @@ export class Answers {
       // The first lookup may have failed because the profile was unknown. Another client may share the answer.
       known: this.#cache.get(version, key),
       *read() {
+        const boot = bootAt(profile, path);
+        if (boot !== null) return fileReading(readBootFile(view.registry(), boot, path), question, version);
         const reader = new LeafReader(view, METADATA_LIMITS);
         const found = yield* readMetadata(reader, profile, path);
         if (reader.isOver) return refuse(TOO_LARGE);
@@ -109,6 +114,20 @@ export class Answers {
       },
     };
   }
+}
+
+/** A boot file is sent as it is, whatever format the client accepts. */
+function fileReading(bytes: Buffer | null, { form, isEvent }: Question, version: Version): Reading {
+  if (bytes === null) return refuse(MISSING);
+  const parts = { form, version, headers: tagHeaders(version, form.format) };
+  if (isEvent)
+    return { type: 'made', answer: answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) }) };
+  const isText = isUtf8(bytes);
+  const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';
+  return {
+    type: 'made',
+    answer: { ...answerOf({ ...parts, body: isText ? bytes.toString() : [bytes] }), contentType },
+  };
 }
 
 /** The last answer from a shared path. When thousands wait for one path, each of them repeats the read before it. */
@@ -136,15 +155,16 @@ class LastAnswer {
   }
 }
 
-type Asked = Pick<Question, 'path' | 'form'>;
+type Asked = Pick<Question, 'path' | 'form' | 'isEvent'>;
 
 /** Two reads with equal keys have the same answer at the same version. */
 export function answerKey(profile: ClientProfile, asked: Asked): string {
   return keyOf(profile, sharedPath(profile, asked.path), asked);
 }
 
-function keyOf(profile: ClientProfile, shared: string | null, { path, form }: Asked): string {
-  return shared === null ? `${profile.id}${nameOf(form)}${path}` : nameOf(form) + shared;
+function keyOf(profile: ClientProfile, shared: string | null, { path, form, isEvent }: Asked): string {
+  if (shared !== null) return nameOf(form) + shared;
+  return `${profile.id}${isEvent && bootAt(profile, path) !== null ? 'event' : nameOf(form)}${path}`;
 }
 
 /** Estimated memory of a cached answer besides its key and its body. */

@@ -1,17 +1,35 @@
-import { type AccessRule, type StateView, type Version, version } from '@metad/kv-store';
+import { type AccessRule, type Change, type StateView, type Version, version } from '@metad/kv-store';
+import { type Grant, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
 import { type Mapping, readMapping } from './mapping.ts';
+import { findRange, type StoredRange } from './ranges.ts';
 
-/** Everything that decides what a client sees. Immutable. Clients with equal rules and mapping share one profile. */
+/** Everything that decides what a client sees. Immutable. Clients with equal rules and mapping and no boot files share one. */
 export interface ClientProfile {
   /** Different for different profiles. */
   readonly id: number;
-  /** Null for a client without rules and mapping, which sees nothing. */
+  /** Null for a client without rules and mapping, which sees no data. */
   readonly access: Access | null;
   readonly mapping: Mapping | null;
   /** False: the client has no rules, so it may read the targets of its mapping. */
   readonly hasRules: boolean;
+  /** The range that gave the rules and the mapping. */
+  readonly range?: string;
+  /** Set if the client's host has boot files. */
+  readonly boot?: Boot;
+}
+
+/** Identifies the documents for cloud-init of one host. */
+export interface Boot {
+  readonly host: string;
+  readonly instanceId: string;
+  readonly files: ReturnType<RegistryView['files']>;
+}
+
+/** Whether the client has neither rules nor a mapping of its own, so that a range may apply. */
+export function followsRanges({ access, range }: ClientProfile): boolean {
+  return access === null || range !== undefined;
 }
 
 /** The profile of a client that can't be identified, or that has no rules and no mapping. */
@@ -20,6 +38,14 @@ export const NO_PROFILE: ClientProfile = { id: 0, access: null, mapping: null, h
 interface CachedProfile {
   readonly profile: ClientProfile;
   readonly readAt: Version;
+  /** Null for a client to which no range can apply. */
+  readonly ranges: RangePeriod | null;
+}
+
+/** The time between two changes of a network. Ending it invalidates all profiles that were read in it, at once. */
+interface RangePeriod {
+  /** Its last version; infinite while it lasts. */
+  until: number;
 }
 
 /** The version of the state for which a profile is needed, and the newest version up to which all changes are known. */
@@ -28,11 +54,14 @@ interface At {
   readonly changesKnownTo: Version;
 }
 
+/** A request may name any network. Beyond this number, the cache starts again. */
+const MAX_NETWORKS = 100_000;
+
 /**
  * A cache of compiled profiles.
  *
  * A cached profile is valid for the version at which it was read, and for later versions up to `changesKnownTo`: the owner
- * calls `forget` for every change of a client's rules or mapping.
+ * calls `follow` for every change.
  */
 export class ClientProfiles {
   readonly #byHost: BoundedCache<CachedProfile>;
@@ -41,6 +70,8 @@ export class ClientProfiles {
   /** Equal rule lists are one `Access`, even for clients with different mappings. `scopeKey` relies on this. */
   readonly #byRules: BoundedCache<Access>;
   readonly #history: ProfileHistory;
+  /** The current period of each network. */
+  readonly #periods = new Map<string, RangePeriod>();
   #lastId = NO_PROFILE.id;
 
   constructor(options: { readonly maxCachedClients: number }) {
@@ -54,7 +85,7 @@ export class ClientProfiles {
   known(host: string, at: At): ClientProfile | null {
     const cached = this.#byHost.get(host);
     if (cached === undefined) return null;
-    return at.version <= Math.max(cached.readAt, at.changesKnownTo) ? cached.profile : null;
+    return at.version <= validTo(cached, at.changesKnownTo) ? cached.profile : null;
   }
 
   /** The profile at an earlier version; null when it is unknown. */
@@ -68,13 +99,39 @@ export class ClientProfiles {
     const rules = view.rules(host);
     const hostPath = `/${host}`;
     const mapping = readMapping(hostPath, view.leaves('mapping', hostPath));
-    const profile = this.#shared(rules, mapping);
-    this.#byHost.set(host, { profile, readAt: at.version });
+    const registry = view.registry();
+    const owner = registry.binding(host)?.host;
+    const isUnregistered = rules === undefined && mapping === null && owner === undefined;
+    const profile = isUnregistered
+      ? this.#ofRange(findRange(registry, host))
+      : this.#shared(rules ?? null, mapping, owner === undefined ? null : bootOf(registry, owner));
+    const ranges = isUnregistered ? this.#periodOf(networkNameOf(host)) : null;
+    this.#byHost.set(host, { profile, readAt: at.version, ranges });
     return profile;
   }
 
-  /** Must be called for each delivered change of the rules or the mapping of `host`. */
-  forget(host: string, changed: Version): void {
+  /** Must be called for each delivered change. */
+  follow(change: Change): void {
+    if (change.type === 'reset') this.#clear();
+    else if (change.type === 'network')
+      for (const name of change.hosts) this.#endPeriod(name, change.version);
+    else if (change.type !== 'data') for (const host of change.hosts) this.#forget(host, change.version);
+  }
+
+  #periodOf(network: string): RangePeriod {
+    if (this.#periods.size > MAX_NETWORKS) this.#clear();
+    const period = this.#periods.get(network) ?? { until: Number.POSITIVE_INFINITY };
+    this.#periods.set(network, period);
+    return period;
+  }
+
+  #endPeriod(network: string, changed: Version): void {
+    const period = this.#periods.get(network);
+    if (period !== undefined) period.until = changed - 1;
+    this.#periods.delete(network);
+  }
+
+  #forget(host: string, changed: Version): void {
     const cached = this.#byHost.get(host);
     // A profile that was read at this version or later already includes the change.
     if (cached === undefined || cached.readAt >= changed) return;
@@ -82,7 +139,8 @@ export class ClientProfiles {
     this.#byHost.delete(host);
   }
 
-  clear(): void {
+  #clear(): void {
+    this.#periods.clear();
     this.#byHost.clear();
     this.#history.clear();
   }
@@ -92,21 +150,35 @@ export class ClientProfiles {
     const cached = this.#byHost.get(host);
     if (cached === undefined) return;
     const { profile, readAt: from } = cached;
-    this.#history.add(host, { profile, from, until: version(Math.max(from, until)) });
+    this.#history.add(host, { profile, from, until: version(validTo(cached, until)) });
   }
 
-  #shared(rules: readonly AccessRule[] | undefined, mapping: Mapping | null): ClientProfile {
-    if (rules === undefined && mapping === null) return NO_PROFILE;
-    const content = JSON.stringify([rules ?? null, mapping]);
+  #shared(rules: Grant['rules'], mapping: Mapping | null, boot: Boot | null): ClientProfile {
+    if (rules === null && mapping === null && boot === null) return NO_PROFILE;
+    const content = JSON.stringify([rules, mapping, boot]);
+    return this.#byContent.get(content) ?? this.#create(content, rules, { mapping, ...(boot && { boot }) });
+  }
+
+  #ofRange(range: StoredRange | null): ClientProfile {
+    if (range === null) return NO_PROFILE;
+    const content = range.name + range.grant;
     const shared = this.#byContent.get(content);
     if (shared !== undefined) return shared;
+    const { rules, mapping }: Grant = JSON.parse(range.grant);
+    return this.#create(content, rules, { mapping: readMapping('', mapping), range: range.name });
+  }
+
+  #create(
+    content: string,
+    rules: Grant['rules'],
+    parts: Pick<ClientProfile, 'mapping' | 'range' | 'boot'>,
+  ): ClientProfile {
+    const { mapping } = parts;
+    const access = rules
+      ? this.#accessOf(rules)
+      : mapping && Access.ofTargets(mapping.flatMap(({ targets }) => targets));
     this.#lastId += 1;
-    const profile: ClientProfile = {
-      id: this.#lastId,
-      access: rules ? this.#accessOf(rules) : Access.ofTargets((mapping ?? []).map(({ target }) => target)),
-      mapping,
-      hasRules: rules !== undefined,
-    };
+    const profile: ClientProfile = { id: this.#lastId, access, ...parts, hasRules: rules !== null };
     this.#byContent.set(content, profile);
     return profile;
   }
@@ -117,6 +189,17 @@ export class ClientProfiles {
     this.#byRules.set(content, access);
     return access;
   }
+}
+
+/** The last version for which a profile is certainly valid, if its client has not changed up to `unchangedTo`. */
+function validTo({ readAt, ranges }: CachedProfile, unchangedTo: Version): number {
+  return Math.max(readAt, ranges === null ? unchangedTo : Math.min(unchangedTo, ranges.until));
+}
+
+function bootOf(registry: RegistryView, host: string): Boot | null {
+  const files = registry.files(host);
+  const record = files.length === 0 ? undefined : registry.host(host);
+  return record === undefined ? null : { host, instanceId: record.instanceId, files };
 }
 
 /** The profile of `host` at the version of the view, from the cache if possible. */

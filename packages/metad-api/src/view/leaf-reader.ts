@@ -11,6 +11,8 @@ export interface ReadLimits {
 /** The limits of an answer of the metadata API. */
 export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 1024 * 1024 };
 
+export type LeafPages = Pick<StateView, 'leavesPage'>;
+
 /** Which leaves to read, and their names in the answer. */
 interface Source {
   readonly tree: TreeName;
@@ -21,6 +23,8 @@ interface Source {
   readonly takes: ((path: string) => boolean) | null;
   /** Given a leaf that is not taken, returns a branch around it with no leaf to take. The reader skips this branch. */
   readonly closedBranch?: (path: string) => string | null;
+  /** Makes the read a search, which returns no leaves. It ends at the first selected leaf for which this is true. */
+  readonly until?: ((path: string) => boolean) | undefined;
   /** Reading starts after this path; null or undefined for the first leaf. */
   readonly after?: string | null;
 }
@@ -34,7 +38,7 @@ const LAST_CHARACTER = '\u{10ffff}';
 
 /** Reads the leaves of one answer from one view, in steps. The limits apply to all `read` calls together. */
 export class LeafReader {
-  readonly #view: StateView;
+  readonly #view: LeafPages;
   readonly #limits: ReadLimits;
   readonly #without: ReadonlySet<string> | null;
   readonly #meter = new StepMeter();
@@ -43,7 +47,7 @@ export class LeafReader {
   #isOver = false;
 
   /** Leaves in `without` are ignored, as if they did not exist. */
-  constructor(view: StateView, limits: ReadLimits, without: ReadonlySet<string> | null = null) {
+  constructor(view: LeafPages, limits: ReadLimits, without: ReadonlySet<string> | null = null) {
     this.#view = view;
     this.#limits = limits;
     this.#without = without;
@@ -60,22 +64,27 @@ export class LeafReader {
   }
 
   /** Returns the selected leaves at or below a path, sorted by path. */
-  *read({ tree, path, as, takes, closedBranch, after: first = null }: Source): Steps<Leaf[]> {
+  *read({ tree, path, as, takes, closedBranch, until, after: first = null }: Source): Steps<Leaf[]> {
     const taken: Leaf[] = [];
     const start = path === ROOT ? 0 : path.length;
     let after = first;
-    let limit = FIRST_PAGE_LEAVES;
+    let limit = until === undefined ? FIRST_PAGE_LEAVES : 1;
+    let isFound = false;
     while (!this.#isOver) {
       const page: Leaf[] = this.#view.leavesPage(tree, path, { after, limit });
       let characters = 0;
       for (const [leaf, value] of page) {
         characters += value.length;
         if ((takes !== null && !takes(leaf)) || this.#without?.has(leaf)) continue;
+        if (until !== undefined) {
+          isFound ||= until(leaf);
+          continue;
+        }
         if (!this.#makeRoom(value)) break;
         taken.push([as === null ? leaf : as + leaf.slice(start), value]);
       }
       if (this.#meter.isFullWith(LOOK_LEAVES + page.length, characters)) yield;
-      if (page.length < limit) return taken;
+      if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
       const closed = takes === null || takes(last) ? null : closedBranch?.(last);
       // Continue after everything below `closed`. If `closed` is a leaf, nothing is below it, but `a-b` still follows `a`.

@@ -1,4 +1,5 @@
-import { canonicalPath, isAtOrBelow, type Leaf, ROOT } from '@metad/kv-store';
+import { canonicalPath, isAtOrBelow, joinPath, type Leaf, ROOT } from '@metad/kv-store';
+import { targetsOf } from '@metad/kv-store/internal';
 
 /** Each client finds its own mapping at this path. The targets are shown in place of the keys. */
 export const SELF = '/self';
@@ -10,8 +11,8 @@ export const FAVICON = '/favicon.ico';
 export interface MappedKey {
   /** Relative to `/self`: `/node`, or `/peers/first` for a key in a group. */
   readonly key: string;
-  /** A canonical path of the data tree. */
-  readonly target: string;
+  /** Canonical paths of the data tree. Several are layers, and later ones win. */
+  readonly targets: readonly string[];
 }
 
 /** The mapping of one client. It has at least one key. */
@@ -20,16 +21,24 @@ export type Mapping = readonly MappedKey[];
 /** Reads a mapping from the leaves of its host; null when there are none. */
 export function readMapping(hostPath: string, leaves: readonly Leaf[]): Mapping | null {
   const keys: MappedKey[] = [];
-  for (const [path, target] of leaves) {
+  for (const [path, value] of leaves) {
     // Writes are checked, so the host itself is never a leaf. If it were, its value would belong to no key.
-    if (path !== hostPath) keys.push({ key: path.slice(hostPath.length), target: canonicalPath(target) });
+    if (path !== hostPath)
+      keys.push({ key: path.slice(hostPath.length), targets: targetsOf(value).map(canonicalPath) });
   }
   return keys.length > 0 ? keys : null;
 }
 
+/** The part of a key's targets that a read shows. */
+export interface MappedSource {
+  readonly targets: readonly string[];
+  /** Relative to each target. The root if there is only one, which then is the full path. */
+  readonly below: string;
+}
+
 /** What a path below `/self` refers to. A group holds several keys; the whole mapping is a group, too. */
 type MappedPath =
-  | { readonly type: 'key'; readonly path: string }
+  | ({ readonly type: 'key' } & MappedSource)
   | { readonly type: 'group'; readonly keys: readonly MappedKey[] }
   | { readonly type: 'unmapped' };
 
@@ -37,10 +46,14 @@ type MappedPath =
 export function findMapped(mapping: Mapping | null, below: string): MappedPath {
   if (mapping === null) return { type: 'unmapped' };
   const keys: MappedKey[] = [];
-  for (const { key, target } of mapping) {
-    if (isAtOrBelow(below, key)) return { type: 'key', path: append(target, below.slice(key.length)) };
+  for (const { key, targets } of mapping) {
+    if (isAtOrBelow(below, key)) {
+      const rest = relativeTo(below, key);
+      if (targets.length > 1) return { type: 'key', targets, below: rest };
+      return { type: 'key', targets: targets.map((target) => joinPath(target, rest)), below: ROOT };
+    }
     if (isAtOrBelow(key, below)) {
-      keys.push({ key: below === ROOT ? key : key.slice(below.length), target });
+      keys.push({ key: below === ROOT ? key : key.slice(below.length), targets });
     }
   }
   return keys.length > 0 ? { type: 'group', keys } : { type: 'unmapped' };
@@ -51,7 +64,7 @@ export function belowSelf(path: string): string {
   return path === SELF ? ROOT : path.slice(SELF.length);
 }
 
-function append(target: string, rest: string): string {
-  if (rest === '') return target;
-  return target === ROOT ? rest : target + rest;
+/** The canonical path that leads from `ancestor` to `path`. */
+export function relativeTo(path: string, ancestor: string): string {
+  return ancestor === ROOT ? path : path.slice(ancestor.length) || ROOT;
 }

@@ -5,10 +5,12 @@ import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
 import type { ClientProfile } from './client-profiles.ts';
 import { findSourceFile, INSTANCE_ID, seedPath } from './cloud-init.ts';
+import { Layers } from './layers.ts';
 import type { LeafReader } from './leaf-reader.ts';
-import { belowSelf, findMapped, type MappedKey, SELF } from './mapping.ts';
+import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from './mapping.ts';
+import { concatenated, type DataSource, readableLeaves } from './readable-leaves.ts';
 
-/** Reads what a client sees at a canonical path of the metadata API. */
+/** Reads what a client sees at a canonical path of the metadata API. Boot files are not data: see `bootAt`. */
 export function readMetadata(reader: LeafReader, profile: ClientProfile, path: string): Steps<Found> {
   if (path === ROOT) return readRoot(reader, profile);
   const seed = seedPath(profile, path);
@@ -76,7 +78,7 @@ function* readSelf(
     case 'unmapped':
       return MISSING;
     case 'key':
-      return yield* readData(reader, profile.access, { path: mapped.path, as });
+      return foundIn(yield* readMapped(reader, profile.access, mapped, as), as);
     case 'group':
       return yield* readGroup(reader, profile, { keys: mapped.keys, as });
   }
@@ -88,11 +90,11 @@ function* readGroup(
   { access }: ClientProfile,
   { keys, as }: { readonly keys: readonly MappedKey[]; readonly as: string },
 ): Steps<Found> {
-  const parts: Leaf[][] = [];
+  const parts: (readonly Leaf[])[] = [];
   const groups = new Set<string>();
   const filled = new Set<string>();
-  for (const { key, target } of keys) {
-    const part = yield* readableLeaves(reader, access, { path: target, as: as + key });
+  for (const { key, targets } of keys) {
+    const part = yield* readMapped(reader, access, { targets, below: ROOT }, as + key);
     parts.push(part);
     for (const group of groupsAbove(key)) (part.length > 0 ? filled : groups).add(group);
   }
@@ -100,50 +102,22 @@ function* readGroup(
   return { type: 'tree', leaves: concatenated(parts), emptyTrees: empty.map((group) => as + group) };
 }
 
-function* groupsAbove(key: string): Generator<string> {
-  for (let group = parentOf(key); group !== null && group !== ROOT; group = parentOf(group)) yield group;
+function readMapped(
+  reader: LeafReader,
+  access: Access | null,
+  { targets, below }: MappedSource,
+  as: string,
+): Steps<readonly Leaf[]> {
+  const [path] = targets;
+  if (path !== undefined && targets.length === 1) return readableLeaves(reader, access, { path, as });
+  return new Layers(reader, access, targets).read(below, as);
 }
 
-/** A branch of the data tree. */
-interface DataSource {
-  readonly path: string;
-  /** Replaces `path` at the start of each leaf path in the answer. */
-  readonly as: string;
-  /** Everything at or below this path is left out. */
-  readonly except?: string;
+function* groupsAbove(key: string): Generator<string> {
+  for (let group = parentOf(key); group !== null && group !== ROOT; group = parentOf(group)) yield group;
 }
 
 /** Reads the data tree, where `/self` is an ordinary name. */
 function* readData(reader: LeafReader, access: Access | null, source: DataSource): Steps<Found> {
   return foundIn(yield* readableLeaves(reader, access, source), source.as);
-}
-
-/** Returns the readable leaves, sorted by path. Reads only branches where something can be readable. */
-function* readableLeaves(
-  reader: LeafReader,
-  access: Access | null,
-  { path, as, except }: DataSource,
-): Steps<Leaf[]> {
-  if (access === null) return [];
-  const parts: Leaf[][] = [];
-  for (const searched of access.searchPaths(path)) {
-    const isOpen = access.allowsAllBelow(searched) === true;
-    const takes =
-      isOpen && except === undefined
-        ? null
-        : (leaf: string) =>
-            (isOpen || access.allows(leaf)) && (except === undefined || !isAtOrBelow(leaf, except));
-    const closedBranch = (leaf: string): string | null =>
-      except !== undefined && isAtOrBelow(leaf, except) ? except : access.closedBranch(leaf);
-    const below = searched === path ? '' : searched.slice(path === ROOT ? 0 : path.length);
-    parts.push(yield* reader.read({ tree: 'data', path: searched, as: as + below, takes, closedBranch }));
-  }
-  return concatenated(parts);
-}
-
-/** Merges sorted lists. Each has a branch of its own, so no leaf of one list sorts between two leaves of another. */
-function concatenated(parts: readonly Leaf[][]): Leaf[] {
-  if (parts.length < 2) return parts[0] ?? [];
-  const filled = parts.filter((part) => part.length > 0);
-  return filled.sort(([a], [b]) => compareUtf8(a?.[0] ?? '', b?.[0] ?? '')).flat();
 }

@@ -1,64 +1,84 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
-import type { ClientProfile } from './client-profiles.ts';
-import { isSourcePath, seedPath } from './cloud-init.ts';
-import { belowSelf, findMapped, SELF } from './mapping.ts';
+import { type ClientProfile, followsRanges } from './client-profiles.ts';
+import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
+import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
 
 /** Decides which data changes can change what one client sees at one path. */
 export interface QueryScope {
   /** Only changes at or below these paths matter. */
   readonly interests: readonly string[];
-  /** Whether the answer can show the leaf at `path`, if it exists. */
+  /** The parts of the answer that are merged from layers. */
+  readonly layered: readonly MappedSource[];
+  /** Whether the answer shows the leaf at `path` outside those parts, if it exists. */
   shows(path: string): boolean;
+  /** Whether the leaf is in a layer. Then the other data decide whether its change shows. */
+  merges(path: string): boolean;
 }
 
-const NOTHING: QueryScope = { interests: [], shows: () => false };
+const NOTHING: QueryScope = { interests: [], layered: [], shows: () => false, merges: () => false };
 
 /** `path` is the canonical path that the client requests. */
 export function scopeOf(profile: ClientProfile, path: string): QueryScope {
   const { access } = profile;
-  if (access === null) return NOTHING;
-  const sources = dataPathsOf(profile, path);
-  const interests = [...new Set(sources.flatMap((source) => access.searchPaths(source)))];
+  if (access === null || bootAt(profile, path) !== null) return NOTHING;
   // With a mapping, the root shows the resolved mapping at `/self` instead of data with that name.
-  const targets =
-    path === ROOT && profile.mapping !== null ? profile.mapping.map(({ target }) => target) : null;
+  const isMappedRoot = path === ROOT && profile.mapping !== null;
+  const sources = sourcesOf(profile, isMappedRoot ? SELF : path);
+  const layered = sources.filter(({ targets }) => targets.length > 1);
+  const plain = sources.flatMap(({ targets }) => (targets.length > 1 ? [] : targets));
+  // Whole layers: a leaf beside the requested path can turn a branch above it into a list.
+  const layers = layered.flatMap(({ targets }) => targets);
+  const read = isMappedRoot ? [ROOT] : [...plain, ...layers];
   return {
-    interests,
+    interests: [...new Set(read.flatMap((source) => access.searchPaths(source)))],
+    layered,
     shows: (leaf) =>
-      access.allows(leaf) &&
-      sources.some((source) => isAtOrBelow(leaf, source)) &&
-      (targets === null || !isAtOrBelow(leaf, SELF) || targets.some((target) => isAtOrBelow(leaf, target))),
+      access.allows(leaf) && ((isMappedRoot && !isAtOrBelow(leaf, SELF)) || isInAny(leaf, plain)),
+    merges: (leaf) => isInAny(leaf, layers) && access.allows(leaf),
   };
+}
+
+function isInAny(leaf: string, branches: readonly string[]): boolean {
+  return branches.some((branch) => isAtOrBelow(leaf, branch));
 }
 
 /** Equal keys mean equal scopes at one path, so that clients with different profiles can share a scope. */
 export function scopeKey(profile: ClientProfile, path: string): object | string {
   const shared = sharedPath(profile, path);
   if (shared !== null) return shared;
+  if (bootAt(profile, path) !== null) return NOTHING;
   const isMapped = isAtOrBelow(seedPath(profile, path), SELF) || (path === ROOT && profile.mapping !== null);
   return isMapped ? profile : (profile.access ?? NOTHING);
 }
 
-/** The paths of the data tree from which the answer is made. */
-function dataPathsOf(profile: ClientProfile, path: string): readonly string[] {
+/** The parts of the data tree from which the answer is made. */
+function sourcesOf(profile: ClientProfile, path: string): readonly MappedSource[] {
+  const direct = { targets: [path], below: ROOT };
   const seed = seedPath(profile, path);
   // Only the data tell whether there is a seed, and any write can change that.
-  if (seed !== path) return [path, ...dataPathsOf(profile, seed)];
-  if (!isAtOrBelow(path, SELF)) return [path];
+  if (seed !== path) return [direct, ...sourcesOf(profile, seed)];
+  if (!isAtOrBelow(path, SELF)) return [direct];
   const mapped = findMapped(profile.mapping, belowSelf(path));
   switch (mapped.type) {
     case 'key':
-      return [mapped.path];
+      return [mapped];
     case 'group':
-      return mapped.keys.map(({ target }) => target);
+      return mapped.keys.map(({ targets }) => ({ targets, below: ROOT }));
     case 'unmapped':
       return [];
   }
 }
 
-/** Whether a change of the client's mapping can change what it sees at `path`. */
-export function dependsOnMapping(profile: ClientProfile, path: string): boolean {
-  return !profile.hasRules || path === ROOT || isAtOrBelow(path, SELF) || isSourcePath(path);
+/** Whether such a change of the client, or of its network, can change what it sees at `path`. */
+export function dependsOn(
+  change: 'rules' | 'mapping' | 'owner' | 'network',
+  profile: ClientProfile,
+  path: string,
+): boolean {
+  if (change === 'rules' || followsRanges(profile)) return true;
+  if (change === 'network') return false;
+  if (isSourcePath(path)) return true;
+  return change === 'mapping' && (!profile.hasRules || path === ROOT || isAtOrBelow(path, SELF));
 }
 
 /** The part of the mapping that a path at or below `/self` refers to, as text. Empty for all other paths. */
@@ -88,8 +108,9 @@ function findSharedPath(profile: ClientProfile, path: string): string | null {
   const { access, mapping } = profile;
   // The root also shows `/self`, which is different for each client. Files for cloud-init are not in the data tree.
   if (access === null || path === ROOT || seedPath(profile, path) !== path) return null;
+  if (bootAt(profile, path) !== null) return null;
   const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
-  if (mapped !== null && mapped.type !== 'key') return null;
-  const dataPath = mapped === null ? path : mapped.path;
+  if (mapped !== null && (mapped.type !== 'key' || mapped.targets.length !== 1)) return null;
+  const dataPath = mapped?.targets[0] ?? path;
   return access.allowsAllBelow(dataPath) === true ? dataPath : null;
 }

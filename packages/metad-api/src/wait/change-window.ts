@@ -1,4 +1,6 @@
 import { type Change, parentOf, type Version } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 
 export interface WindowLimits {
   readonly maxWindowChanges: number;
@@ -113,11 +115,12 @@ export class LatestChanges {
   /** By path. The version of a parent is never older than that of a path below it. */
   readonly #below = new Map<string, Version>();
   readonly #ofHost = new Map<string, Version>();
+  readonly #ofNetwork = new Map<string, Version>();
 
   add(change: NamedChange): void {
     const { version } = change;
     if (change.type !== 'data') {
-      for (const host of change.hosts) this.#ofHost.set(host, version);
+      for (const name of change.hosts) this.#versionsOf(change).set(name, version);
       return;
     }
     for (const path of change.paths) {
@@ -132,7 +135,8 @@ export class LatestChanges {
   delete(change: NamedChange): void {
     const { version } = change;
     if (change.type !== 'data') {
-      for (const host of change.hosts) if (this.#ofHost.get(host) === version) this.#ofHost.delete(host);
+      const versions = this.#versionsOf(change);
+      for (const name of change.hosts) if (versions.get(name) === version) versions.delete(name);
       return;
     }
     for (const path of change.paths) {
@@ -146,6 +150,7 @@ export class LatestChanges {
   clear(): void {
     this.#below.clear();
     this.#ofHost.clear();
+    this.#ofNetwork.clear();
   }
 
   /** Whether data at or below one of these paths changed after `since`. */
@@ -153,8 +158,18 @@ export class LatestChanges {
     return paths.some((path) => (this.#below.get(path) ?? 0) > since);
   }
 
-  /** Whether the rules or the mapping of `host` changed after `since`. */
+  /** Whether the rules, the mapping or the owner of `host` changed after `since`. */
   concernsHost(host: string, since: Version): boolean {
     return (this.#ofHost.get(host) ?? 0) > since;
+  }
+
+  /** Like `concernsHost`, and includes the ranges of its network if they matter to this profile. */
+  concernsClient(host: string, profile: ClientProfile, since: Version): boolean {
+    if (this.concernsHost(host, since)) return true;
+    return followsRanges(profile) && (this.#ofNetwork.get(networkNameOf(host)) ?? 0) > since;
+  }
+
+  #versionsOf({ type }: NamedChange): Map<string, Version> {
+    return type === 'network' ? this.#ofNetwork : this.#ofHost;
   }
 }

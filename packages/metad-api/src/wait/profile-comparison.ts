@@ -1,11 +1,15 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { StateView, Version } from '@metad/kv-store';
 import { type Found, sameFound } from '../render/read-result.ts';
-import { MAX_STEP_LEAVES } from '../steps.ts';
+import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
+import { bootAt } from '../view/cloud-init.ts';
+import { withEarlierLeaves } from '../view/earlier-data.ts';
 import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
-import { mappingPart, scopeOf } from '../view/scope.ts';
+import { mappingPart, type QueryScope, scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
+import { judgeLayerChanges } from './shadowed-changes.ts';
 
 /** A client saw `path` at version `since` under the profile `before`. It sees it now under `after`, maybe the same one. */
 interface Look {
@@ -15,16 +19,27 @@ interface Look {
   readonly after: ClientProfile;
 }
 
+/** `undecided`: a layer changed, and its old state is unknown until all changes in the view are delivered. */
+export type Verdict = 'same' | 'changed' | 'undecided';
+
+/** Changed leaves, and whether each one existed before. */
+type Existed = ReadonlyMap<string, boolean>;
+
+/** With more changed leaves in its layers, a client is taken to see a change. */
+const MAX_LAYER_CHANGES = 1000;
+
 /** Compares what clients saw with what they see now, in one read transaction, and measures the cost. */
 export class ProfileComparison {
   readonly #view: StateView;
   readonly #feed: ChangeFeed;
-  /** Results by profiles and path. Many clients may wait for one path and get the same new rules. */
-  readonly #known = new Map<string, boolean>();
+  /** Results by profiles, version and path. Many clients may wait for one path and get the same new rules. */
+  readonly #known = new Map<string, Verdict>();
+  readonly #isAhead: boolean;
   #steps = 0;
 
   /** The view must not be newer than the delivered changes, unless both profiles of each look are the same. */
-  constructor(view: StateView, feed: ChangeFeed) {
+  constructor({ view, version }: { readonly view: StateView; readonly version: Version }, feed: ChangeFeed) {
+    this.#isAhead = version > feed.deliveredVersion;
     this.#view = view;
     this.#feed = feed;
   }
@@ -39,57 +54,78 @@ export class ProfileComparison {
     this.#steps += leaves / MAX_STEP_LEAVES;
   }
 
-  /** False only when the client certainly sees what it saw. The feed must cover `look.since`. */
-  hasChanged(look: Look): boolean {
-    const unseen = this.#unseenLeaves(look);
-    return unseen === null || this.#differs(look, unseen);
+  /** `same` only when the client certainly sees what it saw. The feed must cover `look.since`. */
+  judge(look: Look): Verdict {
+    const key = `${look.before.id} ${look.after.id} ${look.since} ${look.path}`;
+    const verdict = this.#known.get(key) ?? this.#judge(look);
+    this.#known.set(key, verdict);
+    return verdict;
+  }
+
+  #judge(look: Look): Verdict {
+    const { path, before, after } = look;
+    const [bootBefore, bootAfter] = [bootAt(before, path), bootAt(after, path)];
+    if (bootBefore !== null || bootAfter !== null)
+      return isDeepStrictEqual(bootBefore, bootAfter) ? 'same' : 'changed';
+    const scope = scopeOf(before, path);
+    const existed = this.#changedLeaves(look, scope);
+    if (existed === null) return 'changed';
+    if (before.id !== after.id) return this.#compare(look, existed);
+    if (existed.size === 0) return 'same';
+    if (this.#isAhead) return 'undecided';
+    return this.#judgeLayers(look, scope, existed) ?? this.#compare(look, existed);
   }
 
   /**
-   * Returns null when a leaf changed that the client saw or would still see. Otherwise returns the new leaves that only the
-   * old profile shows. The client never saw them, so the comparison ignores them.
+   * Returns null when a leaf changed that the client saw or would still see. Otherwise returns the changed leaves of layers,
+   * and the new leaves that only the old profile shows. With them, the old view can be read from the present data.
    */
-  #unseenLeaves({ path, since, before, after }: Look): ReadonlySet<string> | null {
-    const unseen = new Set<string>();
-    const scope = scopeOf(before, path);
-    if (!this.#feed.latest.concernsPaths(scope.interests, since)) return unseen;
+  #changedLeaves({ path, since, before, after }: Look, scope: QueryScope): Existed | null {
+    const existed = new Map<string, boolean>();
+    if (!this.#feed.latest.concernsPaths(scope.interests, since)) return existed;
     const scopeNow = before === after ? scope : scopeOf(after, path);
     const isSeen = (leaf: string, hasAppeared: boolean): boolean => {
-      if (!scope.shows(leaf)) return false;
-      if (scopeNow.shows(leaf)) return true;
-      if (hasAppeared) unseen.add(leaf);
-      return !unseen.has(leaf);
+      const isShown = scope.shows(leaf);
+      if (!isShown && !scope.merges(leaf)) return false;
+      if (!existed.has(leaf)) existed.set(leaf, !hasAppeared);
+      return isShown ? existed.get(leaf) || scopeNow.shows(leaf) : existed.size > MAX_LAYER_CHANGES;
     };
     const wasSeen = this.#feed.someChangeAfter(since, (change) => {
       if (change.type !== 'data') return false;
       this.count(change.paths.length);
       return change.paths.some((leaf, i) => isSeen(leaf, i < change.appeared));
     });
-    return wasSeen ? null : unseen;
+    return wasSeen ? null : existed;
   }
 
-  /** Whether the present data, without the unseen leaves, look different under the two profiles. */
-  #differs({ path, before, after }: Look, unseen: ReadonlySet<string>): boolean {
-    if (before.id === after.id) return false;
-    if (unseen.size > 0) return this.#compare({ path, before, after }, unseen);
-    const key = `${before.id} ${after.id} ${path}`;
-    const known = this.#known.get(key);
-    if (known !== undefined) return known;
-    const differs = this.#compare({ path, before, after }, null);
-    this.#known.set(key, differs);
-    return differs;
+  /** Null if the answers must be compared. */
+  #judgeLayers({ before: { access } }: Look, { layered }: QueryScope, existed: Existed): Verdict | null {
+    const [earlier, present] = [this.#readerBefore(existed), new LeafReader(this.#view, METADATA_LIMITS)];
+    const judged = finishWithin(
+      judgeLayerChanges(layered, { access, existed, earlier, present }),
+      MAX_STEPS_AT_ONCE,
+    );
+    this.#steps += earlier.steps + present.steps;
+    if (judged === null || judged.effect === 'unclear') return null;
+    return judged.effect === 'seen' ? 'changed' : 'same';
   }
 
-  #compare({ path, before, after }: Omit<Look, 'since'>, unseen: ReadonlySet<string> | null): boolean {
-    if (mappingPart(before, path) !== mappingPart(after, path)) return true;
-    const seen = this.#read(before, path, unseen);
-    const sees = this.#read(after, path, null);
+  #compare({ path, before, after }: Look, existed: Existed): Verdict {
+    if (mappingPart(before, path) !== mappingPart(after, path)) return 'changed';
+    const seen = this.#read(this.#readerBefore(existed), before, path);
+    const sees = seen && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
     // A result too large for one turn counts as different. An unnecessary answer is harmless.
-    return seen === null || sees === null || !sameFound(seen, sees);
+    return seen !== null && sees !== null && sameFound(seen, sees) ? 'same' : 'changed';
   }
 
-  #read(profile: ClientProfile, path: string, without: ReadonlySet<string> | null): Found | null {
-    const reader = new LeafReader(this.#view, METADATA_LIMITS, without);
+  #readerBefore(existed: Existed): LeafReader {
+    const { old = [], appeared } = Object.groupBy(existed.keys(), (leaf) =>
+      existed.get(leaf) ? 'old' : 'appeared',
+    );
+    return new LeafReader(withEarlierLeaves(this.#view, old), METADATA_LIMITS, new Set(appeared));
+  }
+
+  #read(reader: LeafReader, profile: ClientProfile, path: string): Found | null {
     const found = readMetadataAtOnce(reader, profile, path);
     this.#steps += reader.steps;
     return found;

@@ -1,5 +1,6 @@
 import { parentOf } from '@metad/kv-store';
-import type { ClientProfile } from '../view/client-profiles.ts';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
 
 export interface Indexed<W> {
@@ -30,6 +31,8 @@ export class WaiterIndex<W extends Indexed<W>> {
   readonly #byInterest = new Map<string, Set<WaiterGroup<W>>>();
   /** A set only for a client with several waiters. Most have one. */
   readonly #byHost = new Map<string, W | Set<W>>();
+  /** Only the waiters to which a range may apply. */
+  readonly #byNetwork = new Map<string, Set<W>>();
 
   add(waiter: W): void {
     const { host, path, profile } = waiter;
@@ -37,7 +40,9 @@ export class WaiterIndex<W extends Indexed<W>> {
     const group = this.#groups.get(path)?.get(key) ?? this.#createGroup(key, waiter);
     group.waiters.add(waiter);
     waiter.group = group;
-    if (host !== null) this.#addToHost(host, waiter);
+    if (host === null) return;
+    this.#addToHost(host, waiter);
+    if (followsRanges(profile)) addTo(this.#byNetwork, networkNameOf(host), waiter);
   }
 
   delete(waiter: W): void {
@@ -46,15 +51,21 @@ export class WaiterIndex<W extends Indexed<W>> {
     waiter.group = null;
     group.waiters.delete(waiter);
     if (group.waiters.size === 0) this.#deleteGroup(group);
-    if (host !== null) this.#deleteFromHost(host, waiter);
+    if (host === null) return;
+    this.#deleteFromHost(host, waiter);
+    if (followsRanges(waiter.profile)) deleteFrom(this.#byNetwork, networkNameOf(host), waiter);
   }
 
-  /** Calls `visit` for each waiter whose client sees the leaf at `path`, if it exists. `visit` may delete the waiter. */
-  eachShown(path: string, visit: (waiter: W) => void): void {
+  /**
+   * Calls `visit` for each waiter whose client sees the leaf at `path`, if it exists, or has it in a layer. `visit` may delete
+   * the waiter.
+   */
+  eachShown(path: string, visit: (waiter: W, mayBeShadowed: boolean) => void): void {
     if (this.#byInterest.size === 0) return;
     for (let ancestor: string | null = path; ancestor !== null; ancestor = parentOf(ancestor)) {
       for (const { scope, waiters } of this.#byInterest.get(ancestor) ?? []) {
-        if (scope.shows(path)) for (const waiter of waiters) visit(waiter);
+        const isShown = scope.shows(path);
+        if (isShown || scope.merges(path)) for (const waiter of waiters) visit(waiter, !isShown);
       }
     }
   }
@@ -71,6 +82,11 @@ export class WaiterIndex<W extends Indexed<W>> {
     const found = this.#byHost.get(host);
     if (found === undefined) return [];
     return found instanceof Set ? [...found] : [found];
+  }
+
+  /** The waiters that a change of the network's ranges may concern. Returns a copy. */
+  ofNetwork(network: string): readonly W[] {
+    return [...(this.#byNetwork.get(network) ?? [])];
   }
 
   #addToHost(host: string, waiter: W): void {

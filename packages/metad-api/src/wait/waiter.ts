@@ -43,7 +43,7 @@ export class Waiter implements Indexed<Waiter>, Timed {
   readonly expiresAt: number;
   /**
    * `parked`: in the index, and told of changes.
-   * `undecided`: the client's rules or mapping changed, and its old and new views are yet to be compared.
+   * `undecided`: the client's profile or one of its layers changed, and its old and new views are yet to be compared.
    * `delayed`: something changed, and the answer follows after a random delay.
    */
   state: 'parked' | 'undecided' | 'delayed' | 'ended' = 'parked';

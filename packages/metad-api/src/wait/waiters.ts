@@ -1,11 +1,12 @@
 import { type Change, type StateView, type Version, version } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
 import { LOOK_LEAVES } from '../steps.ts';
 import { type ClientProfile, type ClientProfiles, NO_PROFILE, profileAt } from '../view/client-profiles.ts';
-import { dependsOnMapping } from '../view/scope.ts';
+import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
-import { ProfileComparison } from './profile-comparison.ts';
+import { ProfileComparison, type Verdict } from './profile-comparison.ts';
 import { type WaitEnd, Waiter, type WaitListener, type WaitOptions, type WaitQuery } from './waiter.ts';
 import { WaiterIndex } from './waiter-index.ts';
 
@@ -16,7 +17,7 @@ interface Seen {
   readonly version: Version;
   readonly since: Version;
   /** Whether something that the client sees may have changed after `since`. */
-  readonly hasMissed: boolean;
+  readonly verdict: Verdict;
 }
 
 /** A query within one read transaction. */
@@ -29,6 +30,9 @@ interface QueryInView extends WaitQuery {
 
 /** The cost of one comparison besides the compared leaves, in leaves. Most of it is reading the rules and the mapping. */
 const LEAVES_PER_COMPARISON = 4 * LOOK_LEAVES;
+
+/** Under steady writes the state may stay ahead of the feed. Undecided waits end after this time without a comparison. */
+const MAX_UNDECIDED_MS = 1000;
 
 /** Waiters told in one turn of the event loop. Each of them reads and renders. */
 const MAX_TOLD_PER_TURN = 64;
@@ -46,9 +50,11 @@ export class Waiters {
   readonly #random: () => number;
   /** The waiters in state `parked`. */
   readonly #index = new WaiterIndex<Waiter>();
-  /** The waiters in state `undecided`, with the last version before their rules or mapping changed. */
+  /** The waiters in state `undecided`, with the last version before their profile or a layer changed. */
   readonly #undecided = new Map<Waiter, Version>();
   #isDeciding = false;
+  /** The time of the last comparison, or since which one is due. */
+  #decidedAt = 0;
   /** The waiters in state `delayed`. */
   readonly #delayed = new Set<Waiter>();
   readonly #deadlines: Deadlines<Waiter>;
@@ -81,7 +87,7 @@ export class Waiters {
   /** Holds a request. If it has to be answered at once, this tells the listener and returns null. */
   hold<Q extends WaitQuery>(query: Q, options: WaitOptions, listener: WaitListener<Q>): Waiter | null {
     const seen = this.#isStopped ? null : this.#look(query, options.since);
-    if (seen === null || seen.hasMissed) {
+    if (seen === null || seen.verdict === 'changed') {
       listener.onWaitEnd(query, seen === null ? 'stopped' : 'changed');
       return null;
     }
@@ -91,14 +97,18 @@ export class Waiters {
     const waiter = new Waiter(query, listener, { profile, since, profileFirstReadAt, expiresAt, jitterMs });
     this.#index.add(waiter);
     if (timeoutMs < Number.POSITIVE_INFINITY) this.#deadlines.add(waiter, timeoutMs);
+    if (seen.verdict === 'undecided') {
+      this.#postpone(waiter, since);
+      this.#startDeciding();
+    }
     return waiter;
   }
 
   /** Whether the client may see something else than at version `since`. False only when this is certain. */
   mayHaveChanged(query: WaitQuery, since: Version): boolean {
-    const { version, hasMissed } = this.#look(query, since);
+    const { version, verdict } = this.#look(query, since);
     // A change that is not delivered yet may concern the client.
-    return hasMissed || (version > this.#feed.deliveredVersion && version > since);
+    return verdict !== 'same' || (version > this.#feed.deliveredVersion && version > since);
   }
 
   /** Ends all waits. Later waits end at once. */
@@ -120,7 +130,7 @@ export class Waiters {
     const { version, deliveredVersion: changesKnownTo } = this.#feed;
     if (version !== changesKnownTo || (since !== null && since !== version)) return null;
     const profile = host === null ? NO_PROFILE : this.#profiles.known(host, { version, changesKnownTo });
-    return profile && { profile, version, since: version, hasMissed: false };
+    return profile && { profile, version, since: version, verdict: 'same' };
   }
 
   #lookInView(
@@ -131,27 +141,31 @@ export class Waiters {
     const { version } = at;
     const changesKnownTo = this.#feed.deliveredVersion;
     const profile = profileAt(this.#profiles, host, { ...at, changesKnownTo });
-    const hasMissed = !this.#feed.covers(since) || this.#hasMissed({ ...at, since, host, path, profile });
-    return { profile, version, since, hasMissed };
+    const verdict = this.#feed.covers(since) ? this.#judge({ ...at, since, host, path, profile }) : 'changed';
+    return { profile, version, since, verdict };
   }
 
-  /** Whether a change delivered after `since` concerns the client. True when this is unknown. */
-  #hasMissed(query: QueryInView): boolean {
-    const { since, host, path, profile } = query;
-    const ownChanged =
-      host !== null &&
-      this.#feed.latest.concernsHost(host, since) &&
-      this.#feed.someChangeAfter(
-        since,
-        (change) =>
-          change.type !== 'data' &&
-          change.hosts.includes(host) &&
-          (change.type === 'rules' || dependsOnMapping(profile, path)),
-      );
-    const before = ownChanged ? this.#profileBefore(query) : profile;
-    if (before === null) return true;
-    const comparison = new ProfileComparison(query.view, this.#feed);
-    return comparison.hasChanged({ path, since, before, after: profile });
+  /** Whether a change delivered after `since` concerns the client. */
+  #judge(query: QueryInView): Verdict {
+    const { since, path, profile } = query;
+    const before = this.#hasOwnChange(query, since) ? this.#profileBefore(query) : profile;
+    if (before === null) return 'changed';
+    return new ProfileComparison(query, this.#feed).judge({ path, since, before, after: profile });
+  }
+
+  /** Whether a change delivered after `since` may have given the client another profile, as far as its path is concerned. */
+  #hasOwnChange(
+    { host, path, profile }: WaitQuery & { readonly profile: ClientProfile },
+    since: Version,
+  ): boolean {
+    if (host === null || !this.#feed.latest.concernsClient(host, profile, since)) return false;
+    return this.#feed.someChangeAfter(
+      since,
+      (change) =>
+        change.type !== 'data' &&
+        change.hosts.includes(change.type === 'network' ? networkNameOf(host) : host) &&
+        dependsOn(change.type, profile, path),
+    );
   }
 
   /** The client's profile at `since`; null when it is unknown or can't be compared with the present one. */
@@ -169,34 +183,46 @@ export class Waiters {
           break;
         case 'mapping':
         case 'rules':
-          for (const host of change.hosts) this.#deliverHost(host, change);
+        case 'owner':
+          for (const host of change.hosts) this.#deliverOwn(this.#index.ofHost(host), change);
+          break;
+        case 'network':
+          for (const name of change.hosts) this.#deliverOwn(this.#index.ofNetwork(name), change);
           break;
         case 'reset':
           for (const waiter of [...this.#index.all(), ...this.#undecided.keys()]) this.#change(waiter);
           break;
       }
     }
-    if (this.#undecided.size > 0 && !this.#isDeciding) this.#decide();
+    this.#startDeciding();
   }
 
-  #deliverPath(path: string, version: Version): void {
-    this.#index.eachShown(path, (waiter) => {
-      if (version > waiter.since) this.#change(waiter);
+  #deliverPath(path: string, changed: Version): void {
+    this.#index.eachShown(path, (waiter, mayBeShadowed) => {
+      if (changed <= waiter.since) return;
+      if (mayBeShadowed) this.#postpone(waiter, version(changed - 1));
+      else this.#change(waiter);
     });
   }
 
-  #deliverHost(host: string, change: NamedChange): void {
-    for (const waiter of this.#index.ofHost(host)) {
-      if (change.version <= waiter.since) continue;
-      if (change.type === 'mapping' && !dependsOnMapping(waiter.profile, waiter.path)) continue;
-      if (change.version <= waiter.profileFirstReadAt) {
-        this.#change(waiter);
-        continue;
-      }
-      this.#index.delete(waiter);
-      waiter.state = 'undecided';
-      this.#undecided.set(waiter, version(change.version - 1));
+  #deliverOwn(waiters: readonly Waiter[], change: Exclude<NamedChange, { type: 'data' }>): void {
+    for (const waiter of waiters) {
+      if (change.version <= waiter.since || !dependsOn(change.type, waiter.profile, waiter.path)) continue;
+      if (change.version <= waiter.profileFirstReadAt) this.#change(waiter);
+      else this.#postpone(waiter, version(change.version - 1));
     }
+  }
+
+  #postpone(waiter: Waiter, since: Version): void {
+    this.#index.delete(waiter);
+    waiter.state = 'undecided';
+    this.#undecided.set(waiter, since);
+  }
+
+  #startDeciding(): void {
+    if (this.#undecided.size === 0 || this.#isDeciding) return;
+    this.#decidedAt = this.#clock.now();
+    this.#decide();
   }
 
   /**
@@ -207,13 +233,16 @@ export class Waiters {
   #decide(): void {
     this.#feed.read((view, version) => {
       // A change that is not delivered yet can't be told from a difference between the profiles.
-      if (version > this.#feed.deliveredVersion) return;
-      const comparison = new ProfileComparison(view, this.#feed);
+      if (version > this.#feed.deliveredVersion) return this.#giveUpIfLate();
+      const comparison = new ProfileComparison({ view, version }, this.#feed);
+      this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
         const profile = profileAt(this.#profiles, waiter.host, { view, version, changesKnownTo: version });
         const { path, profile: before } = waiter;
         const look = { path, since, before, after: profile };
-        if (!this.#feed.covers(since) || comparison.hasChanged(look)) this.#change(waiter);
+        // A profile that was read after `since` may already include a change that the client has not seen.
+        const isTooNew = since < waiter.profileFirstReadAt && this.#hasOwnChange(waiter, since);
+        if (!this.#feed.covers(since) || isTooNew || comparison.judge(look) !== 'same') this.#change(waiter);
         else this.#parkAgain(waiter, profile);
         comparison.count(LEAVES_PER_COMPARISON);
         if (comparison.isStepFull) break;
@@ -221,6 +250,11 @@ export class Waiters {
     });
     this.#isDeciding = this.#undecided.size > 0;
     if (this.#isDeciding) setImmediate(() => this.#decide());
+  }
+
+  #giveUpIfLate(): void {
+    if (this.#clock.now() - this.#decidedAt <= MAX_UNDECIDED_MS) return;
+    for (const waiter of this.#undecided.keys()) this.#change(waiter);
   }
 
   #parkAgain(waiter: Waiter, profile: ClientProfile): void {

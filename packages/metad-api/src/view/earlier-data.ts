@@ -1,0 +1,35 @@
+import { isAtOrBelow, type Leaf } from '@metad/kv-store';
+import { compareUtf8 } from '../sort.ts';
+import type { LeafPages } from './leaf-reader.ts';
+
+/** Stands for an old value, which changes don't carry. It is a lone surrogate, so it equals no stored value. */
+const UNKNOWN_VALUE = '\ud800';
+
+/** The data with leaves put back that have since been changed or removed. Their values are unknown. */
+export function withEarlierLeaves(view: LeafPages, paths: readonly string[]): LeafPages {
+  if (paths.length === 0) return view;
+  const earlier = new Set(paths);
+  const inOrder = paths.toSorted(compareUtf8);
+  return {
+    leavesPage(tree, path, page) {
+      const { after, limit } = page;
+      const from = Math.max(indexAfter(inOrder, path.replace(/\/?$/, '/')), indexAfter(inOrder, after ?? ''));
+      const restored = inOrder.slice(from, from + limit).filter((leaf) => isAtOrBelow(leaf, path));
+      if (after === null && earlier.has(path)) restored.push(path);
+      const leaves = new Map(view.leavesPage(tree, path, page));
+      for (const leaf of restored) leaves.set(leaf, UNKNOWN_VALUE);
+      return [...leaves].sort(([a]: Leaf, [b]: Leaf) => compareUtf8(a, b)).slice(0, limit);
+    },
+  };
+}
+
+/** The index of the first of the sorted paths that comes after `path`. */
+function indexAfter(paths: readonly string[], path: string): number {
+  let [from, to] = [0, paths.length];
+  while (from < to) {
+    const middle = (from + to) >> 1;
+    if (compareUtf8(paths[middle] ?? '', path) > 0) to = middle;
+    else from = middle + 1;
+  }
+  return from;
+}

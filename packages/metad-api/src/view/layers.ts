@@ -1,0 +1,177 @@
+import { joinPath, type Leaf, parentOf, ROOT, segmentsOf } from '@metad/kv-store';
+import { compareUtf8, sorted } from '../sort.ts';
+import { StepMeter, type Steps } from '../steps.ts';
+import type { Access } from './access.ts';
+import type { LeafReader } from './leaf-reader.ts';
+import { readableLeaves } from './readable-leaves.ts';
+
+/** What one layer has at a path, after the rules. A list is a branch with exactly the keys 0 to n-1. */
+type Shape = 'missing' | 'value' | 'list' | 'branch';
+
+/** How the layers combine at one path. Both numbers are indexes of layers. */
+export interface Overlay {
+  /** Earlier layers are shadowed at and below the path. */
+  readonly first: number;
+  /** The last layer with something at the path; -1 for none. */
+  readonly winner: number;
+}
+
+/** Only branches merge. A value or a list replaces all earlier layers, and any later layer replaces it. */
+function overlayOf(shapes: readonly Shape[]): Overlay {
+  const winner = shapes.findLastIndex((shape) => shape !== 'missing');
+  const whole = shapes.findLastIndex((shape) => shape === 'value' || shape === 'list');
+  return { first: Math.min(whole + 1, Math.max(winner, 0)), winner };
+}
+
+/** The targets of one mapping key, as one client sees them in one state. Paths are relative to the key. */
+export class Layers {
+  readonly #reader: LeafReader;
+  readonly #access: Access | null;
+  readonly #targets: readonly string[];
+  readonly #overlays = new Map<string, Overlay>();
+
+  constructor(reader: LeafReader, access: Access | null, targets: readonly string[]) {
+    this.#reader = reader;
+    this.#access = access;
+    this.#targets = targets;
+  }
+
+  /** The merged leaves at or below `path`, sorted. `as` replaces `path` at their start. */
+  *read(path: string, as: string): Steps<readonly Leaf[]> {
+    const parent = parentOf(path);
+    const above = parent === null ? [] : yield* this.overlaysTo(parent);
+    const parts: (readonly Leaf[])[] = [];
+    for (const target of this.#targets.slice(above.at(-1)?.first)) {
+      parts.push(yield* readableLeaves(this.#reader, this.#access, { path: joinPath(target, path), as }));
+    }
+    if (this.#reader.isOver) return [];
+    const merge = new Merge();
+    yield* merge.add(parts, as);
+    return yield* sorted(merge.leaves, ([a], [b]) => compareUtf8(a, b));
+  }
+
+  /** One overlay for the key, and one for each name in `path`. */
+  *overlaysTo(path: string): Steps<readonly Overlay[]> {
+    const overlays: Overlay[] = [];
+    let at = ROOT;
+    for (const name of ['', ...segmentsOf(path)]) {
+      at = joinPath(at, `/${name}`);
+      const overlay = this.#overlays.get(at) ?? (yield* this.#overlayAt(at, overlays.at(-1)));
+      this.#overlays.set(at, overlay);
+      overlays.push(overlay);
+    }
+    return overlays;
+  }
+
+  *#overlayAt(path: string, above: Overlay | undefined): Steps<Overlay> {
+    const { first: from = 0, winner: to = this.#targets.length } = above ?? {};
+    const shapes: Shape[] = [];
+    for (const [i, target] of this.#targets.entries()) {
+      shapes.push(i < from || i > to ? 'missing' : yield* this.#shapeAt(joinPath(target, path)));
+    }
+    const { first, winner } = overlayOf(shapes);
+    return { first: Math.max(first, from), winner };
+  }
+
+  /** Most branches show by their first leaf that they are no list. */
+  *#shapeAt(path: string): Steps<Shape> {
+    const first = yield* this.#findName(path, () => true);
+    if (first === null) return 'missing';
+    if (first === '') return 'value';
+    if (!INDEX.test(first) || (yield* this.#findName(joinPath(path, '/0'), () => true)) === null)
+      return 'branch';
+    const names = new Names();
+    yield* this.#findName(path, (name) => !names.add(name));
+    return names.shape;
+  }
+
+  /** The name of a readable child of a data path that matches; empty for a value at the path itself. */
+  *#findName(path: string, matches: (name: string) => boolean): Steps<string | null> {
+    let found: string | null = null;
+    const until = (leaf: string): boolean => {
+      const name = nameBelow(leaf, path === ROOT ? '' : path);
+      if (found === null && matches(name)) found = name;
+      return found !== null;
+    };
+    yield* readableLeaves(this.#reader, this.#access, { path, as: '', until });
+    return found;
+  }
+}
+
+/** Merges layers that were read whole. */
+class Merge {
+  readonly leaves: Leaf[] = [];
+  readonly #meter = new StepMeter();
+
+  /** Each part has the leaves of one layer at or below `path`. */
+  *add(parts: readonly (readonly Leaf[])[], path: string): Steps<void> {
+    if (parts.length === 1) return yield* this.#take(parts[0]);
+    const layers: Children[] = [];
+    for (const part of parts) layers.push(yield* this.#childrenOf(part, path));
+    const { first, winner } = overlayOf(layers.map(({ shape }) => shape));
+    if (first === winner) return yield* this.#take(parts[winner]);
+    const merged = layers.slice(first).map(({ byName }) => byName);
+    for (const byName of merged) {
+      for (const name of byName.keys()) {
+        const below = merged.map((layer) => layer.get(name)).filter((part) => part !== undefined);
+        for (const layer of merged) layer.delete(name);
+        yield* this.add(below, `${path}/${name}`);
+      }
+    }
+  }
+
+  *#take(leaves: readonly Leaf[] = []): Steps<void> {
+    for (const leaf of leaves) {
+      this.leaves.push(leaf);
+      if (this.#meter.isFullWith(1, 0)) yield;
+    }
+  }
+
+  *#childrenOf(leaves: readonly Leaf[], path: string): Steps<Children> {
+    const byName = new Map<string, Leaf[]>();
+    const names = new Names();
+    for (const leaf of leaves) {
+      const name = nameBelow(leaf[0], path);
+      names.add(name);
+      const known = byName.get(name);
+      if (known === undefined) byName.set(name, [leaf]);
+      else known.push(leaf);
+      // This costs a fraction of reading the leaf.
+      if (this.#meter.isFullWith(0.25, 0)) yield;
+    }
+    return { byName, shape: byName.has('') ? 'value' : names.shape };
+  }
+}
+
+interface Children {
+  readonly shape: Shape;
+  readonly byName: Map<string, Leaf[]>;
+}
+
+const INDEX = /^(?:0|[1-9]\d*)$/;
+
+/** Tells from the names in a branch whether it is a list. */
+class Names {
+  readonly #indexes = new Set<string>();
+  #highest = -1;
+  #hasOthers = false;
+
+  /** Returns whether the branch can still be a list. */
+  add(name: string): boolean {
+    this.#hasOthers ||= !INDEX.test(name);
+    if (this.#hasOthers) return false;
+    this.#indexes.add(name);
+    this.#highest = Math.max(this.#highest, Number(name));
+    return true;
+  }
+
+  get shape(): Shape {
+    if (this.#hasOthers || this.#highest >= this.#indexes.size) return 'branch';
+    return this.#indexes.size === 0 ? 'missing' : 'list';
+  }
+}
+
+function nameBelow(leaf: string, path: string): string {
+  const end = leaf.indexOf('/', path.length + 1);
+  return leaf.slice(path.length + 1, end < 0 ? undefined : end);
+}

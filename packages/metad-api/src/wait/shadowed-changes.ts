@@ -1,0 +1,47 @@
+import { isAtOrBelow } from '@metad/kv-store';
+import type { Steps } from '../steps.ts';
+import type { Access } from '../view/access.ts';
+import { Layers } from '../view/layers.ts';
+import type { LeafReader } from '../view/leaf-reader.ts';
+import { type MappedSource, relativeTo } from '../view/mapping.ts';
+
+export interface LayerChanges {
+  readonly access: Access | null;
+  /** The changed leaves, and whether each one existed before. */
+  readonly existed: ReadonlyMap<string, boolean>;
+  readonly earlier: LeafReader;
+  readonly present: LeafReader;
+}
+
+/** `unclear`: only a comparison of the whole answers can tell. */
+type Effect = 'shadowed' | 'seen' | 'unclear';
+
+/** Judges changes in layers by the paths that lead to them, so the size of the answer does not matter. */
+export function* judgeLayerChanges(
+  sources: readonly MappedSource[],
+  { access, existed, earlier, present }: LayerChanges,
+): Steps<{ readonly effect: Effect }> {
+  for (const { targets, below } of sources) {
+    const [was, is] = [new Layers(earlier, access, targets), new Layers(present, access, targets)];
+    for (const { leaf, layer, path } of placesOf([...existed.keys()], targets)) {
+      // A leaf beside the requested path matters only if it changes how the layers combine above that path.
+      const isInside = isAtOrBelow(path, below);
+      const before = yield* was.overlaysTo(isInside ? path : below);
+      if (isInside && before.every(({ first }) => first <= layer) && existed.get(leaf))
+        return { effect: 'seen' };
+      const after = yield* is.overlaysTo(isInside ? path : below);
+      const isShown = isInside && after.every(({ first }) => first <= layer);
+      if (isShown || after.some(({ first }, i) => first !== before[i]?.first)) return { effect: 'unclear' };
+    }
+  }
+  return { effect: 'shadowed' };
+}
+
+/** One layer may contain another, so a leaf can have several places. */
+function placesOf(leaves: readonly string[], targets: readonly string[]) {
+  return targets.flatMap((target, layer) =>
+    leaves
+      .filter((leaf) => isAtOrBelow(leaf, target))
+      .map((leaf) => ({ leaf, layer, path: relativeTo(leaf, target) })),
+  );
+}
