@@ -32,7 +32,16 @@ function as(name: string, ...args: string[]): Promise<Ran> {
 }
 
 test('a token allows only its scopes until it is revoked', async () => {
-  const scopes = ['--scope', 'read=/apps', '--scope', 'read=/zones', '--scope', 'metrics'];
+  const scopes = [
+    '--scope',
+    'read=/apps',
+    '--scope',
+    'read=/zones',
+    '--scope',
+    'addresses=red',
+    '--scope',
+    'metrics',
+  ];
   const first = await as('own', 'token', 'create', 'ci', ...scopes, '--expires', '90d', '-o', 'value');
   expect(first).toEqual({ code: 0, output: expect.stringMatching(/^metad_\S+\n$/) });
   save('first', first.output);
@@ -43,7 +52,7 @@ test('a token allows only its scopes until it is revoked', async () => {
     output: expect.stringContaining('lacks the scope'),
   });
   expect((await as('own', 'token', 'list')).output).toMatch(
-    /^ci +token +\d{4}-\d\d-\d\d \d\d:\d\d UTC +\d{4}-\d\d-\d\d \d\d:\d\d UTC +read=\/apps read=\/zones metrics$/m,
+    /^ci +token +\d{4}-\d\d-\d\d \d\d:\d\d UTC +\d{4}-\d\d-\d\d \d\d:\d\d UTC +read=\/apps read=\/zones addresses=red metrics$/m,
   );
 
   const second = await as('own', 'token', 'create', 'ci', '--scope', 'read');

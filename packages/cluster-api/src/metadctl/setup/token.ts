@@ -15,7 +15,7 @@ export function tokenCommand(options: ProgramOptions): Command {
     .argument('<name>', 'Name of a program or a person, for the history')
     .requiredOption(
       '--scope <scope>',
-      `Allowed requests: ${SCOPES.join(', ')}. Can be repeated. read=/PATH and write=/PATH allow only a part of the data`,
+      `Allowed requests: ${SCOPES.join(', ')}. Can be repeated. read=/PATH and write=/PATH allow only a part of the data, addresses=NETWORK only one network`,
       addScope,
     )
     .option(
@@ -70,21 +70,22 @@ const SCOPES = [
   'read',
   'write',
   'rules',
+  'addresses',
   'metrics',
   'backup',
   'membership',
   'admin',
 ] as const satisfies readonly (keyof CredentialScopes)[];
 
-/** Adds a scope, written `metrics` or `read=/apps`, to the earlier ones. */
+/** Adds a scope, written `metrics`, `read=/apps` or `addresses=red`, to the earlier ones. */
 function addScope(written: string, earlier: CredentialScopes = {}): CredentialScopes {
   const [, word, path] = /^([^=]*)(?:=(.*))?$/s.exec(written) ?? [];
   const name = SCOPES.find((scope) => scope === word);
   if (name === undefined) throw new InvalidArgumentError(`expected one of ${SCOPES.join(', ')}`);
   if (path === undefined) return { ...earlier, [name]: true };
-  if (name !== 'read' && name !== 'write')
+  if (name !== 'read' && name !== 'write' && name !== 'addresses')
     throw new InvalidArgumentError(`only read and write can have a path; use --scope ${name}`);
-  if (!path.startsWith('/'))
+  if (name !== 'addresses' && !path.startsWith('/'))
     throw new InvalidArgumentError(`expected a path that starts with "/", such as ${name}=/apps`);
   const known = earlier[name] ?? [];
   return known === true ? earlier : { ...earlier, [name]: [...known, path] };
