@@ -262,7 +262,7 @@ describe('batch', () => {
     [{ if: [{ path: '/a' }], do: [write] }, /if\[0\].*exactly one/],
     [{ if: [{ path: '/a', version: 0 }], do: [write] }, /if\[0\] version/],
     [{ if: [{ path: '/a', absent: false }], do: [write] }, /if\[0\] absent/],
-    [{ if: [{ path: '/a', absent: true, tree: 'rule' }], do: [write] }, /if\[0\] tree/],
+    [{ if: [{ path: '/a', absent: true, tree: 'other' }], do: [write] }, /if\[0\] tree/],
     [{ if: [{ path: '/x', absent: true, tree: 'mapping' }], do: [write] }, /if\[0\].*IP address/],
     [{ if: [{ path: '/a'.repeat(70), absent: true }], do: [write] }, /if\[0\].*deeper/],
   ])('%j is refused', async (body, message) => {

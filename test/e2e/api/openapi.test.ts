@@ -30,7 +30,7 @@ interface Description {
 }
 
 interface Example {
-  /** Replaces the parameter in the path, or is appended to the path. */
+  /** Replaces the path from its first parameter on, or is appended to the path. */
   readonly at?: string;
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
@@ -111,6 +111,18 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/networks': [{}, { at: '?limit=1' }],
     'GET /v1/networks/{name}': [{ at: 'red' }, { at: 'green', status: 404 }],
     'DELETE /v1/networks/{name}': [{ at: 'blue' }],
+    'PUT /v1/hosts/{name}': [
+      { at: 'web', body: { addresses: ['10.0.7.1'], rules: null, cloudInit: { 'user-data': 'x' } } },
+      { at: 'db', body: { addresses: ['10.0.7.1'] }, status: 409 },
+    ],
+    'PATCH /v1/hosts/{name}': [{ at: 'web', body: { rules: [{ path: '/a*', mode: 0 }] } }],
+    'PUT /v1/hosts/{name}/addresses/{address}': [{ at: 'web/addresses/10.0.7.2@red' }],
+    'DELETE /v1/hosts/{name}/addresses/{address}': [{ at: 'web/addresses/10.0.7.1' }],
+    'GET /v1/hosts': [{ at: '?network=red' }],
+    'GET /v1/hosts/{name}': [{ at: 'web' }, { at: 'db', status: 404 }],
+    'GET /v1/hosts/{name}/files/{file}': [{ at: 'web/files/user-data' }],
+    'DELETE /v1/hosts/{name}': [{ at: 'web?data=true' }],
+    'GET /v1/clients': [{}],
     'GET /v1/sessions': [{}],
     'PUT /v1/sessions': [
       { body: { default: 'reported', clients: { '10.0.0.1': 'off', '10.0.0.2': null } } },
@@ -164,7 +176,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
   },
 };
 
-const PARAMETER = /\{\w+\}/;
+const PARAMETER = /\{.+\}/;
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'OPTIONS'];
 
 beforeAll(() => cluster.form(1));
@@ -187,7 +199,7 @@ describe.each(['manage', 'cluster'] as const)('the %s port', (port) => {
   test('describes each operation once, with valid paths', () => {
     expect(description.openapi).toBe('3.1.0');
     const paths = Object.keys(description.paths);
-    expect(paths.filter((path) => !/^(?:\/[\w.-]+)+(?:\/\{(?:path|name)\})?$/.test(path))).toEqual([]);
+    expect(paths.filter((path) => !/^(?:\/[\w.-]+(?:\/\{\w+\})?)+$/.test(path))).toEqual([]);
     const operations = Object.entries(description.paths).flatMap(([path, item]) =>
       Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`),
     );
@@ -223,7 +235,7 @@ describe.each(['manage', 'cluster'] as const)('the %s port', (port) => {
     for (const [path, item] of Object.entries(description.paths)) {
       const taken = Object.keys(item).map((method) => method.toUpperCase());
       for (const method of METHODS.filter((other) => !taken.includes(other))) {
-        const { status, headers } = await ask(method, path.replace(PARAMETER, '10.0.0.1'));
+        const { status, headers } = await ask(method, path.replaceAll(/\{\w+\}/g, '10.0.0.1'));
         expect([method, path, status]).toEqual([method, path, 405]);
         const allowed = String(headers.allow).split(', ');
         expect(allowed.filter((other) => other !== 'HEAD').sort()).toEqual(taken.sort());

@@ -79,8 +79,11 @@ export function hostsOf({ paths }: ChangedLeaves): string[] {
 export function joinChanges(one: TreeChange | null, other: TreeChange | null): TreeChange | null {
   if (one === null || other === null) return one ?? other;
   if (one === 'many' || other === 'many') return 'many';
-  const shown = new Set([...one.paths.slice(one.appeared), ...other.paths.slice(other.appeared)]);
-  const appeared = new Set([...one.paths.slice(0, one.appeared), ...other.paths.slice(0, other.appeared)]);
-  for (const path of shown) appeared.delete(path);
+  // `one` came first, so it says whether a leaf existed before both.
+  const appeared = new Set(one.paths.slice(0, one.appeared));
+  const shown = new Set(one.paths.slice(one.appeared));
+  for (const [i, path] of other.paths.entries()) {
+    if (!appeared.has(path) && !shown.has(path)) (i < other.appeared ? appeared : shown).add(path);
+  }
   return { paths: [...appeared, ...shown], appeared: appeared.size };
 }

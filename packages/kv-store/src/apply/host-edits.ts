@@ -59,6 +59,7 @@ export class HostEdits {
       id,
       born: this.#version,
       isRegistered: false,
+      followsSeed: true,
       instanceId,
       tenant: '',
       addresses: [],

@@ -145,8 +145,18 @@ export class HostPlan {
     this.#moveModes(name, host, { added, removed, session: change.session });
     const instanceId = change.instanceId ?? this.#presentInstanceId(name, host);
     if (change.files !== undefined) this.#setFiles(name, change.files);
+    const followsSeed = host.followsSeed && change.instanceId === undefined && !change.files?.length;
     const tenant = change.tenant ?? host.tenant;
-    this.#hosts.save(name, { ...host, isRegistered: true, instanceId, tenant, addresses, networks, parked });
+    this.#hosts.save(name, {
+      ...host,
+      isRegistered: true,
+      instanceId,
+      followsSeed,
+      tenant,
+      addresses,
+      networks,
+      parked,
+    });
     return null;
   }
 
@@ -179,9 +189,7 @@ export class HostPlan {
   #presentInstanceId(name: string, host: HostRecord): string {
     const { stored } = this.#hosts.records;
     const own = host.addresses.filter((address) => stored.binding(address)?.host === name);
-    const isSeeded =
-      own.length > 0 && stored.host(name)?.instanceId === host.instanceId && this.#filesOf(name).length === 0;
-    return (isSeeded ? stored.seededInstanceId(own) : undefined) ?? host.instanceId;
+    return (host.followsSeed ? stored.seededInstanceId(own) : undefined) ?? host.instanceId;
   }
 
   #filesOf(host: string): readonly string[] {

@@ -98,6 +98,11 @@ export class RegistryView {
     return row && Buffer.from(row.value, 'base64');
   }
 
+  /** The present instance id of a stored host. */
+  instanceIdOf(host: HostRecord): string {
+    return (host.followsSeed ? this.seededInstanceId(host.addresses) : undefined) ?? host.instanceId;
+  }
+
   /** The instance id in the branch that the first of these clients with such a branch maps as `cloud-init`. */
   seededInstanceId(clients: readonly string[]): string | undefined {
     const { target, leaf } = this.#statements;

@@ -41,6 +41,8 @@ export interface HostRecord {
   /** False: the host exists only because mappings have the key `node` with the target `/nodes/NAME`. */
   readonly isRegistered: boolean;
   readonly instanceId: string;
+  /** Whether an instance id in a mapped `cloud-init` branch replaces this one. Ends when the host is given one, or files. */
+  readonly followsSeed: boolean;
   /** The OpenStack project; empty for none. */
   readonly tenant: string;
   /** Canonical clients: `10.0.0.5` or `10.0.0.5@red`. */

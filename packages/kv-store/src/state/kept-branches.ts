@@ -2,12 +2,19 @@ import type Database from 'better-sqlite3';
 import { asideTables } from '../apply/large-edits.ts';
 import type { ChangeKind, TreeName } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
+import { RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
 /** The deepest branch that contains all values of one tree that a version changed. */
 export interface KeptBranch {
   readonly tree: TreeName;
   readonly path: string;
+}
+
+interface KeptRecord {
+  readonly kind: RecordKind;
+  readonly path: string;
+  readonly before: string | null;
 }
 
 /** Returns the first kept name in byte order that is not before `from`. */
@@ -47,6 +54,14 @@ export class KeptBranches {
   hasAt(version: Version, tree: TreeName, path: string): boolean {
     const { from } = rangeBelow(path);
     return this.#seeks(version, tree).some((seek) => seek(path) === path || seek(from)?.startsWith(from));
+  }
+
+  /** The records that the version changed. Only hosts have their earlier text. */
+  records(version: Version): KeptRecord[] {
+    const ofKind = this.#db.prepare<[number, RecordKind], KeptRecord>(
+      "SELECT kind, name AS path, iif(kind = 'host', before, NULL) AS before FROM kept WHERE version = ? AND kind = ?",
+    );
+    return RECORD_KINDS.flatMap((kind) => ofKind.all(version, kind));
   }
 
   /** One for each table that has names of the version. */

@@ -8,6 +8,8 @@ import {
   version,
 } from '@metad/kv-store';
 import { z } from 'zod';
+import { allows } from '../credentials/credential.ts';
+import { readRange } from '../hosts/range.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../http/target.ts';
 import type { PortApp } from '../routes/context.ts';
@@ -17,6 +19,8 @@ import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, needs } from '../routes/schemas.ts';
 import { inTurns, type Steps } from '../steps.ts';
 import { type ManageParts, notAnAddress, WRITE_QUERY } from './common.ts';
+import { addressCommand, putHost, readClient } from './host-commands.ts';
+import { rangeOperation } from './range-routes.ts';
 import { deleteRules, setRules } from './rule-commands.ts';
 import {
   deleteFromTree,
@@ -32,16 +36,21 @@ import { WriteSize } from './write-size.ts';
 interface Batch {
   readonly preconditions: readonly Precondition[];
   readonly operations: readonly ContentCommand[];
+  readonly items: readonly number[];
 }
 
 /** The trees that a batch can write, and the limits of one write. */
 interface BatchRules extends LeafLimits {
   readonly kinds: TreeKinds;
   readonly size: WriteSize;
+  /** See the command `bindAddress`. */
+  readonly addsNetwork: boolean;
 }
 
 const MAX_ITEMS = 1000;
 const RULES_TARGET = '/v1/rule';
+const ADDRESS_TARGET = /^\/v1\/hosts\/[^/]+\/addresses\/./;
+const BINDING = z.strictObject({ takeOver: z.boolean().default(false) });
 
 /** JSON can contain half a surrogate pair, and the state only Unicode. It is replaced, as in the data. */
 const TEXT = z.string().overwrite((text) => text.toWellFormed());
@@ -54,7 +63,7 @@ const NAMES = z
   .optional();
 const CONDITION = z
   .strictObject({
-    tree: z.enum(['data', 'mapping']).default('data'),
+    tree: z.enum(['data', 'mapping', 'rule', 'host', 'range']).default('data'),
     path: TEXT,
     version: z.int().positive().optional(),
     absent: z.literal(true).optional(),
@@ -69,18 +78,23 @@ const OPERATION = z
   .strictObject({
     put: TEXT.optional(),
     post: TEXT.optional(),
+    patch: TEXT.optional(),
     delete: TEXT.optional(),
     value: (z.unknown() as z.ZodType<JsonValue>).optional(),
     subs: NAMES,
     hosts: NAMES,
   })
-  .refine((item) => countOf(item.put, item.post, item.delete) === 1, {
-    error: 'expected exactly one of "put", "post" and "delete"',
+  .refine((item) => countOf(item.put, item.post, item.patch, item.delete) === 1, {
+    error: 'expected exactly one of "put", "post" and "delete", or "patch" for a host',
   })
-  .refine((item) => (item.delete === undefined) === (item.value !== undefined), {
-    error: '"put" and "post" need a "value", and "delete" must not have one',
-  })
-  .meta({ id: 'Operation', description: 'Has either put or post with a value, or delete' });
+  .refine(
+    (item) =>
+      (item.delete === undefined) === (item.value !== undefined) || ADDRESS_TARGET.test(item.put ?? ''),
+    {
+      error: '"put" and "post" need a "value", and "delete" must not have one',
+    },
+  )
+  .meta({ id: 'Operation', description: 'Has either put, post or patch with a value, or delete' });
 const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Item, operation: Other) =>
   z.strictObject(
     {
@@ -102,8 +116,8 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
     path: '/v1/batch',
     operationId: 'batch',
     tags: ['batch'],
-    summary: 'Write data, mappings and rules together: all operations are applied, or none',
-    ...needs(['write', 'rules'], { byPath: true }),
+    summary: 'Write data, mappings, rules, hosts and ranges together: all operations are applied, or none',
+    ...needs(['write', 'rules', 'addresses'], { byPath: true }),
     middleware: refuseConditions,
     request: {
       query: WRITE_QUERY,
@@ -113,7 +127,12 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
     responses: WRITE_RESPONSES,
   });
   app.openapi(route, async (c) => {
-    const rules = { ...parts.settings, kinds, size: new WriteSize(parts.settings) };
+    const rules = {
+      ...parts.settings,
+      kinds,
+      size: new WriteSize(parts.settings),
+      addsNetwork: allows(c.var.identity, 'rules'),
+    };
     const batch = await inTurns(readBatch(c.req.valid('json'), rules));
     if (batch.type === 'problem') return respond(c, batch.problem);
     return write(c, { ...batch.value, listedAs: 'if' }, parts);
@@ -134,14 +153,18 @@ function* readBatch(document: JsonValue, rules: BatchRules): Steps<Checked<Batch
     if (rules.size.steps.isFullWith(1, item.value.path.length)) yield;
   }
   const operations: ContentCommand[] = [];
+  const items: number[] = [];
   for (const [i, sent] of lists.value.do.entries()) {
     const item = checkDocument(sent, OPERATION, ['do', i]);
     if (item.type === 'problem') return item;
     const operation = yield* readOperation(item.value, rules);
     if (operation.type === 'problem') return refuse(atItem(`do[${i}]`, operation.problem));
-    operations.push(operation.value);
+    for (const command of [operation.value].flat()) {
+      operations.push(command);
+      items.push(i);
+    }
   }
-  return ok({ preconditions, operations });
+  return ok({ preconditions, operations, items });
 }
 
 function atItem(position: string, problem: Problem): Problem {
@@ -151,18 +174,35 @@ function atItem(position: string, problem: Problem): Problem {
 function readCondition(item: ConditionItem, rules: BatchRules): Checked<Precondition> {
   const read = readPath(item.path, rules);
   if (read.type === 'problem') return read;
-  const path = read.value;
-  const stored = rules.kinds[item.tree].locate(path);
-  if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
-  const at = { tree: item.tree, path: stored };
+  const stored = locate(item.tree, read.value, rules);
+  if (stored.type === 'problem') return stored;
+  const tree = item.tree === 'rule' ? 'rules' : item.tree;
+  const at = { tree, path: stored.value } as const;
   if (item.version !== undefined)
     return ok({ type: 'unchangedSince', ...at, version: version(item.version) });
-  if (item.equals !== undefined) return ok({ type: 'equals', ...at, value: item.equals });
-  return ok({ type: item.absent ? 'absent' : 'present', ...at });
+  if (item.equals === undefined) return ok({ type: item.absent ? 'absent' : 'present', ...at });
+  if (tree !== 'data' && tree !== 'mapping')
+    return refuse(badRequest('"equals" is only allowed for data and mappings'));
+  return ok({ type: 'equals', ...at, tree, value: item.equals });
 }
 
-function* readOperation(item: OperationItem, rules: BatchRules): Steps<Checked<ContentCommand>> {
-  const written = item.put ?? item.post ?? item.delete ?? ROOT;
+function locate(tree: ConditionItem['tree'], path: string, { kinds }: BatchRules): Checked<string> {
+  if (tree === 'data' || tree === 'mapping') {
+    const stored = kinds[tree].locate(path);
+    return stored === null ? refuse(notAnAddress(segmentsOf(path)[0])) : ok(stored);
+  }
+  if (tree === 'host')
+    return segmentsOf(path).length === 1
+      ? ok(path)
+      : refuse(badRequest(`expected /NAME of a host, not ${path}`));
+  const name = (tree === 'rule' ? readClient : readRange)(path.slice(1));
+  return name.type === 'ok' ? ok(`/${name.value}`) : name;
+}
+
+type Commands = Checked<ContentCommand | ContentCommand[]>;
+
+function* readOperation(item: OperationItem, rules: BatchRules): Steps<Commands> {
+  const written = item.put ?? item.post ?? item.patch ?? item.delete ?? ROOT;
   const tooLong = findWrittenExcess(written, rules);
   if (tooLong !== null) return refuse({ ...tooLong, reason: 'pathTooLong' });
   if (rules.size.steps.isFullWith(1, written.length)) yield;
@@ -172,6 +212,10 @@ function* readOperation(item: OperationItem, rules: BatchRules): Steps<Checked<C
   if (query !== null) {
     return refuse(badRequest('a target must not have a query; use "subs" or "hosts" of the item'));
   }
+  if (isAtOrBelow(path, '/v1/hosts') || isAtOrBelow(path, '/v1/ranges'))
+    return yield* recordOperation(item, path, rules);
+  if (item.patch !== undefined) return refuse(PATCH_ELSEWHERE);
+  if (item.delete === undefined && item.value === undefined) return refuse(NO_VALUE);
   if (path === RULES_TARGET) return yield* ruleOperation(item, rules);
   for (const kind of Object.values(rules.kinds)) {
     const top = `/v1/${kind.tree}`;
@@ -180,7 +224,35 @@ function* readOperation(item: OperationItem, rules: BatchRules): Steps<Checked<C
     const excess = findPathProblem(below, rules);
     return excess === null ? yield* treeOperation(item, kind, below, rules.size) : refuse(excess);
   }
-  return refuse(badRequest(`${path} is not a path of /v1/data, /v1/mapping or ${RULES_TARGET}`));
+  return refuse(
+    badRequest(`${path} is not a path of /v1/data, /v1/mapping or ${RULES_TARGET}, nor of a host or a range`),
+  );
+}
+
+const PATCH_ELSEWHERE = badRequest('"patch" is only allowed for /v1/hosts/NAME');
+const NO_VALUE = badRequest('"put" and "post" need a "value"');
+
+function* recordOperation(item: OperationItem, path: string, rules: BatchRules): Steps<Commands> {
+  const { value } = item;
+  if (countOf(item.post, item.subs, item.hosts) > 0)
+    return refuse(badRequest('hosts and ranges take no "post", "subs" or "hosts"'));
+  const excess = findPathProblem(path, rules);
+  if (excess !== null) return refuse(excess);
+  const [, route, name, ...rest] = segmentsOf(path);
+  const isHost = route === 'hosts' && rest.length === 0;
+  if (item.patch !== undefined && !isHost) return refuse(PATCH_ELSEWHERE);
+  if (name !== undefined && ADDRESS_TARGET.test(path)) {
+    const binding = checkDocument(value ?? {}, BINDING, ['value']);
+    if (binding.type === 'problem') return binding;
+    const how = { takesOver: binding.value.takeOver, addsNetwork: rules.addsNetwork };
+    return addressCommand(name, rest.slice(1).join('/'), item.delete === undefined ? how : null);
+  }
+  if (item.delete === undefined && value === undefined) return refuse(NO_VALUE);
+  if (route === 'ranges') return yield* rangeOperation([name, ...rest].join('/'), value, rules, rules.size);
+  if (name === undefined || !isHost)
+    return refuse(badRequest(`${path} is neither a host nor an address of one`));
+  if (value === undefined) return ok({ type: 'deleteHost', name });
+  return yield* putHost({ name, document: value, creates: item.patch === undefined }, rules, rules.size);
 }
 
 function* treeOperation(

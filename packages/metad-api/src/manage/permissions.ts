@@ -8,10 +8,12 @@ import {
   type StateView,
   type Version,
 } from '@metad/kv-store';
+import { isRecordKind, isRegistryCommand } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { allows, type Identity } from '../credentials/credential.ts';
 import { findLack, type Need } from '../credentials/permission.ts';
 import type { Problem } from '../http/problem.ts';
+import { needsOfCommand, needsOfUndo } from './hosts/host-permissions.ts';
 
 /** Mappings and rules belong to no part of the data, and each of them can open all of it. */
 const READ_ACCESS: Need = { scopes: ['read', 'rules'], path: ROOT };
@@ -33,6 +35,7 @@ interface SentWrite {
   readonly preconditions?: readonly Precondition[];
   /** See `Plan`. */
   readonly listedAs?: string;
+  readonly items?: readonly number[];
 }
 
 /**
@@ -42,7 +45,7 @@ interface SentWrite {
 export function findWriteLack(
   view: StateView,
   identity: Identity,
-  { operations, preconditions = [], listedAs }: SentWrite,
+  { operations, preconditions = [], listedAs, items }: SentWrite,
 ): Problem | null {
   if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
   if (identity.scopes.admin !== undefined) return null;
@@ -55,8 +58,8 @@ export function findWriteLack(
     if (lack !== null) return at('if', i, lack);
   }
   for (const [i, operation] of operations.entries()) {
-    const lack = findOperationLack(identity, operation);
-    if (lack !== null) return at('do', i, lack);
+    const lack = findOperationLack(view, identity, operation);
+    if (lack !== null) return at('do', items?.[i] ?? i, lack);
   }
   return null;
 }
@@ -67,18 +70,16 @@ function needOfCondition({ type, tree, path }: Precondition): Need {
   return { scopes: type === 'equals' ? ['read'] : ['read', 'write'], path };
 }
 
-function findOperationLack(identity: Identity, operation: ContentCommand): Problem | null {
+function findFirstLack(identity: Identity, needs: readonly Need[]): Problem | null {
+  return needs.map((need) => findLack(identity, need)).find((lack) => lack !== null) ?? null;
+}
+
+function findOperationLack(view: StateView, identity: Identity, operation: ContentCommand): Problem | null {
+  if (isRegistryCommand(operation)) return findFirstLack(identity, needsOfCommand(view, operation));
   switch (operation.type) {
-    case 'setRange':
-    case 'deleteHost':
-    case 'bindAddress':
-    case 'releaseAddress':
     case 'setRules':
     case 'deleteRules':
       return findLack(identity, CHANGE_ACCESS);
-    case 'putHost':
-    case 'setNetwork':
-    case 'initSettings':
     case 'setSettings':
       return findLack(identity, MANAGE);
     case 'merge':
@@ -118,6 +119,11 @@ const CHANGED_MORE: Problem = {
   reason: 'forbidden',
   message: 'this version changed more than the credential may write',
 };
+const NOT_YET: Problem = {
+  reason: 'noLongerKept',
+  message: 'this version does not exist; GET /v1/history shows which versions can be undone',
+};
+
 const CHANGED_SETTINGS: Problem = {
   reason: 'conflict',
   message:
@@ -131,6 +137,14 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
     (one) => one.version === version,
   );
   if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
+  if (identity.scopes.admin !== undefined) return null;
+  // Until the undo is applied, an admin could make this version.
+  if (version > view.version())
+    return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS) ?? NOT_YET;
+  for (const { kind, path: name, before } of entry?.changes ?? view.kept().records(version)) {
+    if (isRecordKind(kind) && findFirstLack(identity, needsOfUndo(view, { kind, name, before })) !== null)
+      return CHANGED_MORE;
+  }
   const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS);
   if (lack === null || entry === undefined) return lack;
   // This has no effect any more. But it may be the retry of an undo, which must get its first result.
@@ -140,7 +154,7 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
     view.kept().isWithin(version, kind, paths);
   const isAllowed =
     entry.changes?.every(({ kind, path }) =>
-      kind === 'data' ? allows(identity, 'write', path) : mayChangeAccess,
+      kind === 'data' ? allows(identity, 'write', path) : mayChangeAccess || isRecordKind(kind),
     ) ??
     (keptIn('data', identity.scopes.write) && (mayChangeAccess || (keptIn('mapping') && keptIn('rules'))));
   return isAllowed ? null : CHANGED_MORE;

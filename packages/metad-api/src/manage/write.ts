@@ -29,8 +29,10 @@ import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
 import { contentOf, documentAnswer, type ManageParts, notAnAddress } from './common.ts';
 import { describeConflict } from './hosts/conflicts.ts';
+import { isReviewed, reviewHosts } from './hosts/host-review.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
 import type { TreeKind } from './tree-commands.ts';
+import { warningsOf } from './warnings.ts';
 
 /** The headers of every write. */
 export const WRITE_HEADERS = z.object({
@@ -72,6 +74,8 @@ export interface Plan {
   readonly preconditions?: readonly Precondition[];
   /** The member of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
   readonly listedAs?: string;
+  /** For each operation, the index of the item of a batch that made it. */
+  readonly items?: readonly number[];
   /** Replaces the confirmation in the answer. */
   readonly document?: Document;
   /** A hint in the confirmation. Only the text format has it: JSON is the same as in the original API. */
@@ -82,10 +86,12 @@ export interface Plan {
 
 /** Replicates a write, for a route that has validated `WRITE_HEADERS`. The version of the response includes the write. */
 export async function write(c: PortContext, plan: Plan, parts: ManageParts): Promise<Response> {
-  return respond(c, await propose(plan, { ...c.var, headers: c.req.valid('header' as never) }, parts));
+  return respond(c, await propose(c, plan, parts));
 }
 
-async function propose(plan: Plan, request: WriteRequest, parts: ManageParts): Promise<Result> {
+/** Like `write`, for a route that changes the result. */
+export async function propose(c: PortContext, plan: Plan, parts: ManageParts): Promise<Result> {
+  const request: WriteRequest = { ...c.var, headers: c.req.valid('header' as never) };
   const { form, headers, exchange } = request;
   const { operations, preconditions = [] } = plan;
   if (isAdministrative(operations)) exchange.isAudited = true;
@@ -98,14 +104,21 @@ async function propose(plan: Plan, request: WriteRequest, parts: ManageParts): P
     ? ok(headers['idempotency-key'] ?? '')
     : parts.feed.read((view) => judge(view, plan, request));
   if (key.type === 'problem') return key.problem;
+  const reviewed =
+    !isUndo(operations) && operations.some(isReviewed)
+      ? parts.feed.read((view) => reviewHosts(view, operations))
+      : ok({ operations, warnings: [] });
+  if (reviewed.type === 'problem') return reviewed.problem;
   const author = authorOf(request, headers['x-metad-author']);
   const idempotencyKey = key.value;
-  const outcome = await parts.replica.propose(writeOf(operations, { author, idempotencyKey, preconditions }));
+  const outcome = await parts.replica.propose(
+    writeOf(reviewed.value.operations, { author, idempotencyKey, preconditions }),
+  );
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, request.identity);
   const { version, repeated, isFinal } = outcome;
   if (plan.document !== undefined) return documentAnswer(plan.document, form, { version, headers: SECRET });
-  const { warnings = [] } = plan;
+  const warnings = [...(plan.warnings ?? []), ...warningsOf(operations), ...reviewed.value.warnings];
   const lines = [
     ...(plan.note === undefined ? [] : [plan.note]),
     ...warnings.map((one) => `warning: ${one}`),

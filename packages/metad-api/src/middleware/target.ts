@@ -10,6 +10,8 @@ import { namesIn } from '../routes/schemas.ts';
 
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';
+/** Release 0.2.0 ignored these parameters, so only the routes of hosts refuse them. */
+const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
 export function checkTarget(endpoints: Endpoints): MiddlewareHandler<PortEnv> {
@@ -58,6 +60,7 @@ function findUnsupported(
 ): Problem | null {
   if (query === null || need === null || declared === undefined) return null;
   const own = [
+    ...(declared.tags?.includes('hosts') ? [] : HOST_PARAMETERS),
     ...namesIn(declared.request?.query),
     ...(declared.parameters ?? []).map((one) => Object(one).name),
   ];

@@ -1,7 +1,13 @@
 import { createRoute, OpenAPIHono, type RouteConfig } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { answerOf } from '../http/answer.ts';
-import { ERROR_HEADER, REQUEST_ID_HEADER, UNDO_HEADER, VERSION_HEADER } from '../http/headers.ts';
+import {
+  ERROR_HEADER,
+  REQUEST_ID_HEADER,
+  UNDO_HEADER,
+  VERSION_HEADER,
+  WARNING_HEADER,
+} from '../http/headers.ts';
 import type { PortApp, PortOptions } from './context.ts';
 import { basePathOf, declarationsOf } from './endpoints.ts';
 import { respond } from './respond.ts';
@@ -53,7 +59,9 @@ function completed(route: RouteConfig, { name, problems }: PortOptions): RouteCo
   const isRead = namesIn(request.query).includes('min_version');
   const headers = {
     ...EVERY_RESPONSE,
-    ...(isRead ? { ETag: header('For If-Match and If-None-Match, if the response has one') } : {}),
+    ...(isRead || namesIn(request.headers).includes('if-match')
+      ? { ETag: header('For If-Match and If-None-Match, if the response has one') }
+      : {}),
     ...(namesIn(request.headers).includes('idempotency-key') ? WRITTEN : {}),
   };
   const responses = Object.entries(route.responses).map(([status, one]) => [status, { headers, ...one }]);
@@ -89,6 +97,7 @@ const EVERY_RESPONSE = {
   [VERSION_HEADER]: header('The version of the state that the response shows or has made, if any'),
 };
 const WRITTEN = {
+  [WARNING_HEADER]: header('A JSON list of texts, if the write is probably a mistake'),
   'Idempotency-Replayed': header('"true" if an earlier request with this key made the write'),
   [UNDO_HEADER]: header('"none" if the write cannot be undone'),
 };

@@ -1,0 +1,192 @@
+import type { ContentCommand } from '@metad/kv-store';
+import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost, SESSION_MODES } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { readMetaData } from '../hosts/meta-data.ts';
+import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
+import { badRequest, type Checked, ok, refuse, tooLarge } from '../http/problem.ts';
+import { checkDocument } from '../routes/invalid.ts';
+import type { JsonValue } from '../routes/json-body.ts';
+import type { Steps } from '../steps.ts';
+import { dataTree } from './data-tree.ts';
+import { GRANT, readGrantMapping, readGrantRules } from './grant.ts';
+import { type LeafLimits, writeTree } from './tree-commands.ts';
+import type { WriteSize } from './write-size.ts';
+
+const BOOT_FILES = ['user-data', 'vendor-data', 'meta-data', 'network-config', 'network_data.json'] as const;
+
+const NAME = /^(?=.*\w)[\w.-]{1,253}$/;
+const LABEL = z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters');
+const JSON_PART = z.custom<JsonValue>().optional();
+
+/** The length is checked first, because zod would describe each wrong item. */
+function listOf<Item extends z.ZodType>(item: Item, what: string) {
+  const expected = `expected a list of at most ${MAX_HOST_ADDRESSES} ${what}`;
+  const cut = (list: unknown) => (Array.isArray(list) ? list.slice(0, MAX_HOST_ADDRESSES + 1) : list);
+  return z.preprocess(cut, z.array(item, expected).max(MAX_HOST_ADDRESSES, expected));
+}
+
+const FILE = z.union(
+  [z.string(), z.strictObject({ base64: z.string() })],
+  'expected a text, or {"base64": "…"}',
+);
+
+const HOST_BODY = z.strictObject({
+  addresses: listOf(z.string(), 'addresses').describe('ADDRESS or ADDRESS@NETWORK'),
+  networks: listOf(z.string().regex(NETWORK_NAME, EXPECTED_NETWORK), 'networks')
+    .optional()
+    .describe('Further networks in which the scope "addresses" may give the host an address'),
+  mapping: JSON_PART,
+  rules: JSON_PART,
+  data: JSON_PART,
+  cloudInit: z.partialRecord(z.enum(BOOT_FILES), FILE).optional(),
+  instanceId: LABEL.optional(),
+  tenant: LABEL.or(z.literal('')).optional(),
+  session: z.enum(SESSION_MODES).nullish(),
+  takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
+});
+
+/** For the OpenAPI document. */
+export const HOST_INPUT = HOST_BODY.extend({
+  mapping: GRANT.mapping.optional(),
+  rules: GRANT.rules.optional(),
+  data: z.unknown().optional().describe('Replaces /nodes/NAME'),
+  cloudInit: z
+    .record(z.string(), z.unknown())
+    .optional()
+    .describe(`Replaces the boot files ${BOOT_FILES.join(', ')}. Each is a text, or {"base64": "…"}`),
+  instanceId: z.string().optional(),
+  tenant: z.string().optional().describe('The OpenStack project; empty for none'),
+});
+
+/** A host that was read can be written back: the members that only the server sets are ignored. */
+const PUT_BODY = HOST_BODY.extend({
+  name: z.string().optional(),
+  id: z.string().optional(),
+  files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
+  differs: z
+    .strictObject({}, 'the addresses of this host differ; leave this member out to make them equal')
+    .optional(),
+});
+const PATCH_BODY = PUT_BODY.partial({ addresses: true });
+
+/** Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`. */
+export function readClient(text: string): Checked<string> {
+  const client = canonicalClient(text);
+  if (client !== null) return ok(client);
+  const advice = text.includes('/')
+    ? 'ranges are at /v1/ranges'
+    : 'expected one such as 10.0.0.5 or 10.0.0.5@red';
+  return refuse(badRequest(`${JSON.stringify(text.slice(0, 200))} is not an address; ${advice}`));
+}
+
+/** PUT `creates` a host; PATCH only changes one, which may have any name that a mapping gave it. */
+export function* putHost(
+  {
+    name,
+    document,
+    creates,
+  }: { readonly name: string; readonly document: JsonValue; readonly creates: boolean },
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<ContentCommand[]>> {
+  if (creates && (!NAME.test(name) || canonicalClient(name) !== null)) {
+    const expected = 'up to 253 letters, digits, ".", "_" and "-" that are not an address';
+    return refuse(badRequest(`${JSON.stringify(name)} is not a host name; expected ${expected}`));
+  }
+  const checked = checkDocument(document, creates ? PUT_BODY : PATCH_BODY);
+  if (checked.type === 'problem') return checked;
+  const body = checked.value;
+  const addresses = body.addresses === undefined ? ok(undefined) : readAddresses(body.addresses);
+  if (addresses.type === 'problem') return addresses;
+  if (size.steps.isFullWith(4 + (addresses.value?.length ?? 0), 0)) yield;
+  const mapping =
+    body.mapping === undefined ? ok(undefined) : yield* readGrantMapping(body.mapping, limits, size);
+  if (mapping.type === 'problem') return mapping;
+  const rules = body.rules == null ? ok(body.rules) : yield* readGrantRules(body.rules, limits, size);
+  if (rules.type === 'problem') return rules;
+  const boot = yield* readBoot(body, limits);
+  if (boot.type === 'problem') return boot;
+  const host: PutHost = {
+    type: 'putHost',
+    name,
+    creates,
+    takesOver: body.takeOver ?? false,
+    addresses: addresses.value,
+    networks: body.networks && [...new Set(body.networks)],
+    mapping: mapping.value,
+    rules: rules.value,
+    tenant: body.tenant,
+    session: body.session,
+    ...boot.value,
+  };
+  if (body.data === undefined) return ok([host]);
+  const written = { path: dataPathOf(name), document: body.data ?? {} };
+  const data = yield* writeTree(dataTree(limits), 'replace', written, size);
+  return data.type === 'ok' ? ok([host, data.value]) : data;
+}
+
+function readAddresses(texts: readonly string[]): Checked<string[]> {
+  const clients = new Set<string>();
+  for (const text of texts) {
+    const client = readClient(text);
+    if (client.type === 'problem') return client;
+    if (clients.has(client.value)) return refuse(badRequest(`the address ${client.value} occurs twice`));
+    clients.add(client.value);
+  }
+  return ok([...clients]);
+}
+
+function* readBoot(
+  { cloudInit, instanceId: given }: Pick<z.output<typeof HOST_BODY>, 'cloudInit' | 'instanceId'>,
+  { maxValueBytes }: LeafLimits,
+): Steps<Checked<Pick<PutHost, 'files' | 'instanceId'>>> {
+  if (cloudInit === undefined) return ok({ instanceId: given });
+  const files: [string, string][] = [];
+  let instanceId = given;
+  for (const [name, file] of Object.entries(cloudInit)) {
+    const bytes = typeof file === 'string' ? Buffer.from(file) : Buffer.from(file.base64, 'base64');
+    if (bytes.length > maxValueBytes)
+      return refuse(tooLarge(`${name} is larger than ${maxValueBytes} bytes`));
+    const base64 = bytes.toString('base64');
+    // Node.js skips what it can't decode.
+    if (typeof file !== 'string' && file.base64.replace(/[\r\n]+/g, '') !== base64)
+      return refuse(badRequest(`${name}: expected standard base64, with padding`));
+    files.push([name, base64]);
+    const found = name === 'meta-data' ? instanceIdIn(bytes, given) : ok(instanceId);
+    if (found.type === 'problem') return found;
+    instanceId = found.value;
+    yield;
+  }
+  return ok({ files, instanceId });
+}
+
+function instanceIdIn(metaData: Buffer, given: string | undefined): Checked<string | undefined> {
+  const read = readMetaData(metaData);
+  if (read.type === 'problem') return read;
+  const { instanceId } = read.value;
+  if (instanceId === null) return ok(given);
+  if (!LABEL.safeParse(instanceId).success)
+    return refuse(badRequest('meta-data: expected an instance-id of 1 to 255 printable characters'));
+  if ((given ?? instanceId) === instanceId) return ok(instanceId);
+  return refuse(
+    badRequest(
+      `meta-data has the instance-id ${JSON.stringify(instanceId)}, but "instanceId" is another; give one of them`,
+    ),
+  );
+}
+
+/** Binds an address, or releases it if `bind` is null. */
+export function addressCommand(
+  name: string,
+  text: string,
+  bind: { readonly takesOver: boolean; readonly addsNetwork: boolean } | null,
+): Checked<ContentCommand[]> {
+  const client = readClient(text);
+  if (client.type === 'problem') return client;
+  const address = client.value;
+  return ok([
+    bind === null
+      ? { type: 'releaseAddress', name, address }
+      : { type: 'bindAddress', name, address, ...bind },
+  ]);
+}

@@ -1,0 +1,105 @@
+import type { StateView } from '@metad/kv-store';
+import type { Grant } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { type Checked, ok, refuse, tooLarge } from '../http/problem.ts';
+import { type Document, record } from '../render/document.ts';
+import { MODE } from '../sessions/policy.ts';
+import { LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
+import { LeafReader } from '../view/leaf-reader.ts';
+import { GRANT, grantDocument } from './grant.ts';
+import { noSuchHost } from './hosts/conflicts.ts';
+
+export const HOST = z
+  .object({
+    name: z.string(),
+    id: z.string().describe('Of this life of the host. No other host ever gets it'),
+    instanceId: z.string(),
+    tenant: z.string().optional(),
+    session: MODE.optional(),
+    addresses: z.array(z.string()),
+    networks: z.array(z.string()),
+    ...GRANT,
+    files: z.array(z.string()).describe('The names of its boot files'),
+    differs: z
+      .record(z.string(), z.object(GRANT).meta({ id: 'Grant' }))
+      .describe('The addresses whose mapping or rules are not those of the first one'),
+  })
+  .meta({ id: 'Host' });
+
+export const CLIENT = z.object({ address: z.string(), ...GRANT }).meta({ id: 'UnnamedClient' });
+
+/** A page ends with the item that makes it longer than this. */
+const PAGE_CHARACTERS = 512 * 1024;
+const LIMITS = { maxLeaves: 500_000, maxBytes: 16 * 1024 * 1024 };
+
+/** Reads the hosts or clients of one response, in steps. */
+export class HostReader {
+  readonly #view: StateView;
+  readonly #leaves: LeafReader;
+  readonly #meter = new StepMeter();
+  #characters = 0;
+
+  constructor(view: StateView) {
+    this.#view = view;
+    this.#leaves = new LeafReader(view, LIMITS);
+  }
+
+  get isPageFull(): boolean {
+    return this.#characters > PAGE_CHARACTERS;
+  }
+
+  *host(name: string): Steps<Checked<Document>> {
+    const registry = this.#view.registry();
+    const host = registry.host(name);
+    if (host === undefined) return refuse(noSuchHost(name));
+    const { id, tenant, addresses, networks } = host;
+    let first = host.parked;
+    const differs = new Map<string, Document>();
+    for (const address of addresses) {
+      const grant = yield* this.#grant(address);
+      if (grant.type === 'problem') return grant;
+      if (first === null) first = grant.value;
+      else if (JSON.stringify(first) !== JSON.stringify(grant.value))
+        differs.set(address, record(grantDocument(grant.value)));
+    }
+    yield* this.#count(host.parked);
+    const session = registry.session(name);
+    return ok(
+      record({
+        name,
+        id,
+        instanceId: registry.instanceIdOf(host),
+        ...(tenant !== '' && { tenant }),
+        ...(session && { session }),
+        addresses,
+        networks,
+        ...grantDocument(first ?? { mapping: [], rules: null }),
+        files: registry.files(name).map((file) => file.name),
+        differs,
+      }),
+    );
+  }
+
+  *client(address: string): Steps<Checked<Document>> {
+    const grant = yield* this.#grant(address);
+    return grant.type === 'ok' ? ok(record({ address, ...grantDocument(grant.value) })) : grant;
+  }
+
+  *#grant(address: string): Steps<Checked<Grant>> {
+    const mapping = yield* this.#leaves.read({ tree: 'mapping', path: `/${address}`, as: '', takes: null });
+    const grant = { mapping, rules: this.#view.rules(address) ?? null };
+    yield* this.#count(grant);
+    if (!this.#leaves.isOver && this.#characters <= LIMITS.maxBytes) return ok(grant);
+    return refuse(
+      tooLarge(
+        `with ${address}, the mappings and rules exceed ${LIMITS.maxBytes / 1024 / 1024} MiB; read /v1/mapping and /v1/rule`,
+      ),
+    );
+  }
+
+  *#count(grant: Grant | null): Steps<void> {
+    const { length } = JSON.stringify(grant);
+    this.#characters += length;
+    if (this.#meter.isFullWith(3 * LOOK_LEAVES, length)) yield;
+  }
+}

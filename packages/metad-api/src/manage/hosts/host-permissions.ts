@@ -1,0 +1,85 @@
+import { ROOT, type StateView } from '@metad/kv-store';
+import {
+  dataPathOf,
+  type HostRecord,
+  networkNameOf,
+  type PutHost,
+  type RecordKind,
+  type RegistryCommand,
+} from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import type { Need } from '../../credentials/permission.ts';
+
+// Each part of a host needs the scope that the same change needs outside of /v1/hosts.
+
+const RULES: Need = { scopes: ['rules'], path: ROOT };
+const ADMIN: Need = { scopes: ['admin'], path: ROOT };
+
+/** For scopes, a host's boot files and its instance id count as data at this path. */
+export function bootPathOf(host: string): string {
+  return `${dataPathOf(host)}/cloud-init`;
+}
+
+const bootNeed = (host: string): Need => ({ scopes: ['write'], path: bootPathOf(host) });
+const addressNeed = (address: string): Need => ({
+  scopes: ['rules', 'addresses'],
+  path: `/${networkNameOf(address)}`,
+});
+
+/** All of these are needed for the command. */
+export function needsOfCommand(view: StateView, command: RegistryCommand): Need[] {
+  switch (command.type) {
+    case 'putHost':
+      return needsOfHost(view, command);
+    case 'bindAddress':
+      return [command.takesOver || command.addsNetwork ? RULES : addressNeed(command.address)];
+    case 'releaseAddress':
+      return [addressNeed(command.address)];
+    case 'deleteHost':
+    case 'setRange':
+      return [RULES];
+    case 'setNetwork':
+    case 'initSettings':
+      return [ADMIN];
+    default:
+      return unreachable(command);
+  }
+}
+
+function needsOfHost(view: StateView, command: PutHost): Need[] {
+  const { name, creates, addresses, networks, mapping, rules, tenant, files, instanceId, session } = command;
+  const host = view.registry().host(name);
+  const hasNewId = instanceId !== undefined && instanceId !== (host && view.registry().instanceIdOf(host));
+  // Neutron's proxy finds a host by its instance id. With that of another host, this one would answer in its place.
+  const changesAccess =
+    creates || hasNewId || [addresses, networks, mapping, rules, tenant].some((part) => part !== undefined);
+  return [
+    changesAccess ? RULES : { scopes: ['rules', 'write'], path: bootPathOf(name) },
+    ...(files !== undefined || hasNewId ? [bootNeed(name)] : []),
+    ...(session === undefined ? [] : [ADMIN]),
+  ];
+}
+
+/** All of these are needed to give a record its earlier text back. */
+export function needsOfUndo(
+  view: StateView,
+  {
+    kind,
+    name,
+    before,
+  }: { readonly kind: RecordKind; readonly name: string; readonly before: string | null },
+): Need[] {
+  if (kind === 'file') return [bootNeed(name.slice(0, name.indexOf('/')))];
+  if (kind !== 'host') return [kind === 'range' ? RULES : ADMIN];
+  const [present, restored]: [HostRecord | undefined, HostRecord | null] = [
+    view.registry().host(name),
+    JSON.parse(before ?? 'null'),
+  ];
+  if (present === undefined || restored === null) return [RULES];
+  const isSame = (['id', 'addresses', 'networks', 'parked', 'tenant'] as const).every(
+    (part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]),
+  );
+  if (present.instanceId !== restored.instanceId && !restored.followsSeed) return [RULES, bootNeed(name)];
+  if (present.followsSeed !== restored.followsSeed) return [...(isSame ? [] : [RULES]), bootNeed(name)];
+  return [isSame ? { scopes: ['rules', 'write'], path: bootPathOf(name) } : RULES];
+}

@@ -1,0 +1,76 @@
+import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-store';
+import type { PutHost, SessionMode } from '@metad/kv-store/internal';
+import { findSessionProblem } from '../../hosts/networks.ts';
+import { type Checked, ok, refuse } from '../../http/problem.ts';
+import { settingsFor } from '../../sessions/policy.ts';
+import { bootPathOf } from './host-permissions.ts';
+
+interface Reviewed {
+  readonly operations: readonly ContentCommand[];
+  readonly warnings: readonly string[];
+}
+
+const MAX_WARNINGS = 5;
+
+/** Whether `reviewHosts` has anything to do. */
+export function isReviewed({ type }: { readonly type: string }): boolean {
+  return type === 'putHost' || type === 'bindAddress';
+}
+
+/**
+ * Names mistakes that only the state shows, and adds the key that session modes need. The view may be a little old:
+ * nothing that protects data depends on it.
+ */
+export function reviewHosts(view: StateView, operations: readonly ContentCommand[]): Checked<Reviewed> {
+  const registry = view.registry();
+  const modes = new Map<string, SessionMode | null>();
+  const warnings: string[] = [];
+  for (const operation of operations) {
+    if (operation.type !== 'putHost' && operation.type !== 'bindAddress') continue;
+    const { name } = operation;
+    const present = registry.host(name)?.addresses ?? [];
+    if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
+    const addresses = operation.type === 'putHost' ? (operation.addresses ?? present) : [operation.address];
+    const problem = findSessionProblem(
+      view,
+      addresses,
+      modes.has(name) ? modes.get(name) : registry.session(name),
+    );
+    if (problem !== null) return refuse(problem);
+    if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
+      warnings.push(...warningsAbout(view, operation, present, operations));
+  }
+  if (modes.size === 0) return ok({ operations, warnings });
+  const settings = settingsFor({ standard: undefined, clients: [], hasNewKey: true });
+  return ok({ operations: [{ type: 'initSettings', settings }, ...operations], warnings });
+}
+
+function* warningsAbout(
+  view: StateView,
+  { name, instanceId, files }: PutHost,
+  addresses: readonly string[],
+  operations: readonly ContentCommand[],
+): Iterable<string> {
+  const registry = view.registry();
+  const host = JSON.stringify(name);
+  if (
+    instanceId !== undefined &&
+    registry.hostsBy('instance', instanceId, { limit: 2 }).some((other) => other !== name)
+  )
+    yield `another host has the instance id of ${host}; Neutron's proxy finds neither of them`;
+  const seeded =
+    addresses.length === 0 || (files ?? registry.files(name)).length > 0
+      ? undefined
+      : registry.seededInstanceId(addresses);
+  if (seeded === undefined) return;
+  if ((instanceId ?? seeded) !== seeded)
+    yield `${host} boots from the branch that it maps as cloud-init, and gets the instance-id there until it has "cloudInit" files`;
+  const branch = bootPathOf(name);
+  const removesBranch = (one: ContentCommand) =>
+    one.type === 'replace' &&
+    one.tree === 'data' &&
+    isAtOrBelow(branch, one.path) &&
+    !one.leaves.some(([path]) => isAtOrBelow(path, branch));
+  if (view.value('data', `${branch}/meta-data/instance-id`) !== undefined && operations.some(removesBranch))
+    yield `the new data of ${host} replace the cloud-init branch from which it boots; give it "cloudInit" files, or undo this version`;
+}
