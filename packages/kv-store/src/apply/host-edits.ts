@@ -20,10 +20,12 @@ export const NO_GRANT: Grant = { mapping: [], rules: null };
 export class HostEdits {
   readonly records: RecordEdits;
   readonly rows: ClientRows;
-  /** The clients whose owner a host command or an undo has decided, whatever their mappings say. */
+  /** The clients whose owner a host command has decided, whatever their mappings say. */
   readonly settled = new Set<string>();
   readonly #version: Version;
   readonly #seed: string;
+  /** An undo restores the records of registered hosts, so their addresses are settled, too. */
+  isUndoing = false;
   #ids = 0;
 
   /** `seed` must be equal on all nodes, and differ from that of every other entry. */
@@ -78,14 +80,16 @@ export class HostEdits {
     this.records.record('host', name, host && JSON.stringify(host));
   }
 
-  /** Lets the owners follow the stored mappings and rules of these clients, which have changed. */
+  /** Lets the owners follow the stored mappings and rules of these clients, which may have changed. */
   follow(clients: readonly string[]): void {
     const left = new Set<string>();
     for (const client of clients) {
       const binding = this.binding(client);
       const owner = binding && this.host(binding.host);
       if (binding !== null && owner?.isRegistered) {
-        if (!this.settled.has(client) && !this.rows.has(client)) this.#release(binding.host, owner, client);
+        const isSettled = this.isUndoing || this.settled.has(client);
+        if (!isSettled && !this.rows.has(client) && this.records.get('empty', client) === null)
+          this.#release(binding.host, owner, client);
         continue;
       }
       const named = this.rows.named(client);
@@ -121,7 +125,9 @@ export class HostEdits {
     for (const client of new Set([...clients, ...owned])) {
       const binding = this.binding(client);
       if (binding !== null) hosts.add(binding.host);
-      this.records.set('unnamed', client, binding === null && this.rows.has(client) ? '' : null);
+      const hasRows = this.rows.has(client);
+      this.records.set('unnamed', client, binding === null && hasRows ? '' : null);
+      this.records.set('empty', client, binding !== null && !hasRows ? '' : null);
     }
     this.records.flush(recording, hosts);
     return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };

@@ -41,6 +41,7 @@ export class RegistryUndo {
 
   /** Restores the records. Returns the commands that clear the addresses which their hosts lose by that. */
   restore(version: Version, hosts: HostEdits): ContentCommand[] {
+    hosts.isUndoing = true;
     const lost: string[] = [];
     for (const { kind, name, before } of this.#statements.records.all(version)) {
       if (kind !== 'host') {
@@ -52,7 +53,6 @@ export class RegistryUndo {
       if (present !== null && present.id !== restored?.id) hosts.save(name, null);
       // It stays registered, as it may have a session mode or files that must not outlive it.
       hosts.save(name, restored && { ...restored, isRegistered: true });
-      for (const address of restored?.addresses ?? []) hosts.settled.add(address);
       if (restored !== null) continue;
       hosts.records.record('session', name, null);
       for (const file of this.#stored.files(name)) hosts.records.record('file', `${name}/${file.name}`, null);

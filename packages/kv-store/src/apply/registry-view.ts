@@ -13,9 +13,9 @@ import type { Version } from '../commands/version.ts';
 
 /**
  * Records that follow from the others, and have no history. `address`: the Binding of a client. `id`, `instance` and
- * `member`: the hosts by `indexName`. `unnamed`: the clients that have a mapping or rules, and no host.
+ * `member`: the hosts by `indexName`. `unnamed`: the clients that have a mapping or rules, and no host. `empty`: the reverse.
  */
-export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed';
+export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty';
 export type RowKind = RecordKind | IndexKind;
 
 export interface RecordRow {

@@ -1,0 +1,157 @@
+import { join } from 'node:path';
+import Database from 'better-sqlite3';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { isLong } from '../../../test/effort.ts';
+import { STATE_LIMITS } from '../src/apply/command-applier.ts';
+import { type Command, type ContentCommand, type Operations, writeOf } from '../src/commands/command.ts';
+import { commandForLevel, encodeCommand } from '../src/commands/command-codec.ts';
+import { clientAt, type HostRecord } from '../src/commands/registry.ts';
+import { version } from '../src/commands/version.ts';
+import { buildSnapshot } from '../src/snapshots/build-snapshot.ts';
+import { StateMachine } from '../src/state/state-machine.ts';
+import { applyCommands, temporaryDirectory } from './fixtures.ts';
+
+/** Most changes are large, and have too many names. */
+const TIGHT = { ...STATE_LIMITS, large: { rows: 1, bytes: 1e9, names: 2 } };
+const RAISE: Command = { type: 'setFeatureLevel', level: 3 };
+
+const is = fc.constant;
+const maybe = <T>(part: fc.Arbitrary<T>) => fc.option(part, { nil: undefined, freq: 2 });
+const name = fc.constantFrom('a', 'b', 'c');
+const CLIENTS = ['10.0.0.1', '10.0.0.10', '::1', '10.0.0.1@red', '10.0.0.2@red'];
+const address = fc.constantFrom(...CLIENTS);
+const key = fc.tuple(
+  fc.constantFrom('/node', '/node', '/node/x', '/y'),
+  name.map((one) => `/nodes/${one}`),
+);
+const leaves = fc.array(
+  fc.tuple(address, key).map(([client, [at, to]]) => [`/${client}${at}`, to] as const),
+  { maxLength: 4 },
+);
+const rules = fc.subarray([{ path: '/', mode: 1 } as const, { path: '/a', mode: 0 } as const]);
+const path = fc.constantFrom('/', '/@red', ...CLIENTS.map((client) => `/${client}`));
+const takesOver = fc.boolean();
+const putHost = fc.record({
+  type: is('putHost'),
+  name,
+  creates: is(true),
+  takesOver,
+  addresses: maybe(fc.subarray(CLIENTS, { maxLength: 2 })),
+  mapping: maybe(fc.array(key, { maxLength: 2 })),
+  rules: maybe(fc.option(rules)),
+  files: maybe(fc.subarray([['user-data', 'AA=='] as const])),
+  instanceId: maybe(name),
+  session: maybe(fc.constantFrom('required', null)),
+});
+const operation: fc.Arbitrary<ContentCommand> = fc.oneof(
+  { arbitrary: putHost, weight: 3 },
+  fc.record({ type: is('deleteHost'), name }),
+  fc.record({ type: is('bindAddress'), name, address, takesOver, addsNetwork: is(true) }),
+  fc.record({ type: is('releaseAddress'), name, address }),
+  { arbitrary: fc.record({ type: is('merge'), tree: is('mapping'), leaves }), weight: 2 },
+  fc.record({ type: is('replace'), tree: is('mapping'), path, leaves }),
+  fc.record({ type: is('delete'), tree: is('mapping'), paths: fc.tuple(path) }),
+  fc.record({ type: is('setRules'), rules: fc.tuple(fc.tuple(address, rules)) }),
+  fc.record({ type: is('deleteRules'), hosts: fc.tuple(address) }),
+);
+/** A number undoes the version that many before the newest. */
+const step = fc.oneof(
+  { arbitrary: fc.array(operation, { minLength: 1, maxLength: 3 }), weight: 3 },
+  is(0),
+  fc.nat(5),
+);
+
+function rowsOf(db: Database.Database) {
+  const all = (sql: string) => db.prepare<[], [string, string]>(sql).raw().all();
+  return {
+    grants: all("SELECT path, value FROM mapping UNION ALL SELECT '/' || host, rules FROM rules ORDER BY 1"),
+    records: new Map(all("SELECT kind || ' ' || name, value FROM registry ORDER BY 1")),
+  };
+}
+type Rows = ReturnType<typeof rowsOf>;
+
+function hostsIn({ records }: Rows): [string, HostRecord][] {
+  return [...records].flatMap(([row, value]) =>
+    row.startsWith('host ') ? [[row.slice(5), JSON.parse(value)]] : [],
+  );
+}
+
+/** Each address has one owner, and no row outlives its host. */
+function checkIndexes(rows: Rows) {
+  const unnamed = new Set(rows.grants.map(([at]) => clientAt(at)));
+  const expected = hostsIn(rows).flatMap(([host, { id, instanceId, networks, addresses, parked }]) => {
+    expect(parked === null).toBe(addresses.length > 0);
+    const empty = addresses.filter((client) => !unnamed.has(client));
+    for (const client of addresses) {
+      unnamed.delete(client);
+      expect(JSON.parse(rows.records.get(`address ${client}`) ?? '{}').host).toBe(host);
+    }
+    return [
+      `host ${host}`,
+      `id ${id}/${host}`,
+      `instance ${instanceId}/${host}`,
+      ...empty.map((client) => `empty ${client}`),
+      ...networks.map((network) => `member ${network}/${host}`),
+      ...addresses.map((client) => `address ${client}`),
+      ...[`file ${host}/user-data`, `session ${host}`].filter((row) => rows.records.has(row)),
+    ];
+  });
+  expect([...rows.records.keys()].sort()).toEqual(
+    [...expected, ...[...unnamed].map((one) => `unnamed ${one}`)].sort(),
+  );
+}
+
+test('indexes follow the hosts, an undo restores them, and a node with a snapshot gets the same rows', () => {
+  const property = fc.property(
+    fc.array(step, { minLength: 30, maxLength: 40 }),
+    fc.boolean(),
+    (steps, isTight) => {
+      const directory = temporaryDirectory();
+      const [file, to] = [join(directory, 'state.db'), join(directory, 'copy.db')];
+      const limits = isTight ? TIGHT : STATE_LIMITS;
+      const state = StateMachine.open(file, limits);
+      const db = new Database(file, { readonly: true });
+      applyCommands(state, RAISE);
+      const past = [rowsOf(db)];
+      const writes = steps.map((one, i) => {
+        if (i === 15) buildSnapshot({ stateFile: file, to, cluster: '0'.repeat(32) });
+        const undone = version(Math.max(1, state.version - Number(typeof one === 'number' && one)));
+        const operations: Operations =
+          typeof one === 'number'
+            ? [{ type: 'undo', version: undone, overwrites: true, exposes: true }]
+            : one;
+        const write = { ...writeOf(operations), time: 1 };
+        applyCommands(state, write);
+        const rows = rowsOf(db);
+        checkIndexes(rows);
+        const [same, restored] = [past[state.version], past[undone - 1]];
+        if (same !== undefined) expect(rows).toEqual(same);
+        else if (one === 0 && restored !== undefined) {
+          expect(rows.grants).toEqual(restored.grants);
+          expect(hostsIn(rows)).toEqual(
+            expect.arrayContaining(hostsIn(restored).filter(([, host]) => host.isRegistered)),
+          );
+        }
+        past[state.version] = rows;
+        return write;
+      });
+      const other = StateMachine.open(to, limits);
+      applyCommands(other, ...writes.slice(15));
+      const copy = new Database(to, { readonly: true });
+      expect(rowsOf(copy)).toEqual(rowsOf(db));
+      for (const open of [copy, db, other, state]) open.close();
+    },
+  );
+  fc.assert(property, { seed: 1, numRuns: isLong ? 200 : 12 });
+});
+
+test.for<ContentCommand>([
+  { type: 'deleteHost', name: 'a' },
+  { type: 'setRules', rules: [['::1@red', []]] },
+  { type: 'merge', tree: 'mapping', leaves: [['/::1@red/a', '/a']] },
+  { type: 'merge', tree: 'mapping', leaves: [['/::1/a', '["/a","/b"]']] },
+])('%j needs feature level 3', (command) => {
+  const bytes = encodeCommand(writeOf([command]));
+  expect([1, 2, 3].map((level) => commandForLevel(bytes, level))).toEqual([null, null, bytes]);
+});
