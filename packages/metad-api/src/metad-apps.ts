@@ -117,7 +117,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const waiters = new Waiters({ feed, profiles, clock, random });
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, dependencies.staleAfterMs);
-  const freshness = new Freshness({ replica, feed, catchUp, clock, staleness });
+  const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, networks });
   const waits = waitBudget(settings);
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
   const answers = new Answers({ feed, profiles, trees, settings });

@@ -34,7 +34,7 @@ import { parseTarget, type Target } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
-import type { Freshness } from '../read/freshness.ts';
+import type { Freshness, Verdict } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
 import { type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
@@ -116,19 +116,40 @@ export class MetadataApi implements WaitListener<HeldRead> {
   handle(request: ApiRequest, writer: ResponseWriter): void {
     const exchange = this.#parts.observer.begin('metadata', request.method);
     const reply = new Reply(request, { writer, exchange }, this.#replyContext);
-    reply.send(() => this.#answer(reply));
+    reply.send(() => this.#admit(reply));
+  }
+
+  /** Freshness comes first: a node that lags would judge the caller and its token by the previous owner of the address. */
+  #admit(reply: Reply): Answer | Promise<Answer | null> {
+    const { request } = reply;
+    const { callers } = this.#parts;
+    const caller = callers.identify(request);
+    callers.report(request, caller);
+    // Proxies use this path for their health checks.
+    const verdict = request.target === FAVICON ? null : this.#freshness.admit(request, caller.client);
+    if (verdict === null) return this.#answer(reply, caller);
+    reply.addressTo(caller, PLAIN_TEXT);
+    return this.#sendAfter(verdict, reply, () => this.#answer(reply, callers.identify(request)));
+  }
+
+  async #sendAfter(
+    verdict: Verdict,
+    reply: Reply,
+    make: () => Answer | Promise<Answer | null>,
+  ): Promise<null> {
+    const problem = await verdict;
+    reply.send(() => (problem === null ? make() : this.#problem(problem, PLAIN_TEXT)));
+    return null;
   }
 
   /** Null: the reply is sent later, by a wait or a stream. */
-  #answer(reply: Reply): Answer | Promise<Answer | null> {
+  #answer(reply: Reply, caller: Caller): Answer | Promise<Answer | null> {
     const { request } = reply;
     const accept = request.header('accept');
     const format = negotiate(accept);
     const target = parseTarget(request.target, this.#parts.settings);
     const query = target.type === 'ok' ? target.value.query : null;
     const form = { format, pretty: isPretty(query) };
-    const caller = this.#parts.callers.identify(request);
-    this.#parts.callers.report(request, caller);
     reply.addressTo(caller, form);
     if (caller.refusal) return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
     if (request.method !== 'GET' && request.method !== 'HEAD')
@@ -237,10 +258,13 @@ export class MetadataApi implements WaitListener<HeldRead> {
   onWaitEnd(read: HeldRead, end: WaitEnd): void {
     read.leave?.();
     this.#parts.waits.giveBack(read.share);
-    const { freshness } = read;
-    read.reply.send(() =>
-      freshness === null ? this.#answerAfter(end, read) : this.#answerFresh(end, read, freshness),
-    );
+    const { freshness, reply, host } = read;
+    const answer = () =>
+      freshness === null ? this.#answerAfter(end, read) : this.#answerFresh(end, read, freshness);
+    reply.send(() => {
+      const verdict = end === 'gone' ? null : this.#freshness.admit(reply.request, host);
+      return verdict === null ? answer() : this.#sendAfter(verdict, reply, answer);
+    });
   }
 
   async #answerFresh(end: WaitEnd, read: Read, query: URLSearchParams): Promise<Answer> {
@@ -294,8 +318,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
 }
 
 const NO_FIELDS: readonly string[] = [];
+const PLAIN_TEXT: Form = { format: 'text', pretty: false };
 const PREFLIGHT = answerOf({
-  form: { format: 'text', pretty: false },
+  form: PLAIN_TEXT,
   body: '',
   version: null,
   headers: PREFLIGHT_HEADERS,

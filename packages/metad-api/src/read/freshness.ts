@@ -1,4 +1,6 @@
 import type { Version } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Networks } from '../hosts/networks.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { type Problem, unavailable } from '../http/problem.ts';
 import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
@@ -16,7 +18,7 @@ interface Barrier {
 }
 
 /** A problem, or null on success. It is a promise only if a read barrier is needed. */
-type Verdict = Problem | null | Promise<Problem | null>;
+export type Verdict = Problem | null | Promise<Problem | null>;
 
 const STALE = unavailable('this node is stale: ask another one');
 
@@ -45,6 +47,7 @@ export class Freshness {
   readonly #catchUp: CatchUp;
   readonly #clock: Clock;
   readonly #staleness: Staleness;
+  readonly #networks: Networks;
   #barrier: Barrier | null = null;
 
   constructor(parts: {
@@ -53,12 +56,14 @@ export class Freshness {
     readonly catchUp: CatchUp;
     readonly clock: Clock;
     readonly staleness: Staleness;
+    readonly networks: Networks;
   }) {
     this.#replica = parts.replica;
     this.#feed = parts.feed;
     this.#catchUp = parts.catchUp;
     this.#clock = parts.clock;
     this.#staleness = parts.staleness;
+    this.#networks = parts.networks;
   }
 
   /** See {@link findServingProblem}. */
@@ -80,6 +85,13 @@ export class Freshness {
   /** Whether clients should go to another node. */
   get isStopping(): boolean {
     return this.#replica.status().isStopping === true;
+  }
+
+  /** Enforces the `maxLag` of the client's network, and `X-Metad-Stale: refuse`. This is in the path of every read. */
+  admit(request: ApiRequest, client: string | null): Verdict {
+    if (this.isStale && request.header('x-metad-stale') === 'refuse') return this.findProblem() ?? STALE;
+    const maxLagMs = this.#lagLimitMs(client, null);
+    return maxLagMs === null ? null : this.ensureLag(maxLagMs);
   }
 
   /** Waits until this node's state is as fresh as the request demands. Returns a problem, or null on success. */
@@ -154,9 +166,18 @@ export class Freshness {
    * Returns the check that a stream makes before each event and heartbeat. Its headers can't change, so a stream that opened
    * without the stale mark ends when this node becomes stale.
    */
-  streamCheck(_client: string | null, maxLagMs: number | null): () => Verdict {
+  streamCheck(client: string | null, maxLagMs: number | null): () => Verdict {
     const staleUntil = this.#clock.now() + (this.isStale ? STALE_STREAM_MS : 0);
-    return () => (this.isStale && this.#clock.now() >= staleUntil ? STALE : this.ensureLag(maxLagMs));
+    return () =>
+      this.isStale && this.#clock.now() >= staleUntil
+        ? STALE
+        : this.ensureLag(this.#lagLimitMs(client, maxLagMs));
+  }
+
+  /** The lower one of the client's own limit and that of its network. */
+  #lagLimitMs(client: string | null, ownMs: number | null): number | null {
+    const seconds = client === null ? null : (this.#networks.get(networkNameOf(client))?.maxLag ?? null);
+    return seconds === null ? ownMs : Math.min(seconds * 1000, ownMs ?? Number.POSITIVE_INFINITY);
   }
 
   /** Waits until this node shows everything that was committed before the call. Returns a problem, or null on success. */
