@@ -28,3 +28,4 @@ for module, port in zip([agent, server_socket], sys.argv[2:]):
     server = socketserver.ThreadingTCPServer(("127.0.0.1", int(port)), handler)
     threading.Thread(target=server.serve_forever).start()
 print("listening", flush=True)
+threading.Event().wait()

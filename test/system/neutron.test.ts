@@ -23,7 +23,10 @@ beforeAll(async () => {
   await sh('python3 -m venv "$1" && "$1/bin/pip" install --no-compile "$2" eventlet', PYTHON, NEUTRON);
   cluster.setEnvironment(1, { METAD_NEUTRON_SECRET: SECRET });
   await cluster.form(1);
-  await waitUntil(async () => (await cluster.manage(1, 'GET', '/v1/networks')).status === 200, 'the feature level');
+  await waitUntil(
+    async () => (await cluster.manage(1, 'GET', '/v1/networks')).status === 200,
+    'the feature level',
+  );
   for (const [name, bytes] of Object.entries(USER_DATA)) {
     await cluster.manage(1, 'PUT', `/v1/networks/${name}`, { neutron: true });
     const registered = await cluster.manage(1, 'PUT', `/v1/hosts/${name}`, {
@@ -54,29 +57,38 @@ beforeAll(async () => {
   return () => proxy.kill();
 }, 900_000);
 
-describe.each(['X-Neutron-Network-ID', 'X-OVN-Network-ID'].map((header, i) => ({ header, i })))('the handler for $header', ({ header, i }) => {
-  const ask = (network: string, path: string, method = 'GET'): Promise<Response> =>
-    fetch(`http://127.0.0.1:${ports[i]}${path}`, {
-      method,
-      headers: { [header]: network, 'X-Forwarded-For': '10.0.0.5', Connection: 'close' },
+describe.each(['X-Neutron-Network-ID', 'X-OVN-Network-ID'].map((header, i) => ({ header, i })))(
+  'the handler for $header',
+  ({ header, i }) => {
+    const ask = (network: string, path: string, method = 'GET'): Promise<Response> =>
+      fetch(`http://127.0.0.1:${ports[i]}${path}`, {
+        method,
+        headers: { [header]: network, 'X-Forwarded-For': '10.0.0.5', Connection: 'close' },
+      });
+
+    test.each([
+      ['red', 'blue'],
+      ['blue', 'red'],
+    ])('gives %s its own data, and not those of %s', async (own, other) => {
+      expect(await (await ask(own, '/self/node/secret')).text()).toBe(own);
+      expect((await ask(own, `/nodes/${other}/secret`)).status).toBe(404);
+      expect(await (await ask(own, '/openstack/latest/meta_data.json')).json()).toMatchObject({
+        uuid: `instance-${own}`,
+      });
     });
 
-  test.each([['red', 'blue'], ['blue', 'red']])('gives %s its own data, and not those of %s', async (own, other) => {
-    expect(await (await ask(own, '/self/node/secret')).text()).toBe(own);
-    expect((await ask(own, `/nodes/${other}/secret`)).status).toBe(404);
-    expect(await (await ask(own, '/openstack/latest/meta_data.json')).json()).toMatchObject({ uuid: `instance-${own}` });
-  });
+    test('passes on text and binary user-data, and unpacks gzip', async () => {
+      const bytesOf = async (network: string) =>
+        Buffer.from(await (await ask(network, '/openstack/latest/user_data')).arrayBuffer());
+      expect(String(await bytesOf('red'))).toBe(SCRIPT);
+      expect(String(await bytesOf('blue'))).toBe(SCRIPT);
+      expect(await bytesOf('green')).toEqual(BINARY);
+    });
 
-  test('passes on text and binary user-data, and unpacks gzip', async () => {
-    const bytesOf = async (network: string) => Buffer.from(await (await ask(network, '/openstack/latest/user_data')).arrayBuffer());
-    expect(String(await bytesOf('red'))).toBe(SCRIPT);
-    expect(String(await bytesOf('blue'))).toBe(SCRIPT);
-    expect(await bytesOf('green')).toEqual(BINARY);
-  });
-
-  test('passes on refusals', async () => {
-    expect((await ask('unknown', '/self')).status).toBe(404);
-    expect((await ask('red', '/latest/api/token', 'PUT')).status).toBe(404);
-    expect((await ask('red', '/self', 'DELETE')).status).toBe(404);
-  });
-});
+    test('passes on refusals', async () => {
+      expect((await ask('unknown', '/self')).status).toBe(404);
+      expect((await ask('red', '/latest/api/token', 'PUT')).status).toBe(404);
+      expect((await ask('red', '/self', 'DELETE')).status).toBe(404);
+    });
+  },
+);

@@ -17,7 +17,8 @@ test.each([
 test('a reload replaces the Neutron secret despite other errors, and never removes it', async () => {
   const running = loadConfig([], { METAD_NEUTRON_SECRET: 'old' });
   if (running.type !== 'config') throw new Error(running.output);
-  const after = async (env: NodeJS.ProcessEnv) => (await planReload(running.config, loadConfig([], env))).config.neutronSecrets;
+  const after = async (env: NodeJS.ProcessEnv) =>
+    (await planReload(running.config, loadConfig([], env))).config.neutronSecrets;
   expect(await after({ METAD_NEUTRON_SECRET: 'new', METAD_ID: 'x' })).toEqual(['new']);
   expect(await after({})).toEqual(['old']);
 });

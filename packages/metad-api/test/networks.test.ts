@@ -18,7 +18,8 @@ describe('/v1/networks', () => {
     const node = await openNode();
     const get = async (path: string) => (await node.manage('GET', `/v1/networks${path}`)).json();
     const etag = (await node.manage('GET', '/v1/networks/red')).headers.get('etag') ?? '';
-    const put = () => node.manage('PUT', '/v1/networks/red', { maxLag: 2.5 }, { headers: { 'if-match': etag } });
+    const put = () =>
+      node.manage('PUT', '/v1/networks/red', { maxLag: 2.5 }, { headers: { 'if-match': etag } });
     expect([(await put()).status, (await put()).status]).toEqual([200, 412]);
     const red = { name: 'red', proxies: [], maxLag: 2.5, session: null, neutron: false };
     expect(await get('?limit=1')).toMatchObject({ networks: [{ name: 'blue' }], cursor: 'blue' });
@@ -61,7 +62,10 @@ describe('/v1/networks', () => {
       await node.manage('PUT', '/v1/networks/red', {}),
       await node.manage('PUT', '/v1/sessions', { clients: { '10.0.0.5@red': 'off' } }),
     ])
-      expect([response.status, await response.text()]).toEqual([409, expect.stringContaining('feature level')]);
+      expect([response.status, await response.text()]).toEqual([
+        409,
+        expect.stringContaining('feature level'),
+      ]);
   });
 });
 
@@ -126,6 +130,8 @@ describe('behind a proxy', () => {
     expect(ofConnection(ADDRESS, 'red')).toEqual({ name: '10.0.0.5@red', rank: 'client' });
     expect(ofConnection(PROXY, 'red')).toEqual({ name: '192.0.2.1@red', rank: 'stranger' });
     expect(ofRequest(requestOf('/', viaProxy('red', '1:2:3:4::5'))).name).toBe('1:2:3:4@red');
+    await node.write('PUT', '/v1/ranges/1:2::/32@red', { mapping: { site: '/site' } });
+    expect(ofConnection('1:2:3:4::5', 'red')).toEqual({ name: '1:2:3:4@red', rank: 'client' });
   });
 
   test('tokens and /v1/sessions know the network', async () => {

@@ -23,7 +23,11 @@ test('X-Forwarded-For chooses only among the addresses of the host in Neutron ne
   await node.write('PATCH', '/v1/hosts/red', { addresses: ['10.0.0.1', '10.0.0.5@red', '10.0.0.6@red'] });
   for (const client of ['10.0.0.1', '10.0.0.6@red']) await node.allow(client, '/nothing');
   const from = (address: string) => node.secret(viaNeutron('r', { 'x-forwarded-for': address }));
-  expect([await from('::ffff:10.0.0.6'), await from('fe80::1'), await from('10.0.0.1')]).toEqual([404, 'red', 'red']);
+  expect([await from('::ffff:10.0.0.6'), await from('fe80::1'), await from('10.0.0.1')]).toEqual([
+    404,
+    'red',
+    'red',
+  ]);
 });
 
 test('a request that is not accepted never falls back to its address', async () => {
@@ -79,7 +83,10 @@ test('session tokens cannot be required in a Neutron network, in either order', 
   const exempt = { neutron: true, session: 'off' };
   for (const name of ['red', 'blue']) await node.write('PUT', `/v1/networks/${name}`, exempt);
   await node.write('PUT', '/v1/sessions', { default: 'required', clients: { '10.0.0.9@a': 'required' } });
-  const hosts = Array.from({ length: 130 }, (_, i) => ({ put: `/v1/hosts/h${i}`, value: { addresses: [`10.0.1.${i}@b`] } }));
+  const hosts = Array.from({ length: 130 }, (_, i) => ({
+    put: `/v1/hosts/h${i}`,
+    value: { addresses: [`10.0.1.${i}@b`] },
+  }));
   await node.write('POST', '/v1/batch', { do: hosts });
   await node.register('strict', '10.0.0.9@b', { session: 'required' });
   await expectRefusal('PUT', '/v1/networks/red', { neutron: true }, 'the default mode');

@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { HOSTS_LEVEL } from '@metad/kv-store/internal';
-import { type Sent, TestNode } from './test-node.ts';
+import { onTestFinished } from 'vitest';
+import { type Sent, settle, TestNode } from './test-node.ts';
 
 export const ADDRESS = '10.0.0.5';
 export const PROXY = '192.0.2.1';
@@ -11,8 +12,12 @@ export const NEUTRON_SECRET = 'shared-with-neutron';
 export class TenantNode extends TestNode {
   constructor(...args: ConstructorParameters<typeof TestNode>) {
     super(...args);
-    const level = HOSTS_LEVEL;
-    this.replica.applyAll([{ type: 'setFeatureLevel', level }]);
+    this.replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
+    // Work that is scheduled must end before the state is closed.
+    onTestFinished(() => {
+      this.apps.stop();
+      return settle();
+    });
   }
 
   register(name: string, address: string, more: object = {}): Promise<number> {

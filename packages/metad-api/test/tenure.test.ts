@@ -15,7 +15,8 @@ async function openNode(more: object = {}): Promise<TenantNode> {
   return node;
 }
 
-const takeOver = (node: TenantNode, more: object = {}) => node.register('new', ADDRESS, { takeOver: true, ...more });
+const takeOver = (node: TenantNode, more: object = {}) =>
+  node.register('new', ADDRESS, { takeOver: true, ...more });
 
 async function removeAndAdd(node: TenantNode, name: string): Promise<void> {
   await node.write('DELETE', '/v1/hosts/old');
@@ -68,7 +69,9 @@ test('more waits than one turn can end all get the ordinary 404', async () => {
     response.headers.delete('x-metad-requestid');
     return JSON.stringify([response.status, [...response.headers], await response.text()]);
   };
-  expect([...new Set(await Promise.all(waits.map(shown)))]).toEqual([await shown(node.metadata('/no', GUEST))]);
+  expect([...new Set(await Promise.all(waits.map(shown)))]).toEqual([
+    await shown(node.metadata('/no', GUEST)),
+  ]);
 });
 
 test('a large read, and one that waits for a version, must be repeated', async () => {
@@ -107,7 +110,10 @@ test('a guest that waits before its registration gets its data, and only those',
 
 test('a client of the Metad API keeps its stream and its token of release 0.2.0 until a takeover', async () => {
   const node = new TenantNode();
-  await node.write('PUT', '/v1/data', { nodes: { a: { secret: 'a' }, b: { secret: 'b' } }, c: { secret: 'c' } });
+  await node.write('PUT', '/v1/data', {
+    nodes: { a: { secret: 'a' }, b: { secret: 'b' } },
+    c: { secret: 'c' },
+  });
   await node.write('PUT', '/v1/sessions', { default: 'required' });
   const key = keyOf(node.replica.state.read((view) => view.setting('session/key')) ?? '');
   const token = makeToken(key, { client: ADDRESS, expiresAt: Date.now() + 3_600_000 });

@@ -35,7 +35,10 @@ test('listeners, proxies and Neutron name the network, also after a reload and a
   const listeners = Object.entries({ red, blue, green }).map(([name, port]) => `${name}=127.0.0.1:${port}`);
   const flags = ['--network_listen', listeners.join(), '--neutron_secret_file', file, '--log_level', 'debug'];
   await cluster.form(1, ...flags);
-  await waitUntil(async () => (await cluster.manage(1, 'GET', '/v1/networks')).status === 200, 'the feature level');
+  await waitUntil(
+    async () => (await cluster.manage(1, 'GET', '/v1/networks')).status === 200,
+    'the feature level',
+  );
   for (const [path, body] of Object.entries({
     'networks/red': { proxies: ['127.0.0.1'], neutron: true },
     'networks/green': { session: 'required' },
@@ -48,7 +51,12 @@ test('listeners, proxies and Neutron name the network, also after a reload and a
   const expectTenants = async (id: number): Promise<void> => {
     const { metadata } = cluster.node(id).ports;
     const signed = signedWith(readFileSync(file, 'utf8'));
-    expect(await Promise.all([metadata, red, blue, green].map((port) => secretAt(port)))).toEqual([404, 'red', 401, 401]);
+    expect(await Promise.all([metadata, red, blue, green].map((port) => secretAt(port)))).toEqual([
+      404,
+      'red',
+      401,
+      401,
+    ]);
     expect(await secretAt(blue, await tokenAt(blue))).toBe('blue');
     expect([await secretAt(metadata, FORWARDED), await secretAt(metadata, signed)]).toEqual(['vm', 'vm']);
     // Here, 127.0.0.1 is a tenant's address, and no proxy.
@@ -59,7 +67,10 @@ test('listeners, proxies and Neutron name the network, also after a reload and a
   const node = cluster.process(1);
   writeFileSync(file, SECOND);
   node.signal('SIGHUP');
-  await waitUntil(async () => (await secretAt(cluster.node(1).ports.metadata, signedWith(FIRST))) === 403, 'the reload');
+  await waitUntil(
+    async () => (await secretAt(cluster.node(1).ports.metadata, signedWith(FIRST))) === 403,
+    'the reload',
+  );
   await waitUntil(() => node.log.includes('is not signed with neutron_secret'), 'the warning');
   await expectTenants(1);
   expect(node.log).toContain('"client":"127.0.0.1@blue"');

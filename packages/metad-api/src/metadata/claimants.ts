@@ -17,7 +17,7 @@ export interface Claimants {
 
 const UNIDENTIFIED: Claimant = { name: '', rank: 'stranger' };
 
-/** A client that can see something counts by its address. Others count by their network, where they could use any address. */
+/** A client with access of its own counts by its address. Others count by their IPv6 subnet, where they could use any address. */
 export function createClaimants(parts: {
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
@@ -25,18 +25,15 @@ export function createClaimants(parts: {
 }): Claimants {
   const { feed, profiles, callers } = parts;
 
-  const maySeeAnything = (host: string): boolean => {
-    const at = { version: feed.version, changesKnownTo: feed.deliveredVersion };
-    const profile =
-      profiles.known(host, at) ??
-      feed.read((view, version) => profileAt(profiles, host, { ...at, view, version }));
-    return profile.access?.allowsAnything ?? false;
-  };
   const claimantOf = (host: string | null): Claimant => {
     if (host === null) return UNIDENTIFIED;
-    return maySeeAnything(host)
-      ? { name: host, rank: 'client' }
-      : { name: inNetwork(networkOf(addressOf(host)), networkNameOf(host)), rank: 'stranger' };
+    const at = { version: feed.version, changesKnownTo: feed.deliveredVersion };
+    const { access, boot, range } =
+      profiles.known(host, at) ??
+      feed.read((view, version) => profileAt(profiles, host, { ...at, view, version }));
+    const rank = access?.allowsAnything || boot !== undefined ? 'client' : 'stranger';
+    if (rank === 'client' && range === undefined) return { name: host, rank };
+    return { name: inNetwork(networkOf(addressOf(host)), networkNameOf(host)), rank };
   };
   return {
     ofRequest: (request) => claimantOf(callers.identify(request).client),

@@ -40,7 +40,7 @@ export class PermittedAnswers {
     const { feed } = this.#parts;
     if (status !== 200 || version === null || version === feed.version) return true;
     // Equal profiles are no proof: a queued read may have begun under a third one.
-    if (feed.covers(version) && feed.latest.concernsHost(host, version)) return false;
+    if (feed.covers(version) && feed.latest.concernsClient(host, before, version)) return false;
     return this.#profileOf(host) === before;
   }
 
