@@ -105,3 +105,11 @@ test('the proxy gets no status that it cannot pass on, even if an undo requires 
   expect((await node.askToken(viaNeutron('b'))).status).toBe(404);
   expect(await node.secret(viaNeutron('b'), 'x'.repeat(3000))).toBe(400);
 });
+
+test('the proxy gets a charset with binary files', async () => {
+  const node = await openNode();
+  await node.write('PATCH', '/v1/hosts/red', { cloudInit: { 'user-data': { base64: '/wA=' } } });
+  const response = await node.metadata('/openstack/latest/user_data', viaNeutron('r'));
+  expect(response.headers.get('content-type')).toBe('application/octet-stream; charset=iso-8859-1');
+  expect([...new Uint8Array(await response.arrayBuffer())]).toEqual([255, 0]);
+});

@@ -180,7 +180,11 @@ const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
 
 function forNeutron(answer: Answer): Answer {
   const substitute = NEUTRON_SUBSTITUTES.get(answer.status);
-  return substitute === undefined ? answer : errorAnswer(substitute, answer.version);
+  if (substitute !== undefined) return errorAnswer(substitute, answer.version);
+  if (answer.contentType !== 'application/octet-stream') return answer;
+  // The proxy decodes each body and encodes it again, and fails without a charset. This one keeps all bytes.
+  const { wire: _, ...binary } = answer;
+  return { ...binary, contentType: `${answer.contentType}; charset=iso-8859-1` };
 }
 
 /**
