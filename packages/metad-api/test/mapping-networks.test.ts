@@ -26,6 +26,7 @@ describe('the mappings of networks', () => {
     ['DELETE /v1/mapping?subs=10.0.0.5&network=red', undefined, [BARE, {}, BLUE]],
     ['DELETE /v1/mapping/::ffff:10.0.0.5@red', undefined, [BARE, {}, BLUE]],
     ['DELETE /v1/mapping/@red', undefined, [BARE, RED, BLUE]],
+    ['POST /v1/mapping', { '10.0.0.5@red': { n: '/n' } }, [{}, { '10.0.0.5@red': { n: '/n' } }, BLUE]],
     ['POST /v1/mapping', {}, [{}, RED, BLUE]],
     ['POST /v1/mapping?network=red', { '::1': { n: '/n' } }, [BARE, { '::1@red': { n: '/n' } }, BLUE]],
     ['POST /v1/mapping/10.0.0.5?network=red', { n: '/n' }, [BARE, { '10.0.0.5@red': { n: '/n' } }, BLUE]],
@@ -52,6 +53,19 @@ describe('the mappings of networks', () => {
   ])('%s with %j is refused', async (line, body, message) => {
     expect(await ManagePort.open().refusal(line, body)).toContain(message);
   });
+
+  test.each(['default', 'red'])(
+    'a condition on all of the network %s ignores the others',
+    async (network) => {
+      const { port, version } = await withTenants();
+      const clear = (headers: Record<string, string>) =>
+        port.status(`POST /v1/mapping?network=${network}`, {}, headers);
+      const [absent, unchanged] = [{ 'if-none-match': '*' }, { 'if-match': `"${version}"` }];
+      await port.must('PUT /v1/mapping/::1@blue/k', '/k');
+      expect([await clear(absent), await clear(unchanged)]).toEqual([412, 200]);
+      expect([await clear(absent), await clear(unchanged)]).toEqual([200, 412]);
+    },
+  );
 
   test('a wait ends with a change in its own network only', async () => {
     const { port } = await withTenants();

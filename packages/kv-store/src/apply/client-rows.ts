@@ -2,7 +2,7 @@ import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../commands/combine-commands.ts';
 import type { Leaf } from '../commands/command.ts';
 import { ROOT, rangeBelow } from '../commands/path.ts';
-import { type Grant, networkAt, networkNameOf } from '../commands/registry.ts';
+import { clientAt, type Grant, networkAt, networkNameOf } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 import { decodeRules } from './rule-table.ts';
 
@@ -49,6 +49,11 @@ export class ClientRows {
     return this.#statements.all.all();
   }
 
+  /** The networks that have mappings. Reads every row. */
+  networks(): Set<string> {
+    return new Set(this.#statements.mapped.all().map(networkNameOf));
+  }
+
   /** Whether the mappings or the rules have more rows than this. */
   exceed(rows: number): boolean {
     return this.#statements.exceed.get(rows, rows) === 1;
@@ -63,16 +68,16 @@ export class ClientRows {
     const survives = ([path]: Leaf) => !networks.has(networkNameOf(path.split('/', 2)[1] ?? ''));
     // From the end, as a network also loses what earlier commands have set.
     for (const command of commands.toReversed()) {
-      if (command.type === 'delete')
-        kept.push({ ...command, paths: command.paths.filter((path) => networkAt(path) === null) });
-      else if (command.type === 'deleteValue') kept.push(command);
-      else {
-        const leaves = command.leaves.filter(survives);
-        kept.push(
-          clearsNetwork(command) ? { type: 'merge', tree: 'mapping', leaves } : { ...command, leaves },
-        );
-      }
-      for (const network of clearedBy(command).map(networkAt)) if (network !== null) networks.add(network);
+      const cleared = clearedBy(command);
+      if (command.type === 'deleteValue') kept.push(command);
+      if ('leaves' in command)
+        kept.push({ type: 'merge', tree: 'mapping', leaves: command.leaves.filter(survives) });
+      kept.push({
+        type: 'delete',
+        tree: 'mapping',
+        paths: cleared.filter((path) => networkAt(path) === null),
+      });
+      for (const network of cleared.map(networkAt)) if (network !== null) networks.add(network);
     }
     const paths = stored
       .filter((client) => networks.has(networkNameOf(client)))
@@ -87,11 +92,20 @@ export class ClientRows {
 /** The paths below which a command removes everything. */
 export function clearedBy(command: TreeCommand): readonly string[] {
   if (command.type === 'delete') return command.paths;
-  return command.type === 'replace' ? [command.path] : [];
+  if (command.type !== 'replace') return [];
+  const network = networkAt(command.path);
+  if (network === null) return [command.path];
+  // It also replaces the clients of other networks that it names.
+  const foreign = command.leaves
+    .map(([path]) => clientAt(path))
+    .filter((one) => networkNameOf(one) !== network);
+  return [command.path, ...new Set(foreign.map((client) => `/${client}`))];
 }
 
 export function clearsNetwork(command: TreeCommand): boolean {
-  return clearedBy(command).some((path) => networkAt(path) !== null);
+  return (command.type === 'replace' ? [command.path] : clearedBy(command)).some(
+    (path) => networkAt(path) !== null,
+  );
 }
 
 /** SQL for the first name of a path. */

@@ -11,7 +11,7 @@ import {
   type WriteResult,
 } from '../commands/command.ts';
 import { HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import { type HostConflict, isRegistryCommand } from '../commands/registry.ts';
+import { type HostConflict, isRegistryCommand, networkAt } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
 import { ClientRows, clearsNetwork } from './client-rows.ts';
@@ -103,6 +103,10 @@ export class CommandApplier {
     if (command.type !== 'write') return false;
     const { operations } = command;
     if (isUndo(operations)) return true;
+    const scans = command.preconditions.some(
+      ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
+    );
+    if (scans && this.#clients.exceed(rows)) return true;
     if (operations.reduce((sum, one) => sum + this.#rowsOf(one), 0) > rows) return true;
     if (!clearsAny(operations)) return false;
     const { data, mapping } = byKind(operations);

@@ -2,7 +2,9 @@ import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { ConditionKind, Precondition, TreeName } from '../commands/command.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
+import { clientAt, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
+import { ClientRows } from './client-rows.ts';
 import type { Position } from './position.ts';
 import { decodeNames } from './prior-values.ts';
 import { RegistryView } from './registry-view.ts';
@@ -25,8 +27,12 @@ export class Preconditions {
   readonly #changesAfter: Database.Statement<[version: number], [version: number, changes: string | null]>;
   readonly #registry: RegistryView;
   readonly #rulesVersion: Database.Statement<[host: string], number>;
+  readonly #clients: ClientRows;
+  /** The networks with mappings. Finding them reads every row, so the conditions of a write share the result. */
+  #networks: ReadonlySet<string> | null = null;
 
   constructor(db: Database.Database) {
+    this.#clients = new ClientRows(db);
     this.#registry = new RegistryView(db);
     this.#rulesVersion = db.prepare<[string], number>('SELECT version FROM rules WHERE host = ?').pluck();
     this.#trees = { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') };
@@ -37,6 +43,7 @@ export class Preconditions {
 
   /** The index of the first precondition that fails; null if all hold. */
   firstFailing(preconditions: readonly Precondition[], position: Position): number | null {
+    this.#networks = null;
     const pending: Pending[] = [];
     for (const [index, condition] of preconditions.entries()) {
       const verdict = this.#judge(condition, position);
@@ -86,12 +93,17 @@ export class Preconditions {
     return lookBack(version, position);
   }
 
-  /** As for reads, the root always exists. */
+  /** As for reads, the root always exists, and so does each network. */
   #exists(tree: TreeName, path: string): boolean {
-    return path === ROOT || this.#hasValue(tree, path);
+    return path === ROOT || (tree === 'mapping' && networkAt(path) !== null) || this.#hasValue(tree, path);
   }
 
   #hasValue(tree: TreeName, path: string): boolean {
+    const network = tree === 'mapping' ? networkAt(path) : null;
+    if (network !== null) {
+      this.#networks ??= this.#clients.networks();
+      return this.#networks.has(network);
+    }
     const { row, anyBetween } = this.#trees[tree];
     const { from, to } = rangeBelow(path);
     return row.get(path) !== undefined || anyBetween.get(from, to) !== undefined;
@@ -113,8 +125,9 @@ export class Preconditions {
         for (const [kind, name] of decodeNames(changes)) {
           if (kind === 'rules') fail(byPath.get(`rules:/${name}`) ?? [], changed);
           if (kind !== 'data' && kind !== 'mapping') continue;
+          const top = kind === 'data' ? ROOT : networkPath(networkNameOf(clientAt(name)));
           for (let at: string | null = name; at !== null; at = parentOf(at)) {
-            const found = byPath.get(`${kind}:${at}`);
+            const found = byPath.get(`${kind}:${at === ROOT ? top : at}`);
             if (found !== undefined) fail(found, changed);
           }
         }

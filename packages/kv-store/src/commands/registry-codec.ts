@@ -190,7 +190,10 @@ function readSession(value: unknown): SessionMode | null {
 
 /** Whether release 0.2.0 could not read a write, or would give it another meaning. */
 export function needsHostsLevel({ preconditions, operations }: WriteCommand): boolean {
-  return preconditions.some(({ tree }) => tree !== 'data' && tree !== 'mapping') || operations.some(isNew);
+  return (
+    preconditions.some(({ tree, path }) => (tree === 'mapping' ? path.startsWith('/@') : tree !== 'data')) ||
+    operations.some(isNew)
+  );
 }
 
 function isNew(operation: Operations[number]): boolean {
