@@ -56,7 +56,8 @@ export class HostEdits {
   }
 
   newLife(): HostRecord {
-    const [id, instanceId] = [`h-${this.unique(24)}`, `i-${this.unique(17)}`];
+    const digits = this.unique(41);
+    const [id, instanceId] = [`h-${digits.slice(0, 24)}`, `i-${digits.slice(24)}`];
     return {
       id,
       born: this.#version,
@@ -88,7 +89,7 @@ export class HostEdits {
       const owner = binding && this.host(binding.host);
       if (binding !== null && owner?.isRegistered) {
         const isSettled = this.isUndoing || this.settled.has(client);
-        if (!isSettled && !this.rows.has(client) && this.records.get('empty', client) === null)
+        if (!isSettled && !this.rows.has(client) && !this.records.stored.row('empty', client))
           this.#release(binding.host, owner, client);
         continue;
       }
@@ -126,8 +127,8 @@ export class HostEdits {
       const binding = this.binding(client);
       if (binding !== null) hosts.add(binding.host);
       const hasRows = this.rows.has(client);
-      this.records.set('unnamed', client, binding === null && hasRows ? '' : null);
-      this.records.set('empty', client, binding !== null && !hasRows ? '' : null);
+      this.records.mark('unnamed', client, binding === null && hasRows);
+      this.records.mark('empty', client, binding !== null && !hasRows);
     }
     this.records.flush(recording, hosts);
     return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };
@@ -155,8 +156,8 @@ export class HostEdits {
   }
 
   #reindex(name: string, before: string | null, after: string | null): void {
-    for (const [kind, key] of indexKeys(before)) this.records.set(kind, indexName(key, name), null);
-    for (const [kind, key] of indexKeys(after)) this.records.set(kind, indexName(key, name), '');
+    for (const [kind, key] of indexKeys(before)) this.records.mark(kind, indexName(key, name), false);
+    for (const [kind, key] of indexKeys(after)) this.records.mark(kind, indexName(key, name), true);
   }
 }
 

@@ -92,16 +92,15 @@ export class LargeEdits {
     const aside = asideTable(this.#tree, version);
     if (this.#countRows(this.#tree) < 2 * removedRows) {
       db.exec(`ALTER TABLE ${this.#tree} RENAME TO ${aside}; ${treeTable(this.#tree)}`);
-      for (const range of gapsBetween(ranges)) this.#move(range, aside, this.#tree);
+      this.#move(gapsBetween(ranges), aside, this.#tree);
       this.#moveSpared(aside);
     } else if (isKept) {
       db.exec(treeTable(aside));
-      for (const range of ranges) this.#move(range, this.#tree, aside);
+      this.#move(ranges, this.#tree, aside);
       this.#moveSpared(aside);
     } else {
       // Does not copy the rows, as there may be no space for that.
-      for (const range of ranges)
-        this.#remove(range, this.#tree, 'AND path NOT IN (SELECT path FROM spared)');
+      this.#remove(ranges, this.#tree, 'AND path NOT IN (SELECT path FROM spared)');
     }
     db.exec('DROP TABLE spared');
     if (!isKept) db.exec(`DROP TABLE IF EXISTS ${aside}`);
@@ -155,15 +154,17 @@ export class LargeEdits {
     return this.#db.prepare<[], number>(`SELECT count(*) FROM ${table}`).pluck().get() ?? 0;
   }
 
-  #move(range: Range, from: string, to: string): void {
+  #move(ranges: readonly Range[], from: string, to: string): void {
     const rows = `INSERT INTO ${to} SELECT * FROM ${from} WHERE path >= ? AND path < ?`;
-    this.#db.prepare<[string, string]>(rows).run(range.from, range.to);
-    this.#remove(range, from);
+    const insert = this.#db.prepare<[string, string]>(rows);
+    for (const range of ranges) insert.run(range.from, range.to);
+    this.#remove(ranges, from);
   }
 
-  #remove({ from, to }: Range, table: string, condition = ''): void {
+  #remove(ranges: readonly Range[], table: string, condition = ''): void {
     const rows = `DELETE FROM ${table} WHERE path >= ? AND path < ? ${condition}`;
-    this.#db.prepare<[string, string]>(rows).run(from, to);
+    const remove = this.#db.prepare<[string, string]>(rows);
+    for (const { from, to } of ranges) remove.run(from, to);
   }
 
   #moveSpared(aside: string): void {

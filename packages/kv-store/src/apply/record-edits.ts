@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import { isRecordKind, type RecordKind } from '../commands/registry.ts';
-import { RegistryView, type RowKind } from './registry-view.ts';
+import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
 import type { Recording } from './tree.ts';
 
 /** Null: there is no row. */
@@ -22,6 +22,7 @@ export class RecordEdits {
     [kind: string, name: string, version: number, touched: number, value: string]
   >;
   readonly #remove: Database.Statement<[kind: string, name: string]>;
+  readonly #mark: Database.Statement<[kind: string, name: string]>;
   readonly #touch: Database.Statement<[version: number, host: string]>;
 
   constructor(db: Database.Database) {
@@ -29,6 +30,9 @@ export class RecordEdits {
     this.#set = db.prepare(
       `INSERT INTO registry (kind, name, version, touched, value) VALUES (?, ?, ?, ?, ?)
        ON CONFLICT DO UPDATE SET version = excluded.version, touched = excluded.touched, value = excluded.value`,
+    );
+    this.#mark = db.prepare(
+      "INSERT OR IGNORE INTO registry (kind, name, version, touched, value) VALUES (?, ?, 0, 0, '')",
     );
     this.#remove = db.prepare('DELETE FROM registry WHERE kind = ? AND name = ?');
     this.#touch = db.prepare("UPDATE registry SET touched = ? WHERE kind = 'host' AND name = ?");
@@ -48,6 +52,11 @@ export class RecordEdits {
     const edit = this.#editOf(kind, name);
     if (edit.prior === undefined) edit.prior = edit.value;
     edit.value = value;
+  }
+
+  /** Adds or removes a row without a value, at once. */
+  mark(kind: IndexKind, name: string, isPresent: boolean): void {
+    (isPresent ? this.#mark : this.#remove).run(kind, name);
   }
 
   /** The rows that differ from the stored ones. */

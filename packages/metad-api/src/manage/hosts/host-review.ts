@@ -2,7 +2,7 @@ import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-stor
 import type { PutHost, SessionMode } from '@metad/kv-store/internal';
 import { findSessionProblem } from '../../hosts/networks.ts';
 import { type Checked, ok, refuse } from '../../http/problem.ts';
-import { settingsFor } from '../../sessions/policy.ts';
+import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
 import { bootPathOf } from './host-permissions.ts';
 
 interface Reviewed {
@@ -41,8 +41,7 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
       warnings.push(...warningsAbout(view, operation, present, operations));
   }
   if (modes.size === 0) return ok({ operations, warnings });
-  const settings = settingsFor({ standard: undefined, clients: [], hasNewKey: true });
-  return ok({ operations: [{ type: 'initSettings', settings }, ...operations], warnings });
+  return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
 }
 
 function* warningsAbout(
