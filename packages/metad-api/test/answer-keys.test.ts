@@ -20,7 +20,11 @@ const ruleList = fc.uniqueArray(
   }),
   { selector: (rule) => rule.path, maxLength: 4 },
 );
-const mapping = fc.uniqueArray(fc.tuple(fc.constantFrom('/ip/k', '/ip/l', '/ip/g/x'), path), {
+const target = fc.oneof(
+  path,
+  fc.array(path, { minLength: 2, maxLength: 3 }).map((layers) => JSON.stringify(layers)),
+);
+const mapping = fc.uniqueArray(fc.tuple(fc.constantFrom('/ip/k', '/ip/l', '/ip/g/x'), target), {
   selector: ([key]) => key,
   maxLength: 3,
 });

@@ -15,7 +15,7 @@ import { readWhole } from './whole-reads.ts';
 const UNLIMITED = { maxLeaves: 1e9, maxBytes: 1e9 };
 const CLIENT = '10.1.0.1';
 
-const name = fc.constantFrom('a', 'b', 'self', 'a-b');
+const name = fc.constantFrom('a', 'b', 'self', 'a-b', '0');
 const path = fc.array(name, { maxLength: 3 }).map((names) => `/${names.join('/')}`);
 const leafPath = fc.array(name, { minLength: 1, maxLength: 4 }).map((names) => `/${names.join('/')}`);
 const ruleList = fc.uniqueArray(
@@ -27,8 +27,12 @@ const ruleList = fc.uniqueArray(
   }),
   { selector: (rule) => rule.path, maxLength: 5 },
 );
+const target = fc.oneof(
+  path,
+  fc.array(path, { minLength: 2, maxLength: 3 }).map((layers) => JSON.stringify(layers)),
+);
 const mappingLeaves = fc.uniqueArray(
-  fc.tuple(fc.constantFrom('/10.1.0.1/k', '/10.1.0.1/g/x', '/10.1.0.1/g/y'), path),
+  fc.tuple(fc.constantFrom('/10.1.0.1/k', '/10.1.0.1/g/x', '/10.1.0.1/g/y'), target),
   { selector: ([key]) => key, maxLength: 3 },
 );
 const asked = fc.oneof(
@@ -70,7 +74,7 @@ test('the leaves explained as visible are exactly those of a read', () => {
         expect(new Map(values)).toEqual(shown);
         expect(visible).toHaveLength(shown.size);
         for (const leaf of explained) {
-          if (leaf.visible) expect(leaf.ruling?.allows).toBe(true);
+          if (leaf.visible || leaf.shadowedBy !== undefined) expect(leaf.ruling?.allows).toBe(true);
           else expect(leaf.isBehindSelf || leaf.ruling?.allows !== true).toBe(true);
           if (rules && leaf.ruling) expect(rules[leaf.ruling.index]?.path).toBe(leaf.ruling.path);
         }

@@ -1,0 +1,167 @@
+import type { ContentCommand, Leaf } from '@metad/kv-store';
+import fc from 'fast-check';
+
+/** The inputs of the wait model. Each world is small, so that random commands and waits meet often. */
+export interface World {
+  readonly name: string;
+  readonly clients: readonly string[];
+  readonly queries: readonly string[];
+  readonly start: fc.Arbitrary<readonly ContentCommand[]>;
+  readonly command: fc.Arbitrary<ContentCommand>;
+}
+
+type Commands = fc.Arbitrary<ContentCommand>;
+type Texts = fc.Arbitrary<string>;
+
+const oneOf = (words: string): Texts => fc.constantFrom(...words.split(' '));
+const often = (weight: number, arbitrary: Commands) => ({ weight, arbitrary });
+const layersOf = (target: Texts): Texts =>
+  fc.array(target, { minLength: 1, maxLength: 3 }).map((list) => JSON.stringify(list));
+
+function rulesOf(path: Texts) {
+  return fc.uniqueArray(fc.record({ path, mode: fc.constantFrom(0, 1) }), {
+    selector: (one) => one.path,
+    maxLength: 3,
+  });
+}
+
+function writes(path: Texts, count: fc.ArrayConstraints): Commands {
+  return fc
+    .array(fc.tuple(path, oneOf('1 2')), count)
+    .map((leaves) => ({ type: 'merge', tree: 'data', leaves }));
+}
+
+function dataChanges(path: Texts): Commands {
+  return fc.oneof(
+    often(2, writes(path, { maxLength: 2 })),
+    fc
+      .array(path, { minLength: 1, maxLength: 2 })
+      .map((paths): ContentCommand => ({ type: 'delete', tree: 'data', paths })),
+  );
+}
+
+function mapped(...leaves: Leaf[]): ContentCommand {
+  return { type: 'merge', tree: 'mapping', leaves };
+}
+
+const key = oneOf('/k /g/m /g/n /cloud-init');
+
+function clientChanges(clients: readonly string[], target: Texts, rulePath: Texts): Commands {
+  const client = fc.constantFrom(...clients);
+  return fc.oneof<Commands[]>(
+    fc.tuple(client, rulesOf(rulePath)).map((rules) => ({ type: 'setRules', rules: [rules] })),
+    client.map((one) => ({ type: 'deleteRules', hosts: [one] })),
+    fc.tuple(client, key, target).map(([one, name, to]) => mapped([`/${one}${name}`, to])),
+    fc
+      .tuple(client, fc.constantFrom('', '/k', '/g', '/cloud-init'))
+      .map(([one, name]) => ({ type: 'delete', tree: 'mapping', paths: [`/${one}${name}`] })),
+  );
+}
+
+const PAIR = ['10.1.0.1', '10.1.0.2'];
+const path = oneOf('/a /a/b /a/b/c /a/d /self/z /x /x/y /latest/user-data /a/meta-data/instance-id');
+const target = oneOf('/ /a /a/b /x /self/z /none/');
+const rulePath = oneOf('/ /a /a/* /a/b /*/b /x');
+
+const MAPPINGS: World = {
+  name: 'mappings and rules',
+  clients: PAIR,
+  queries: '/ /a /a/b /a/b/c /self /self/k /self/g/m /self/k/b /x /latest/user-data'.split(' '),
+  start: fc.constant([]),
+  command: fc.oneof(often(3, dataChanges(path)), often(2, clientChanges(PAIR, target, rulePath))),
+};
+
+const layerPath = fc
+  .tuple(oneOf('/a /x /self'), oneOf('/b /b/0 /b/1 /b/2 /b/c /b/0/c /b/1/0 /b-c /0 /d'))
+  .map((parts) => parts.join(''));
+
+const LAYERS: World = {
+  name: 'layers',
+  clients: PAIR,
+  queries: '/ /self /self/k /self/k/b /self/k/b/1 /self/k/b/c /self/k/d'.split(' '),
+  start: writes(layerPath, { minLength: 6, maxLength: 14 }).map((data) => [
+    data,
+    mapped(['/10.1.0.1/k', '["/a","/x"]'], ['/10.1.0.2/k', '["/self","/x","/a"]']),
+    {
+      type: 'setRules',
+      rules: [
+        [
+          '10.1.0.2',
+          [
+            { path: '/', mode: 1 },
+            { path: '/a/b/1', mode: 0 },
+          ],
+        ],
+      ],
+    },
+  ]),
+  command: fc.oneof(
+    often(6, dataChanges(layerPath)),
+    clientChanges(PAIR, layersOf(oneOf('/ /a /a/b /x /self')), oneOf('/ /a /x /*/b /x/b/0 /x/b/c')),
+  ),
+};
+
+const TENANTS = ['10.1.0.1', '10.1.0.1@red', 'fd00::1@red'];
+const address = fc.constantFrom(...TENANTS);
+const name = oneOf('web db');
+const grant = fc.record({
+  mapping: fc.uniqueArray(fc.tuple(key, fc.oneof(target, layersOf(target))), { selector: ([one]) => one }),
+  rules: fc.option(rulesOf(rulePath), { freq: 2 }),
+});
+const rangeChanges: Commands = fc.record({
+  type: fc.constant('setRange'),
+  name: oneOf('10.0.0.0/8 10.1.0.0/31 10.1.0.2/31 0.0.0.0/0@red 10.1.0.0/24@red fd00::/64@red'),
+  grant: fc.option(grant, { nil: null }),
+});
+const hostParts = fc.record(
+  {
+    addresses: fc.uniqueArray(address, { maxLength: 2 }),
+    files: fc.array(fc.tuple(oneOf('user-data vendor-data'), oneOf('b25l dHdv')), { maxLength: 1 }),
+  },
+  { requiredKeys: [] },
+);
+const hostChanges = fc.oneof(
+  often(
+    3,
+    fc
+      .tuple(name, hostParts, fc.option(grant))
+      .map(([name, parts, grant]) => ({
+        type: 'putHost',
+        name,
+        creates: true,
+        takesOver: true,
+        ...parts,
+        ...grant,
+      })),
+  ),
+  name.map((name): ContentCommand => ({ type: 'deleteHost', name })),
+  fc
+    .tuple(name, address)
+    .map(
+      ([name, address]): ContentCommand => ({
+        type: 'bindAddress',
+        name,
+        address,
+        takesOver: true,
+        addsNetwork: true,
+      }),
+    ),
+  fc
+    .tuple(name, address)
+    .map(([name, address]): ContentCommand => ({ type: 'releaseAddress', name, address })),
+);
+
+const HOSTS: World = {
+  name: 'hosts, networks and ranges',
+  clients: TENANTS,
+  queries: '/ /a /self /self/k /latest/user-data'.split(' '),
+  start: fc.tuple(writes(path, { minLength: 5 }), rangeChanges, rangeChanges, hostChanges),
+  command: fc.oneof(
+    dataChanges(path),
+    often(2, rangeChanges),
+    often(2, hostChanges),
+    clientChanges(TENANTS, target, rulePath),
+  ),
+};
+
+export const WORLDS = [MAPPINGS, LAYERS, HOSTS];
