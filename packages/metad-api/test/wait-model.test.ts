@@ -218,7 +218,8 @@ class Run {
       expectSameOwner(opened, this.#at(client, event.id));
       last = event;
     }
-    if (stream.isEnded || stream.isCut) return expect(this.#mayHaveNewOwner(asked)).toBe(true);
+    if (stream.isCut) return expect(asked.isSlow).toBe(true);
+    if (stream.isEnded) return expect(this.#mayHaveNewOwner(asked)).toBe(true);
     expectSameOwner(opened, this.#at(client));
     expect(last.shown ?? seen.at(query), client + query).toEqual(this.#at(client).at(query));
   }

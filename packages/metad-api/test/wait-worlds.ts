@@ -108,11 +108,10 @@ const grant = fc.record({
   mapping: fc.uniqueArray(fc.tuple(key, fc.oneof(target, layersOf(target))), { selector: ([one]) => one }),
   rules: fc.option(rulesOf(rulePath), { freq: 2 }),
 });
-const rangeChanges: Commands = fc.record({
-  type: fc.constant('setRange'),
-  name: oneOf('10.0.0.0/8 10.1.0.0/31 10.1.0.2/31 0.0.0.0/0@red 10.1.0.0/24@red fd00::/64@red'),
-  grant: fc.option(grant, { nil: null }),
-});
+const range = oneOf('10.0.0.0/8 10.1.0.0/31 10.1.0.2/31 0.0.0.0/0@red 10.1.0.0/24@red fd00::/64@red');
+const rangeChanges: Commands = fc
+  .tuple(range, fc.option(grant))
+  .map(([name, grant]) => ({ type: 'setRange', name, grant }));
 const hostParts = fc.record(
   {
     addresses: fc.uniqueArray(address, { maxLength: 2 }),
@@ -123,29 +122,25 @@ const hostParts = fc.record(
 const hostChanges = fc.oneof(
   often(
     3,
-    fc
-      .tuple(name, hostParts, fc.option(grant))
-      .map(([name, parts, grant]) => ({
-        type: 'putHost',
-        name,
-        creates: true,
-        takesOver: true,
-        ...parts,
-        ...grant,
-      })),
+    fc.tuple(name, hostParts, fc.option(grant)).map(([name, parts, grant]) => ({
+      type: 'putHost',
+      name,
+      creates: true,
+      takesOver: true,
+      ...parts,
+      ...grant,
+    })),
   ),
   name.map((name): ContentCommand => ({ type: 'deleteHost', name })),
-  fc
-    .tuple(name, address)
-    .map(
-      ([name, address]): ContentCommand => ({
-        type: 'bindAddress',
-        name,
-        address,
-        takesOver: true,
-        addsNetwork: true,
-      }),
-    ),
+  fc.tuple(name, address).map(
+    ([name, address]): ContentCommand => ({
+      type: 'bindAddress',
+      name,
+      address,
+      takesOver: true,
+      addsNetwork: true,
+    }),
+  ),
   fc
     .tuple(name, address)
     .map(([name, address]): ContentCommand => ({ type: 'releaseAddress', name, address })),

@@ -1,5 +1,5 @@
 import { isAtOrBelow } from '@metad/kv-store';
-import type { Steps } from '../steps.ts';
+import { StepMeter, type Steps } from '../steps.ts';
 import type { Access } from '../view/access.ts';
 import { Layers } from '../view/layers.ts';
 import type { LeafReader } from '../view/leaf-reader.ts';
@@ -13,6 +13,9 @@ export interface LayerChanges {
   readonly present: LeafReader;
 }
 
+/** This many comparisons of paths take as long as reading a leaf. */
+const PATH_CHECKS_PER_LEAF = 32;
+
 /** `unclear`: only a comparison of the whole answers can tell. */
 type Effect = 'shadowed' | 'seen' | 'unclear';
 
@@ -21,7 +24,9 @@ export function* judgeLayerChanges(
   sources: readonly MappedSource[],
   { access, existed, earlier, present }: LayerChanges,
 ): Steps<{ readonly effect: Effect }> {
+  const meter = new StepMeter();
   for (const { targets, below } of sources) {
+    if (meter.isFullWith((targets.length * existed.size) / PATH_CHECKS_PER_LEAF, 0)) yield;
     const [was, is] = [new Layers(earlier, access, targets), new Layers(present, access, targets)];
     for (const { leaf, layer, path } of placesOf([...existed.keys()], targets)) {
       // A leaf beside the requested path matters only if it changes how the layers combine above that path.

@@ -231,6 +231,9 @@ export class Waiters {
    * all changes since the one that made the waiter undecided, including other changes of that version.
    */
   #decide(): void {
+    this.#isDeciding = false;
+    // After `stop`, the state may be closed.
+    if (this.#undecided.size === 0) return;
     this.#feed.read((view, version) => {
       // A change that is not delivered yet can't be told from a difference between the profiles.
       if (version > this.#feed.deliveredVersion) return this.#giveUpIfLate();
