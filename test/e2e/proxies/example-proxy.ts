@@ -11,9 +11,11 @@ export const EXAMPLES = [
   { file: 'haproxy.cfg', program: 'haproxy' },
   { file: 'haproxy-link-local.cfg', program: 'haproxy' },
 ] as const;
-type Example = (typeof EXAMPLES)[number];
+export const NETWORKS_EXAMPLE = { file: 'haproxy-networks.cfg', program: 'haproxy' } as const;
+type Example = (typeof EXAMPLES)[number] | typeof NETWORKS_EXAMPLE;
 
 export interface ExampleProxy {
+  /** The port of its first listener. */
   readonly port: number;
   stop(): Promise<void>;
 }
@@ -24,18 +26,29 @@ export function findObstacle({ program }: Example): string | null {
   return spawnSync(program, ['-v']).status === 0 ? null : `${program} is not on the PATH`;
 }
 
-/** Runs a file of examples/proxies in front of nodes 1 to 3. Only its addresses and paths are replaced. */
-export async function startProxy({ file, program }: Example, cluster: Cluster): Promise<ExampleProxy> {
-  const [port = 0] = await cluster.ports(1);
+/** Runs a file of examples/proxies in front of the ports `nodes`. Only its addresses, namespaces and paths are replaced. */
+export async function startProxy(
+  { file, program }: Example,
+  cluster: Cluster,
+  nodes = cluster.ids.map((id) => cluster.node(id).ports.metadata),
+): Promise<ExampleProxy> {
+  const listeners = await cluster.ports(2);
+  const [port = 0] = listeners;
   const folder = cluster.scratch(program);
-  const nodes = cluster.ids.map((id) => cluster.node(id).ports.metadata);
+  let servers = 0;
   // Only root may create the default folders of nginx.
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (use) => `${use}_temp_path ${folder}/${use};`,
   );
   const text = readFileSync(new URL(`../../../examples/proxies/${file}`, import.meta.url), 'utf8')
-    .replace(/^( +server .*?)[\d.]+:\d+/gm, (_, start) => `${start}127.0.0.1:${nodes.shift()}`)
-    .replace(/^( +(?:listen|bind) )[\d.:]+/gm, (_, start) => `${start}127.0.0.1:${port}`)
+    .replace(
+      /^( +server .*?)[\d.]+:\d+/gm,
+      (_, start) => `${start}127.0.0.1:${nodes[servers++ % nodes.length]}`,
+    )
+    .replace(
+      /^( +(?:listen|bind) )[\d.:]+(?: namespace \w+)?/gm,
+      (_, start) => `${start}127.0.0.1:${listeners.shift()}`,
+    )
     .replace(/^pid .*/m, `pid ${folder}/pid;`)
     .replace(/^http \{/m, `http { ${paths.join(' ')}`);
   const outside = text.match(/\d+(?:\.\d+){3}/g)?.find((address) => address !== '127.0.0.1');
