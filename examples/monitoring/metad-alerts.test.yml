@@ -105,6 +105,23 @@ tests:
         exp_samples:
           - { labels: '{alertname="MetadNodeCutOff"}', value: 1 }
 
+  - name: a stale node, and one that was stale for a moment
+    interval: 1m
+    input_series:
+      - { series: 'metad_raft_has_leader{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'metad_raft_has_leader{job="metad", instance="c"}', values: "1x20" }
+      - { series: 'metad_stale{job="metad", instance="a"}', values: "0x18 1 0" }
+      - { series: 'metad_stale{job="metad", instance="c"}', values: "1x20" }
+      - {
+          series: 'metad_http_requests_total{job="metad", instance="c", route="/current", status="503"}',
+          values: "0+60x20",
+        }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadNodeStale"}', value: 1 }
+
   - name: a quarantined node
     interval: 1m
     input_series:

@@ -47,6 +47,16 @@ groups:
           action: "/ready on this node says why. Check its network, and whether it is still a member."
           page: docs/operations/new-addresses.md
 
+      - alert: MetadNodeStale
+        # Stale for most of the time. A node without a leader has one of the alerts above.
+        expr: avg_over_time(metad_stale[2m]) > 0.5 and metad_raft_has_leader == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} serves stale metadata, although it knows a leader"
+          action: Look for a full or slow disk and a slow network. Stop the node if machines reach it without a proxy.
+          page: docs/operations/stale-nodes.md
+
       - alert: MetadNodeBehind
         # Far behind, or behind without any progress.
         expr: >-
@@ -117,8 +127,8 @@ groups:
       - alert: MetadRequestsFail
         # 429: a client takes too much. 500: a fault. 503: no leader, or a limit is reached. 507: a disk or the state is full.
         expr: >-
-          sum by (job, instance) (rate(metad_http_requests_total{status=~"429|5..", route!="/ready"}[5m]))
-          / sum by (job, instance) (rate(metad_http_requests_total{route!="/ready"}[5m])) > 0.01
+          sum by (job, instance) (rate(metad_http_requests_total{status=~"429|5..", route!~"/ready|/current"}[5m]))
+          / sum by (job, instance) (rate(metad_http_requests_total{route!~"/ready|/current"}[5m])) > 0.01
         for: 5m
         labels: { severity: warning }
         annotations:
