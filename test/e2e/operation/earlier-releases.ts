@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -33,7 +33,7 @@ export function buildRelease(release: Release): string {
     .split(delimiter)
     .filter((entry) => !entry.includes('node_modules'))
     .join(delimiter);
-  const part = `${directory}.part`;
+  const part = `${directory}.part-${process.pid}`;
   rmSync(part, { recursive: true, force: true });
   mkdirSync(part, { recursive: true });
   const archive = execFileSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 2 ** 30 });
@@ -45,6 +45,16 @@ export function buildRelease(release: Release): string {
   const unset = release === '0.1.0' ? 'unset METAD_DRAIN_TIME\n' : '';
   const start = `${unset}PATH='${bin}${delimiter}${PATH}' exec node '${metad}' "$@"\n`;
   writeFileSync(join(part, 'metad.sh'), start);
-  renameSync(part, directory);
+  // Another test file may have built it meanwhile.
+  if (existsSync(script)) rmSync(part, { recursive: true });
+  else renameSync(part, directory);
+  return script;
+}
+
+/** Like `buildRelease`, for its `metadctl`. */
+export function buildMetadctl(release: Release): string {
+  const metad = buildRelease(release);
+  const script = metad.replace(/metad\.sh$/, 'metadctl.sh');
+  writeFileSync(script, readFileSync(metad, 'utf8').replace("metad.js'", "metadctl.js'"));
   return script;
 }
