@@ -3,7 +3,7 @@ import type { PortName } from './known-requests.ts';
 
 /**
  * Returns invalid data for which several answers are correct, including a closed connection. Its writes can
- * only change paths below `/noise`.
+ * only change paths below `/noise`, and the host and the ranges of the network `noise`.
  */
 export function invalidRequest(port: PortName, random: Random): string {
   const make = random.pick(KINDS) ?? noise;
@@ -25,6 +25,8 @@ const REQUESTS: Readonly<Record<PortName, readonly string[]>> = {
     'GET /v1/data/tree HTTP/1.1\r\nHost: localhost\r\nIf-None-Match: "1.text"\r\n\r\n',
     'PUT /v1/data/noise/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n\r\n"n"',
     'PUT /v1/data/noise/k HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n3\r\n"n"\r\n0\r\n\r\n',
+    'PUT /v1/hosts/noise HTTP/1.1\r\nHost: localhost\r\nContent-Length: 27\r\n\r\n{"addresses":["::9@noise"]}',
+    'PUT /v1/ranges/fd00::/8@noise HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{"mapping":{}}',
   ],
   cluster: [
     'POST /read HTTP/1.1\r\nHost: localhost\r\nContent-Length: 6\r\n\r\n"kept"',
