@@ -130,7 +130,11 @@ test('indexes follow the hosts, an undo restores them, and a node with a snapsho
         else if (one === 0 && restored !== undefined) {
           expect(rows.grants).toEqual(restored.grants);
           expect(hostsIn(rows)).toEqual(
-            expect.arrayContaining(hostsIn(restored).filter(([, host]) => host.isRegistered)),
+            expect.arrayContaining(
+              hostsIn(restored)
+                .filter(([, host]) => host.isRegistered)
+                .map(([name, host]) => [name, { ...host, born: expect.any(Number) }]),
+            ),
           );
         }
         past[state.version] = rows;

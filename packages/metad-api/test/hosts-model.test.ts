@@ -208,3 +208,13 @@ function checkUndo(states: readonly State[], after: State, overwrites: boolean):
     if (isRegistered) expect([one, after.grants[one]]).toEqual([one, before?.grants[one]]);
   }
 }
+
+test('an undo spares an earlier life of its host that has come back', async () => {
+  const port = ManagePort.open();
+  await port.must('PUT /v1/hosts/a', { addresses: BARE });
+  const removed = await port.must('DELETE /v1/hosts/a');
+  const second = await port.must('PUT /v1/hosts/a', { addresses: RED });
+  await port.must('DELETE /v1/hosts/a');
+  await port.must('POST /v1/undo', { version: removed.version, overwrite: true });
+  expect(await port.status('POST /v1/undo', { version: second.version, overwrite: true })).toBe(409);
+});

@@ -78,7 +78,9 @@ export class HostEdits {
     for (const client of after)
       if (!before.has(client))
         this.#bind(client, { host: name, since: this.#version, tenure: this.unique(16), bindsTokens: true });
-    this.records.record('host', name, host && JSON.stringify(host));
+    const present = this.host(name);
+    const born = present !== null && present.id === host?.id ? present.born : this.#version;
+    this.records.record('host', name, host && JSON.stringify({ ...host, born }));
   }
 
   /** Lets the owners follow the stored mappings and rules of these clients, which may have changed. */

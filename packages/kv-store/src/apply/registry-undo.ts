@@ -84,7 +84,9 @@ export class RegistryUndo {
     }
     // The version has only the rows that it changed. They can't rebuild an address or a host that ended later.
     const isOtherLife =
-      present === undefined ? kept.removed === 0 && restored !== null : present.born > version;
+      present === undefined
+        ? kept.removed === 0 && restored !== null
+        : present.id !== restored?.id && present.born > version;
     const hasMovedOn = isOtherLife || (missing.length > 0 && this.#hasChanged(kept, version));
     return hasMovedOn ? { cause: 'movedOn', host: name, address: '' } : null;
   }

@@ -36,7 +36,7 @@ export interface Grant {
 export interface HostRecord {
   /** Of this life. No other host ever gets it. */
   readonly id: string;
-  /** The version that began this life. */
+  /** The version that began this life, or the undo that brought it back. */
   readonly born: Version;
   /** False: the host exists only because mappings have the key `node` with the target `/nodes/NAME`. */
   readonly isRegistered: boolean;
