@@ -19,7 +19,7 @@ import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, needs } from '../routes/schemas.ts';
 import { inTurns, type Steps } from '../steps.ts';
 import { type ManageParts, notAnAddress, WRITE_QUERY } from './common.ts';
-import { addressCommand, putHost, readClient } from './host-commands.ts';
+import { addressCommand, putHost, readClient } from './hosts/host-commands.ts';
 import { rangeOperation } from './range-routes.ts';
 import { deleteRules, setRules } from './rule-commands.ts';
 import {

@@ -13,7 +13,7 @@ import { type ManageParts, problemForm } from './common.ts';
 import { credentialRoutes } from './credential-routes.ts';
 import { dataTree } from './data-tree.ts';
 import { historyRoutes } from './history-routes.ts';
-import { hostRoutes } from './host-routes.ts';
+import { hostRoutes } from './hosts/host-routes.ts';
 import { MAPPING_DOCUMENTS, mappingTree } from './mapping-tree.ts';
 import { networkRoutes } from './network-routes.ts';
 import { type MetricsPage, nodeRoutes } from './node-routes.ts';

@@ -1,13 +1,13 @@
 import type { StateView } from '@metad/kv-store';
 import type { Grant } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { type Checked, ok, refuse, tooLarge } from '../http/problem.ts';
-import { type Document, record } from '../render/document.ts';
-import { MODE } from '../sessions/policy.ts';
-import { LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
-import { LeafReader } from '../view/leaf-reader.ts';
-import { GRANT, grantDocument } from './grant.ts';
-import { noSuchHost } from './hosts/conflicts.ts';
+import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
+import { type Document, record } from '../../render/document.ts';
+import { MODE } from '../../sessions/policy.ts';
+import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { LeafReader } from '../../view/leaf-reader.ts';
+import { GRANT, grantDocument } from '../grant.ts';
+import { noSuchHost } from './conflicts.ts';
 
 export const HOST = z
   .object({
