@@ -215,6 +215,20 @@ describe('an undo', () => {
       await refused(409, /belongs to the host "last"/, 'POST /v1/undo', { version, ...FORCED });
   });
 
+  test.for([
+    ['DELETE /v1/hosts/web', undefined],
+    ['PATCH /v1/hosts/web', { addresses: [B] }],
+  ] as const)('of a mapping gives nothing to an address that is free after %s', async ([line, body]) => {
+    const { must, get, refused } = hostNode();
+    await must('PUT /v1/hosts/web', { ...WEB, mapping: { node: '/nodes/web', key: '/nodes/web/key' } });
+    const { version } = await must(`DELETE /v1/mapping/${A}/key`);
+    const freed = await must(line, body);
+    await refused(409, /"web" was removed or got other addresses/, 'POST /v1/undo', { version, ...FORCED });
+    await must('POST /v1/undo', { version: freed.version });
+    await must('POST /v1/undo', { version });
+    expect((await get('/v1/hosts/web')).mapping).toHaveProperty('key');
+  });
+
   test('of a registration needs consent to remove what the host got later', async () => {
     const { must, get, refused } = hostNode();
     await must('PUT /v1/hosts/web', WEB);

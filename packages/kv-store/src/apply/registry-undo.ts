@@ -13,6 +13,11 @@ interface KeptRecord {
   readonly before: string | null;
 }
 
+interface Life {
+  readonly name: string;
+  readonly id: string;
+}
+
 /** The part of an undo that concerns records and the owners of addresses. Must run inside `Undo.withKept`. */
 export class RegistryUndo {
   readonly #stored: RegistryView;
@@ -91,11 +96,20 @@ export class RegistryUndo {
     return hasMovedOn ? { cause: 'movedOn', host: name, address: '' } : null;
   }
 
-  /** An address whose mapping or rules the version changed, and that another host has got since. */
+  /** An address whose mapping or rules the version changed, and that has left its host or got another one since. */
   #findNewOwner(version: Version, ownHosts: ReadonlySet<string>): HostConflict | null {
+    let earlier: ReadonlyMap<string, Life> | undefined;
     for (const address of this.#statements.clients.all({ version })) {
       const binding = this.#stored.binding(address);
-      if (binding === undefined || binding.since <= version || ownHosts.has(binding.host)) continue;
+      if (binding !== undefined && (binding.since <= version || ownHosts.has(binding.host))) continue;
+      earlier ??= this.#ownersAt(version);
+      const owner = earlier.get(address);
+      if (binding === undefined) {
+        // Otherwise the next machine with this address would read the host's data.
+        if (owner !== undefined) return { cause: 'movedOn', host: owner.name, address };
+        continue;
+      }
+      if (owner !== undefined && this.#stored.host(binding.host)?.id === owner.id) continue;
       const taken = { cause: 'taken', host: binding.host, address } as const;
       if (this.#stored.host(binding.host)?.isRegistered) return taken;
       // Among mappings, only the removal of a machine makes the next one a new owner.
@@ -103,6 +117,17 @@ export class RegistryUndo {
       if (removed !== null && removed !== binding.host) return taken;
     }
     return null;
+  }
+
+  /** By address, the hosts right after the version. Has only those whose records have changed since. */
+  #ownersAt(version: Version): Map<string, Life> {
+    const owners = new Map<string, Life>();
+    for (const [name, text] of this.#statements.hostsAt.iterate({ version })) {
+      const host = hostIn(text);
+      if (host === null || host.born > version) continue;
+      for (const address of host.addresses) owners.set(address, { name, id: host.id });
+    }
+    return owners;
   }
 
   #hasChanged({ kind, name, removed, before }: KeptRecord, version: Version): boolean {
@@ -129,6 +154,17 @@ function prepareStatements(db: Database.Database) {
         `SELECT ${clientSql('name')} ${kept} 'mapping' UNION SELECT name ${kept} 'rules' ORDER BY 1`,
       )
       .pluck(),
+    // The oldest of the later old values. Only the history has those of versions that removed nothing.
+    hostsAt: db
+      .prepare<{ version: number }, [name: string, before: string | null]>(
+        `SELECT name, before, min(version) FROM (
+           SELECT name, before, undo.version FROM undo JOIN main.kept ON kept.version = undo.version AND kind = 'host'
+           WHERE undo.version > :version
+           UNION ALL SELECT value ->> 1, value ->> 2, version FROM history, json_each(changes)
+           WHERE version > :version AND instr(changes, '["host",') AND value ->> 0 = 'host' AND json_array_length(value) > 2
+         ) GROUP BY name`,
+      )
+      .raw(),
     removedTarget: db
       .prepare<[version: number, path: string], string>(
         "SELECT before FROM kept WHERE version = ? AND kind = 'mapping' AND name = ? AND removed = 1",
