@@ -277,6 +277,28 @@ describe('mappings of release 0.2.0', () => {
     await must(`PUT /v1/mapping/${B}/node`, '/nodes/web');
     expect((await get('/v1/hosts')).hosts).toMatchObject([{ name: 'web', addresses: [A] }]);
   });
+
+  test("give a registered host's address to another machine, without the host's boot files", async () => {
+    const { node, must, get } = hostNode();
+    await must('PUT /v1/hosts/web', { ...WEB, addresses: [A, B], cloudInit: { 'user-data': 'secret' } });
+    await must(`POST /v1/mapping/${A}`, { node: '/nodes/web', more: '/more' });
+    await must(`POST /v1/mapping/${B}`, { node: '/nodes/next' });
+    expect((await get('/v1/hosts')).hosts).toMatchObject([{ addresses: [B], files: [] }, { addresses: [A] }]);
+    expect((await node.metadata('/latest/user-data', { client: B })).status).toBe(404);
+  });
+
+  test('are found by the instance id of a seed that they get later', async () => {
+    const { must, get } = hostNode();
+    await must(`PUT /v1/mapping/${A}`, { node: '/nodes/old' });
+    await must('PUT /v1/data/seed', { id: 'one', 'meta-data': { 'instance-id': 'two' } });
+    for (const [id, seed] of [
+      ['one', { 'meta-data': { a: '/a', 'instance-id': '/seed/id' } }],
+      ['two', '/seed'],
+    ]) {
+      await must(`POST /v1/mapping/${A}/cloud-init`, seed);
+      expect((await get(`/v1/hosts?instance_id=${id}`)).hosts).toMatchObject([{ instanceId: id }]);
+    }
+  });
 });
 
 describe('scopes', () => {

@@ -87,14 +87,9 @@ export class HostEdits {
   follow(clients: readonly string[]): void {
     const left = new Set<string>();
     for (const client of clients) {
+      if (this.#staysRegistered(client)) continue;
       const binding = this.binding(client);
       const owner = binding && this.host(binding.host);
-      if (binding !== null && owner?.isRegistered) {
-        const isSettled = this.isUndoing || this.settled.has(client);
-        if (!isSettled && !this.rows.has(client) && !this.records.stored.row('empty', client))
-          this.#release(binding.host, owner, client);
-        continue;
-      }
       const named = this.rows.named(client);
       if (binding !== null && owner !== null) {
         if (named?.host === binding.host) continue;
@@ -111,6 +106,8 @@ export class HostEdits {
     }
     // Only now, as a host that moves to another address lives on.
     for (const name of left) if (this.host(name)?.addresses.length === 0) this.#derive(name, null);
+    for (const name of new Set(clients.map((client) => this.binding(client)?.host)))
+      if (name !== undefined) this.#followSeed(name);
   }
 
   /** Writes everything. `clients` are those whose mappings or rules have changed. */
@@ -136,16 +133,35 @@ export class HostEdits {
     return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };
   }
 
-  #release(name: string, host: HostRecord, client: string): void {
+  /**
+   * Whether a registered host keeps the client. It does not if the Metad API has removed the machine, or has pointed the
+   * key `node` at another one, which must not get this host's boot files.
+   */
+  #staysRegistered(client: string): boolean {
+    const name = this.binding(client)?.host;
+    const host = name === undefined ? null : this.host(name);
+    if (name === undefined || !host?.isRegistered) return false;
+    if (this.isUndoing || this.settled.has(client)) return true;
+    const named = this.rows.named(client);
+    const isReassigned = named?.since === this.#version && named.host !== name;
+    if (!isReassigned && (this.rows.has(client) || this.records.stored.row('empty', client))) return true;
     const addresses = host.addresses.filter((one) => one !== client);
     this.save(name, { ...host, addresses, parked: addresses.length === 0 ? NO_GRANT : null });
+    return false;
+  }
+
+  /** A new mapping may lead to another seed, and the index must have the instance id in it. */
+  #followSeed(name: string): void {
+    const host = this.host(name);
+    if (host === null) return;
+    const instanceId = this.records.stored.instanceIdOf(host);
+    if (instanceId !== host.instanceId) this.#derive(name, { ...host, instanceId });
   }
 
   #adopt(name: string, client: string): boolean {
     const host = this.host(name) ?? { ...this.newLife(), networks: [DEFAULT_NETWORK] };
     if (host.isRegistered || host.addresses.length >= MAX_HOST_ADDRESSES) return false;
-    const instanceId = this.records.stored.seededInstanceId([client]) ?? host.instanceId;
-    this.#derive(name, { ...host, instanceId, addresses: [...host.addresses, client] });
+    this.#derive(name, { ...host, addresses: [...host.addresses, client] });
     return true;
   }
 

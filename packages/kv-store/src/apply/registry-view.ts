@@ -105,13 +105,14 @@ export class RegistryView {
 
   /** The instance id in the branch that the first of these clients with such a branch maps as `cloud-init`. */
   seededInstanceId(clients: readonly string[]): string | undefined {
-    const { target, leaf } = this.#statements;
+    const { seedKey, leaf } = this.#statements;
     for (const client of clients) {
-      for (const [key, rest] of SEED_KEYS) {
-        for (const layer of targetsOf(target.get(`/${client}${key}`) ?? '[]').toReversed()) {
-          const found = leaf.get(canonicalPath(layer + rest));
-          if (found !== undefined) return found;
-        }
+      const whole = `/${client}${SEED_KEY}${INSTANCE_ID}`;
+      const [key, target] = seedKey.get({ key: `/${client}${SEED_KEY}`, whole }) ?? [];
+      if (key === undefined || target === undefined) continue;
+      for (const layer of targetsOf(target).toReversed()) {
+        const found = leaf.get(canonicalPath(layer + whole.slice(key.length)));
+        if (found !== undefined) return found;
       }
     }
     return undefined;
@@ -123,12 +124,8 @@ export class RegistryView {
   }
 }
 
-/** `cloud-init` may be a key of the mapping, or a group of keys. */
-const SEED_KEYS = [
-  ['/cloud-init', '/meta-data/instance-id'],
-  ['/cloud-init/meta-data', '/instance-id'],
-  ['/cloud-init/meta-data/instance-id', ''],
-] as const;
+const SEED_KEY = '/cloud-init';
+const INSTANCE_ID = '/meta-data/instance-id';
 
 function prepareStatements(db: Database.Database) {
   return {
@@ -145,9 +142,13 @@ function prepareStatements(db: Database.Database) {
         "SELECT name, version FROM registry WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name",
       )
       .raw(),
-    target: db
-      .prepare<[path: string], string>('SELECT value FROM mapping WHERE path = ? AND hidden = 0')
-      .pluck(),
+    // `cloud-init` may be a key of the mapping, or a group of keys. At most one key on the way to the id is not hidden.
+    seedKey: db
+      .prepare<{ key: string; whole: string }, [path: string, target: string]>(
+        `SELECT path, value FROM mapping WHERE path BETWEEN :key AND :whole AND hidden = 0
+           AND instr(:whole || '/', path || '/') = 1`,
+      )
+      .raw(),
     leaf: db.prepare<[path: string], string>('SELECT value FROM data WHERE path = ? AND hidden = 0').pluck(),
   };
 }
