@@ -100,6 +100,17 @@ describe('a host', () => {
     }
   });
 
+  test('loses no edit of its data to a write with an older ETag', async () => {
+    const { must, refused } = hostNode();
+    const made = await must('PUT /v1/hosts/web', { addresses: [A] });
+    const unchanged = { 'if-match': made.headers.get('etag') ?? '' };
+    await must('PUT /v1/data/nodes/web-2', 'x');
+    await must('PATCH /v1/hosts/web', { data: { by: 'ann' } }, unchanged);
+    await refused(412, /nodes.web has changed/, 'PATCH /v1/hosts/web', { data: { by: 'bob' } }, unchanged);
+    await refused(412, /nodes.web has changed/, 'DELETE /v1/hosts/web?data=true', undefined, unchanged);
+    await must('PATCH /v1/hosts/web', { rules: [] }, unchanged);
+  });
+
   test('is not made again by a retry', async () => {
     const { must, refused } = hostNode();
     const send = () => must('PUT /v1/hosts/web', { ...WEB, session: 'required' }, { 'idempotency-key': 'k' });

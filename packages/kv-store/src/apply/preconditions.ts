@@ -2,7 +2,7 @@ import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { ConditionKind, Precondition, TreeName } from '../commands/command.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
-import { clientAt, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
+import { clientAt, dataPathOf, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 import { ClientRows } from './client-rows.ts';
 import type { Position } from './position.ts';
@@ -56,6 +56,10 @@ export class Preconditions {
 
   #judge(condition: Precondition, position: Position): 'holds' | 'fails' | 'askHistory' {
     const { tree, path } = condition;
+    if (tree === 'hostData')
+      return condition.type === 'unchangedSince' && condition.version <= position.version
+        ? lookBack(condition.version, position)
+        : 'fails';
     if (tree !== 'data' && tree !== 'mapping') return this.#judgeNamed(tree, condition, position);
     switch (condition.type) {
       case 'absent':
@@ -72,7 +76,11 @@ export class Preconditions {
   }
 
   /** Rules and records have one row each. */
-  #judgeNamed(kind: Exclude<ConditionKind, TreeName>, condition: Precondition, position: Position) {
+  #judgeNamed(
+    kind: Exclude<ConditionKind, TreeName | 'hostData'>,
+    condition: Precondition,
+    position: Position,
+  ) {
     const name = condition.path.slice(1);
     const changed = kind === 'rules' ? this.#rulesVersion.get(name) : this.#registry.row(kind, name)?.touched;
     if (condition.type !== 'unchangedSince')
@@ -146,7 +154,8 @@ function lookBack(version: Version, position: Position): 'holds' | 'fails' | 'as
 function groupByPath(pending: readonly Pending[]): Map<string, Pending[]> {
   const groups = new Map<string, Pending[]>();
   for (const condition of pending) {
-    const key = `${condition.tree}:${condition.path}`;
+    const { tree, path } = condition;
+    const key = tree === 'hostData' ? `data:${dataPathOf(path.slice(1))}` : `${tree}:${path}`;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [condition]);
     else group.push(condition);

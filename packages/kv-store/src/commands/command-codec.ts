@@ -162,7 +162,7 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
 
 /** A tree is encoded as its index. */
 const TREES: readonly TreeName[] = ['data', 'mapping'];
-const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'range', 'network'];
+const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'range', 'network', 'hostData'];
 
 const OPCODE = {
   merge: 1,

@@ -7,8 +7,8 @@ export type TreeName = 'data' | 'mapping';
 /** What a write can change: values of a tree, access rules, or records. */
 export type ChangeKind = TreeName | 'rules' | RecordKind;
 
-/** What a precondition can be about. Outside the trees its path is `/NAME`. */
-export type ConditionKind = TreeName | 'rules' | 'host' | 'range' | 'network';
+/** What a precondition can be about. Outside the trees its path is `/NAME`. `hostData` is the branch `/nodes/NAME`. */
+export type ConditionKind = TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData';
 
 /** An absolute canonical path and its value. */
 export type Leaf = readonly [path: string, value: string];
@@ -71,7 +71,7 @@ export type Precondition =
   /**
    * The path exists (see `present`), and nothing at or below it changed after `version`. Fails as well if the history
    * does not reach back that far, or if `version` does not exist yet: the client must read again.
-   * Rules need not exist.
+   * Rules and the data of a host need not exist.
    */
   | {
       readonly type: 'unchangedSince';

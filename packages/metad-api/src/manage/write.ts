@@ -11,6 +11,7 @@ import {
   version,
   writeOf,
 } from '@metad/kv-store';
+import { dataPathOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
@@ -233,6 +234,8 @@ function describeFailed(
 /** Describes a condition that did not hold at the version `now`. */
 function describeFailure(condition: Precondition, now: Version): string {
   const { tree, path } = condition;
+  if (tree === 'hostData')
+    return `${dataPathOf(path.slice(1))} has changed after the version in If-Match, or its last change is unknown`;
   const name =
     tree === 'rules'
       ? `the rule list of ${path.slice(1)}`

@@ -121,7 +121,17 @@ async function change(
     path: `/${namesIn(c).host}`,
   });
   if (conditions.type === 'problem') return conditions.problem;
-  return await propose(c, { operations: operations.value, preconditions: conditions.value }, parts);
+  // Otherwise one of two parallel edits of the data would be lost, although both had the host's ETag.
+  const onData = operations.value.some((one) => 'tree' in one)
+    ? conditions.value.flatMap((one) =>
+        one.type === 'unchangedSince' ? { ...one, tree: 'hostData' as const } : [],
+      )
+    : [];
+  return await propose(
+    c,
+    { operations: operations.value, preconditions: [...conditions.value, ...onData] },
+    parts,
+  );
 }
 
 /** Replaces a confirmation by the host, so that the platform learns its ids. The version stays that of the write. */
