@@ -158,7 +158,7 @@ describe('a host', () => {
 });
 
 test('hosts are listed in pages, and found by each index', async () => {
-  const { must, get } = hostNode();
+  const { must, get, refused } = hostNode();
   const names = ['a', 'a-1', 'a.2', 'b', 'c'];
   await must('POST /v1/batch', {
     do: names.map((name, i) => ({
@@ -181,7 +181,9 @@ test('hosts are listed in pages, and found by each index', async () => {
   expect(await list('instance_id=i/a')).toEqual(['a']);
   expect(await list('instance_id=i/a&network=n1')).toEqual([]);
   expect(await list(`id=${(await get('/v1/hosts/c')).id}`)).toEqual(['c']);
-  await must('GET /v1/data?id=1&prefix=a');
+  await must('GET /v1/data?id=&prefix=a');
+  for (const filter of ['address', 'id', 'instance_id', 'network'])
+    await refused(400, /the value is empty/, `GET /v1/hosts?${filter}=`);
 });
 
 test('a batch applies its operations in order, or none of them', async () => {

@@ -38,7 +38,7 @@ describe('the mappings of networks', () => {
   });
 
   test.each([
-    ['DELETE /v1/mapping?network=', undefined, 'network: expected the name'],
+    ['DELETE /v1/mapping?network=', undefined, 'network: the value is empty'],
     ['DELETE /v1/mapping?network=Red', undefined, 'not "Red"'],
     ['DELETE /v1/data?network=red', undefined, 'no parameter "network"'],
     ['DELETE /v1/mapping?network=red&subs=::1@blue', undefined, '::1@blue is not in the network red'],

@@ -18,9 +18,7 @@ export const NETWORK_QUERY = {
 /** For a route that has validated `NETWORK_QUERY`. `names` are the clients in the path and the query. */
 export function readNetwork(c: PortContext, names: readonly string[] = []): Checked<NamedNetwork> {
   const network = c.var.search?.get('network') ?? null;
-  // An unset shell variable must not select the default network.
-  const problem =
-    network === '' ? badRequest(`network: ${EXPECTED_NETWORK}, not ""`) : findForeign(network, names);
+  const problem = findForeign(network, names);
   return problem === null ? ok(network) : refuse(problem);
 }
 

@@ -12,6 +12,8 @@ import { namesIn } from '../routes/schemas.ts';
 const PRETTY = 'pretty';
 /** Release 0.2.0 ignored these parameters, so only the routes of hosts refuse them. */
 const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over'];
+/** Other empty parameters count as absent. With these, an unset shell variable would select the wrong hosts. */
+const SELECTORS = ['network', 'address', 'id', 'instance_id'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
 export function checkTarget(endpoints: Endpoints): MiddlewareHandler<PortEnv> {
@@ -67,7 +69,12 @@ function findUnsupported(
   const name = [...query.keys()].find(
     (one) => one !== PRETTY && endpoints.hasParameter(one) && !own.includes(one),
   );
-  return name === undefined
+  if (name !== undefined)
+    return badRequest(`${declared.method.toUpperCase()} ${basePath} has no parameter "${name}"`);
+  const empty = SELECTORS.find(
+    (one) => query.get(one) === '' && namesIn(declared.request?.query).includes(one),
+  );
+  return empty === undefined
     ? null
-    : badRequest(`${declared.method.toUpperCase()} ${basePath} has no parameter "${name}"`);
+    : badRequest(`${empty}: the value is empty; give one, or leave the parameter out`);
 }
