@@ -141,6 +141,7 @@ describe('a host', () => {
     [{ addresses: [A, `::ffff:${A}@default`] }, /10.0.0.1 occurs twice/],
     [{ addresses: Array.from({ length: 257 }, (_, i) => `::${i + 1}`) }, /at most 256/],
     [{ addresses: [], rule: [] }, /rule/],
+    [{ addresses: [], name: 'db' }, /"db", but the path names web/],
     [{ addresses: [], mapping: { config: Array(17).fill('/a') } }, /config/],
     [{ addresses: [], cloudInit: { userdata: '' } }, /userdata/],
     [{ addresses: [], cloudInit: { 'user-data': { base64: '#cloud' } } }, /user-data.*base64/],
@@ -332,6 +333,21 @@ describe('scopes', () => {
     expect([status, 'mapping' in body]).toEqual([200, 'rules' in enough || 'admin' in enough]);
     expect((await weak('POST /v1/undo', { version })).status).toBe(403);
     expect((await strong('POST /v1/undo', { version })).status).toBe(200);
+  });
+
+  test('a host can be written back with its session mode, which only an admin sets', async () => {
+    const { must, as } = hostNode();
+    const { body } = await must('PUT /v1/hosts/web', { ...WEB, session: 'required' });
+    await must('PUT /v1/sessions', { clients: { [A]: 'reported' } });
+    const platform = await as({ rules: true });
+    expect((await platform('PUT /v1/hosts/web', { ...body, rules: [] })).body).toEqual({
+      ...body,
+      rules: [],
+    });
+    expect((await must('GET /v1/sessions')).body.clients).toEqual({ [A]: 'reported' });
+    expect((await platform('PUT /v1/hosts/web', { ...body, session: null })).status).toBe(403);
+    const rebuild = [{ delete: '/v1/hosts/web' }, { put: '/v1/hosts/web', value: body }];
+    expect((await platform('POST /v1/batch', { do: rebuild })).status).toBe(403);
   });
 
   test('a DHCP hook binds free addresses of its network to hosts of its network, and nothing else', async () => {

@@ -66,6 +66,23 @@ test('a range has ETags, idempotency and undo, and is no mapping', async () => {
   expect(await port.get(ONE)).toEqual({ range: '10.0.8.0/24', mapping: {}, rules: null });
 });
 
+test('a range needs no mapping beside its rules', async () => {
+  const port = ManagePort.open();
+  await port.must(`PUT ${ONE}`, { rules: [] });
+  expect(await port.get(ONE)).toMatchObject({ mapping: {}, rules: [] });
+});
+
+test.for([
+  [ONE, GRANT, '/v1/ranges/10.0.9.0/24'],
+  ['/v1/networks/red', { maxLag: 5 }, '/v1/networks/blue'],
+] as const)('%s can be written back as it was read, but not to another name', async ([path, body, other]) => {
+  const port = ManagePort.open();
+  const { version } = await port.must(`PUT ${path}`, body);
+  const read = await port.get(path);
+  expect((await port.must(`PUT ${path}`, read)).version).toBe(version);
+  expect(await port.refusal(`PUT ${other}`, read)).toContain('but the path names');
+});
+
 test('ranges are listed in pages, and by network', async () => {
   const port = ManagePort.open();
   const names = Array.from({ length: 600 }, (_, i) => `1:${i + 1000}::/32${i % 299 === 0 ? '@red' : ''}`);

@@ -138,3 +138,10 @@ export async function answerDocument(
   });
   return respond(c, await trees.answer(ask, form, http));
 }
+
+/** A record that was read can be written back with its name. Another name means that the client has mixed up two records. */
+export function findOtherName(member: string, inBody: string | undefined, inPath: string): Problem | null {
+  if (inBody === undefined || inBody === inPath) return null;
+  const given = JSON.stringify(inBody.slice(0, 300));
+  return badRequest(`"${member}" is ${given}, but the path names ${inPath}; leave this member out`);
+}

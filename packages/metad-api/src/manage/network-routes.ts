@@ -18,6 +18,7 @@ import {
   documentAnswer,
   documentContent,
   documentForm,
+  findOtherName,
   type ManageParts,
   READ_QUERY,
   WRITE_QUERY,
@@ -29,6 +30,7 @@ const ONE = '/v1/networks/:name{[^]+}';
 const RECORDS_PER_STEP = 128;
 
 const SHOWN = z.object({ name: z.string(), ...NETWORK.shape }).meta({ id: 'Network' });
+const BODY = NETWORK.extend({ name: z.string().optional().describe('The name in the path') });
 const PAGE = z
   .object({ networks: z.array(SHOWN), cursor: z.string().nullable() })
   .meta({ id: 'NetworkPage' });
@@ -108,7 +110,7 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     method: 'put',
     operationId: 'setNetwork',
     summary: 'Replace the settings of a network',
-    request: { ...request, body: jsonBody(NETWORK) },
+    request: { ...request, body: jsonBody(BODY) },
     'x-max-body-values': FEW_VALUES,
   });
   const remove = createRoute({
@@ -140,7 +142,11 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     const key = network?.session ? keyCommands(parts.sessions.policy) : [];
     return write(c, { operations: [command, ...key], preconditions: conditions.value }, parts);
   };
-  app.openapi(put, (c) => set(c, c.req.valid('header'), c.req.valid('json')));
+  app.openapi(put, async (c) => {
+    const { name, ...network } = c.req.valid('json');
+    const other = findOtherName('name', name, c.var.path.slice(1));
+    return other === null ? await set(c, c.req.valid('header'), network) : respond(c, other);
+  });
   app.openapi(remove, (c) => set(c, c.req.valid('header'), null));
 }
 

@@ -17,6 +17,7 @@ import {
   documentAnswer,
   documentContent,
   documentForm,
+  findOtherName,
   LIMIT,
   type ManageParts,
   READ_QUERY,
@@ -38,7 +39,7 @@ const MAX_PAGE = 1000;
 
 const PART = z.custom<JsonValue>().default(null);
 const BODY = z.strictObject(
-  { mapping: PART, rules: PART },
+  { range: z.string().optional(), mapping: PART, rules: PART },
   { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "mapping"' : undefined) },
 );
 const RANGE = z.object({ range: z.string(), ...GRANT }).meta({ id: 'Range' });
@@ -90,7 +91,7 @@ const SET = createRoute({
   summary: 'Set the mapping and the rules for the addresses of a range that have none of their own',
   request: {
     ...DELETE.request,
-    body: jsonBody(jsonDescribedBy(z.strictObject(GRANT).partial({ rules: true }))),
+    body: jsonBody(jsonDescribedBy(z.strictObject({ range: z.string(), ...GRANT }).partial())),
   },
 });
 
@@ -128,14 +129,23 @@ export function* rangeOperation(
 ): Steps<Checked<Extract<ContentCommand, { type: 'setRange' }>>> {
   const range = readRange(name);
   if (range.type === 'problem') return range;
-  const grant = value === undefined ? ok(null) : yield* readGrant(value, limits, size);
+  const grant = value === undefined ? ok(null) : yield* readGrant(range.value, value, limits, size);
   return grant.type === 'ok' ? ok({ type: 'setRange', name: range.value, grant: grant.value }) : grant;
 }
 
-function* readGrant(value: JsonValue, limits: LeafLimits, size: WriteSize): Steps<Checked<Grant>> {
+function* readGrant(
+  name: string,
+  value: JsonValue,
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<Grant>> {
   const body = checkDocument(value, BODY);
   if (body.type === 'problem') return body;
-  const mapping = yield* readGrantMapping(body.value.mapping, limits, size);
+  const { range } = body.value;
+  const other = findOtherName('range', range && (canonicalRange(range) ?? range), name);
+  if (other !== null) return refuse(other);
+  const hasOnlyRules = body.value.mapping === null && body.value.rules !== null;
+  const mapping = yield* readGrantMapping(hasOnlyRules ? {} : body.value.mapping, limits, size);
   if (mapping.type === 'problem') return mapping;
   const rules = body.value.rules === null ? ok(null) : yield* readGrantRules(body.value.rules, limits, size);
   if (rules.type === 'problem') return rules;

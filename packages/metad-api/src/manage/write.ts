@@ -9,6 +9,7 @@ import {
   segmentsOf,
   type Version,
   version,
+  type WriteCommand,
   writeOf,
 } from '@metad/kv-store';
 import { dataPathOf } from '@metad/kv-store/internal';
@@ -16,7 +17,7 @@ import { assert, unreachable } from '@metad/raft-core';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
 import { authorOf } from '../credentials/author.ts';
-import type { Identity } from '../credentials/credential.ts';
+import { allows, type Identity } from '../credentials/credential.ts';
 import { admitWrite } from '../credentials/write-admission.ts';
 import { answerOf } from '../http/answer.ts';
 import { readEtags } from '../http/etag.ts';
@@ -30,6 +31,7 @@ import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
 import { contentOf, documentAnswer, type ManageParts, notAnAddress } from './common.ts';
 import { describeConflict } from './hosts/conflicts.ts';
+import { withoutPresentModes } from './hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from './hosts/host-review.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
 import type { TreeKind } from './tree-commands.ts';
@@ -94,26 +96,25 @@ export async function write(c: PortContext, plan: Plan, parts: ManageParts): Pro
 export async function propose(c: PortContext, plan: Plan, parts: ManageParts): Promise<Result> {
   const request: WriteRequest = { ...c.var, headers: c.req.valid('header' as never) };
   const { form, headers, exchange } = request;
-  const { operations, preconditions = [] } = plan;
-  if (isAdministrative(operations)) exchange.isAudited = true;
-  const isPlain = request.identity.name === null && !isUndo(operations);
+  if (isAdministrative(plan.operations)) exchange.isAudited = true;
+  const isPlain = request.identity.name === null && !isUndo(plan.operations);
   // Another node may have revoked the credential, or made the version to undo.
   const stale = isPlain ? null : await parts.freshness.passBarrier();
   const refusal = stale ?? request.findWithdrawal();
   if (refusal !== null) return refusal;
-  const key = isPlain
-    ? ok(headers['idempotency-key'] ?? '')
+  const admitted = isPlain
+    ? ok({ operations: plan.operations, idempotencyKey: headers['idempotency-key'] ?? '' })
     : parts.feed.read((view) => judge(view, plan, request));
-  if (key.type === 'problem') return key.problem;
+  if (admitted.type === 'problem') return admitted.problem;
+  const { operations, idempotencyKey } = admitted.value;
   const reviewed =
     !isUndo(operations) && operations.some(isReviewed)
       ? parts.feed.read((view) => reviewHosts(view, operations))
       : ok({ operations, warnings: [] });
   if (reviewed.type === 'problem') return reviewed.problem;
   const author = authorOf(request, headers['x-metad-author']);
-  const idempotencyKey = key.value;
   const outcome = await parts.replica.propose(
-    writeOf(reviewed.value.operations, { author, idempotencyKey, preconditions }),
+    writeOf(reviewed.value.operations, { author, idempotencyKey, preconditions: plan.preconditions ?? [] }),
   );
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, request.identity);
@@ -146,11 +147,20 @@ function warningHeader(warnings: readonly string[]): Record<string, string> {
   return text.length > MAX_WARNING_BYTES ? warningHeader(warnings.slice(0, -1)) : { [WARNING_HEADER]: text };
 }
 
-/** Returns the idempotency key to propose, if the sender may make the write. */
-function judge(view: StateView, plan: Plan, { identity, headers }: WriteRequest): Checked<string> {
-  const lack = findWriteLack(view, identity, plan);
+/** Returns the operations and the idempotency key to propose, if the sender may make the write. */
+function judge(
+  view: StateView,
+  plan: Plan,
+  { identity, headers }: WriteRequest,
+): Checked<Pick<WriteCommand, 'operations' | 'idempotencyKey'>> {
+  const operations =
+    isUndo(plan.operations) || allows(identity, 'admin')
+      ? plan.operations
+      : withoutPresentModes(view, plan.operations);
+  const lack = findWriteLack(view, identity, { ...plan, operations });
   if (lack !== null) return refuse(lack);
-  return admitWrite(view, identity, { ...plan, idempotencyKey: headers['idempotency-key'] ?? '' });
+  const key = admitWrite(view, identity, { operations, idempotencyKey: headers['idempotency-key'] ?? '' });
+  return key.type === 'ok' ? ok({ operations, idempotencyKey: key.value }) : key;
 }
 
 /** No cache may keep a new token. */

@@ -26,7 +26,7 @@ export function describeConflict(
           : `belongs to ${mayRead ? `the host ${name}` : 'another host'}`;
       const advice = isUndoing
         ? 'an undo never takes an address from its new owner'
-        : 'release it first, or take it over ("takeOver": true, or take_over=true)';
+        : `release it first${mayRead ? ', or take it over ("takeOver": true, or take_over=true)' : ''}`;
       return { reason: 'conflict', message: `${address} ${owner}; ${advice}` };
     }
     case 'noHost':

@@ -7,6 +7,7 @@ import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/probl
 import { checkDocument } from '../../routes/invalid.ts';
 import type { JsonValue } from '../../routes/json-body.ts';
 import type { Steps } from '../../steps.ts';
+import { findOtherName } from '../common.ts';
 import { dataTree } from '../data-tree.ts';
 import { GRANT, readGrantMapping, readGrantRules } from '../grant.ts';
 import { type LeafLimits, writeTree } from '../tree-commands.ts';
@@ -40,7 +41,10 @@ const HOST_BODY = z.strictObject({
   data: JSON_PART,
   cloudInit: z.partialRecord(z.enum(BOOT_FILES), FILE).optional(),
   instanceId: LABEL.optional(),
-  tenant: LABEL.or(z.literal('')).optional(),
+  tenant: z
+    .string()
+    .regex(/^\P{C}{0,255}$/u, 'expected up to 255 printable characters')
+    .optional(),
   session: z.enum(SESSION_MODES).nullish(),
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
 });
@@ -96,6 +100,8 @@ export function* putHost(
   const checked = checkDocument(document, creates ? PUT_BODY : PATCH_BODY);
   if (checked.type === 'problem') return checked;
   const body = checked.value;
+  const other = findOtherName('name', body.name, name);
+  if (other !== null) return refuse(other);
   const addresses = body.addresses === undefined ? ok(undefined) : readAddresses(body.addresses);
   if (addresses.type === 'problem') return addresses;
   if (size.steps.isFullWith(4 + (addresses.value?.length ?? 0), 0)) yield;

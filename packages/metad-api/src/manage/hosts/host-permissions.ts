@@ -1,4 +1,4 @@
-import { ROOT, type StateView } from '@metad/kv-store';
+import { type ContentCommand, ROOT, type StateView } from '@metad/kv-store';
 import {
   dataPathOf,
   type HostRecord,
@@ -58,6 +58,23 @@ function needsOfHost(view: StateView, command: PutHost): Need[] {
     ...(files !== undefined || hasNewId ? [bootNeed(name)] : []),
     ...(session === undefined ? [] : [ADMIN]),
   ];
+}
+
+/**
+ * For a sender that may not set session modes: leaves out those that the hosts have already. So it can write back a host
+ * that it has read.
+ */
+export function withoutPresentModes(
+  view: StateView,
+  operations: readonly ContentCommand[],
+): ContentCommand[] {
+  const removed = new Set(operations.flatMap((one) => (one.type === 'deleteHost' ? one.name : [])));
+  return operations.map((one) => {
+    if (one.type !== 'putHost' || one.session === undefined || removed.has(one.name)) return one;
+    if (one.session !== (view.registry().session(one.name) ?? null)) return one;
+    // If the host ends meanwhile, a new one must not start without the mode.
+    return { ...one, session: undefined, creates: one.creates && one.session === null };
+  });
 }
 
 /** All of these are needed to give a record its earlier text back. */
