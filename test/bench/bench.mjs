@@ -11,6 +11,7 @@ import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureOverwrites } from './suites/overwrites.mjs';
 import { measureReads } from './suites/read.mjs';
+import { measureRegistrations } from './suites/register.ts';
 import { measureTree } from './suites/tree.mjs';
 import { measureWaits } from './suites/waits.mjs';
 import { measureWrites } from './suites/write.mjs';
@@ -20,6 +21,7 @@ const CORE = fileURLToPath(new URL('../../packages/raft-core/bench/bench.mjs', i
 /** In the order in which they run. */
 const SUITES = {
   write: measureWrites,
+  register: measureRegistrations,
   read: measureReads,
   waits: measureWaits,
   tree: measureTree,
@@ -32,6 +34,7 @@ const USAGE = `usage: npm run bench -- [suite …] [options]
 
 suites (default: ${DEFAULT_SUITES.join(', ')})
   write       durable writes, compared with etcd (if it is on the PATH), bare Node.js and single SQLite transactions
+  register    registrations of new hosts, compared with transactions of etcd (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them

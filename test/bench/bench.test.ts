@@ -17,6 +17,7 @@ const TABLES = {
     'times bare Node',
     'goal',
   ],
+  register: ['registrations', 'PUT /v1/hosts/NAME', 'CPU ms'],
   read: ['reads', 'GET /self/node, JSON, a follower', 'linearizable, a learner', 'goal'],
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'goal'],

@@ -34,6 +34,7 @@ export async function startEtcd(dir) {
     member.child = start('etcd', args);
   }
   return {
+    children: members.map(({ child }) => child),
     leader: await findLeader(members),
     stop: () => Promise.all(members.map(({ child }) => end(child, 'SIGTERM'))),
   };

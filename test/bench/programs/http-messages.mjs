@@ -1,11 +1,12 @@
 /**
  * `{c}` and `{n}` are replaced by the numbers of the connection and the request, `{r}` by a random number
  * below the job's `keys`, and `{q}` by its thousands. `{n8}` is `{n}` with leading zeros, 8 digits long.
+ * `{h}` counts the requests of all connections from `firstHost` on, and `{a}` is the address of that host.
  */
-const PLACEHOLDER = /\{([cnrq])(\d*)\}/;
+const PLACEHOLDER = /\{([cnrqha])(\d*)\}/;
 
 /** Returns a function for the next request of a connection: `(connection, number) => string | Buffer`. */
-export function compileTemplate({ method, path, headers = '', body }, keys) {
+export function compileTemplate({ method, path, headers = '', body, firstHost = 0 }, keys) {
   const fillPath = compile(path);
   const fillBody = body === undefined ? null : compile(body);
   const render = (values) => {
@@ -18,9 +19,11 @@ export function compileTemplate({ method, path, headers = '', body }, keys) {
     const fixed = Buffer.from(render({}));
     return () => fixed;
   }
+  let hosts = 0;
   return (c, n) => {
+    const h = firstHost + hosts++;
     const r = Math.floor(Math.random() * keys);
-    return render({ c, n, r, q: Math.floor(r / 1000) });
+    return render({ c, n, r, q: Math.floor(r / 1000), h, a: clientAddress(h) });
   };
 }
 

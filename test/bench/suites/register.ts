@@ -1,0 +1,130 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { loadCell, measure } from '../cells.mjs';
+import { startCluster } from '../cluster.mjs';
+import { etcdVersion, startEtcd } from '../etcd.mjs';
+import { cpuSeconds } from '../processes.mjs';
+import { digits, printGoals, printRates, printTable } from '../report.mjs';
+
+/** Times etcd's rate, by number of connections. */
+const GOALS = new Map([
+  [1, 1],
+  [16, 2.5],
+  [64, 2.5],
+]);
+const WARM_UP_SECONDS = 8;
+
+// `{h8}` is the number of a new host, and `{a}` its address.
+const NAME = 'host-{h8}';
+const MAPPING = { node: `/nodes/${NAME}`, cluster: '/clusters/shop' };
+const RULES = Object.values(MAPPING).map((path) => ({ path, mode: 1 }));
+const DATA = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`key-${i}`, `value-${i}.of.${NAME}`]));
+
+interface Way {
+  readonly name: string;
+  readonly port: number;
+  readonly request: { readonly method: string; readonly path: string; readonly body: string };
+  /** Its three servers. */
+  readonly servers: readonly { readonly pid: number }[];
+  readonly stop: () => Promise<unknown>;
+}
+
+interface Row {
+  readonly name: string;
+  readonly connections: number;
+  readonly perSecond: number;
+  readonly cpuMs: number;
+}
+
+/** Measures the registration of new machines on three nodes. Compares it with a transaction of etcd, if that is on the PATH. */
+export async function measureRegistrations(options: {
+  readonly dir: string;
+  readonly seconds: number;
+  readonly passes: number;
+  readonly scale: number;
+}): Promise<void> {
+  const { dir, seconds, passes, scale } = options;
+  mkdirSync(dir, { recursive: true });
+  const version = etcdVersion();
+  const ways = [await ourWay(dir), ...(version === null ? [] : [await etcdWay(dir)])];
+  console.log(
+    `Each request registers a new machine: an address, a mapping, two rules and 12 values. ${version ?? 'No etcd on the PATH'}.\n`,
+  );
+  let firstHost = 1;
+  const run = async ({ name, port, request, servers }: Way, connections: number, length: number) => {
+    const used = () => servers.reduce((sum, server) => sum + cpuSeconds(server), 0);
+    const before = used();
+    const job = { name, ports: [port], connections, seconds: length, request: { ...request, firstHost } };
+    const result = await loadCell(job).run();
+    // The last request of each connection is not counted.
+    firstHost += result.total + connections;
+    return { ...result, cpuMs: (1000 * (used() - before)) / result.total };
+  };
+  for (const way of ways) await run(way, 64, Math.max(WARM_UP_SECONDS * scale, 0.2));
+  const cells = [...GOALS.keys()].flatMap((connections) =>
+    ways.map((way) => ({ name: way.name, connections, run: () => run(way, connections, seconds) })),
+  );
+  const rows: Row[] = await measure(cells, passes);
+  for (const way of ways) await way.stop();
+  print(rows, ways);
+}
+
+async function ourWay(dir: string): Promise<Way> {
+  const cluster = await startCluster(join(dir, 'metad'));
+  const body = JSON.stringify({ addresses: ['{a}'], mapping: MAPPING, rules: RULES, data: DATA });
+  return {
+    name: 'PUT /v1/hosts/NAME, to the leader',
+    port: (await cluster.leader()).manage,
+    request: { method: 'PUT', path: `/v1/hosts/${NAME}`, body },
+    servers: cluster.nodes.flatMap(({ child }) => child ?? []),
+    stop: cluster.stop,
+  };
+}
+
+/** The mapping and the rules are one key each. etcd keeps no indexes, and does not check that the address is free. */
+async function etcdWay(dir: string): Promise<Way> {
+  const etcd = await startEtcd(join(dir, 'etcd'));
+  const success = [
+    ...Object.entries(DATA).map(([key, value]) => putOf(`${MAPPING.node}/${key}`, value)),
+    putOf(`/mapping/${NAME}`, JSON.stringify(MAPPING)),
+    putOf(`/rule/${NAME}`, JSON.stringify(RULES)),
+  ];
+  return {
+    name: 'etcd, POST /v3/kv/txn with 14 puts, to the leader',
+    port: etcd.leader.client,
+    request: { method: 'POST', path: '/v3/kv/txn', body: JSON.stringify({ success }) },
+    servers: etcd.children,
+    stop: etcd.stop,
+  };
+}
+
+/** In base64, for the JSON gateway. Eight digits are valid there after any whole group of three bytes. */
+function putOf(key: string, value: string): object {
+  const encode = (text: string) =>
+    text
+      .split('{h8}')
+      .map((part) => btoa(part.padEnd(Math.ceil(part.length / 3) * 3, '-')))
+      .join('{h8}');
+  return { request_put: { key: encode(key), value: encode(value) } };
+}
+
+function print(rows: readonly Row[], ways: readonly Way[]): void {
+  const counts = [...GOALS.keys()];
+  const rowOf = (way: Way | undefined, connections: number) =>
+    rows.find((row) => row.name === way?.name && row.connections === connections);
+  const rateOf = (way: Way | undefined, connections: number) => rowOf(way, connections)?.perSecond ?? 0;
+  printRates('registrations', rows, ({ connections }: Row) => rateOf(ways.at(-1), connections));
+  printTable(
+    ['CPU ms of all three servers for one registration', ...counts.map((count) => `${count} conns`)],
+    ways.map((way) => [way.name, ...counts.map((count) => digits(rowOf(way, count)?.cpuMs, 3))]),
+  );
+  const [ours, etcd] = ways;
+  if (etcd === undefined) return;
+  printGoals(
+    [...GOALS].map(([connections, atLeast]) => ({
+      goal: `registrations, ${connections} connections, times etcd`,
+      measured: rateOf(ours, connections) / rateOf(etcd, connections),
+      atLeast,
+    })),
+  );
+}
