@@ -42,6 +42,17 @@ test('completes paths from the cluster', async () => {
   expect(await offered('get', '--endpoints', '127.0.0.1:9', '/')).toEqual([]);
 });
 
+test('completes hosts, ranges and networks from the cluster', async () => {
+  const { hosts, ranges, networks } = cluster.client();
+  for (const name of ['db-1', 'web-1']) await hosts.put(name, { addresses: [] });
+  await ranges.put('10.0.8.0/24', { mapping: {} });
+  await networks.put('red', {});
+  expect(await offered('host', 'show', ...endpoints(), 'w')).toEqual(['web-1']);
+  expect(await offered('get', ...endpoints(), '--as', '')).toEqual(['db-1', 'web-1']);
+  expect(await offered('range', 'show', ...endpoints(), '10.')).toEqual(['10.0.8.0/24']);
+  expect(await offered('host', 'list', ...endpoints(), '--network', '')).toEqual(['red']);
+});
+
 test.each([
   ['get /nodes/', '-o nospace\n-o nospace\n/nodes/web\\ 2/\n/nodes/web-1/\n'],
   ['get /nodes/web\\ ', '-o nospace\n/nodes/web\\ 2/\n'],

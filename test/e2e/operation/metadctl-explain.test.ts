@@ -55,6 +55,23 @@ test('without rules, the mapping decides', async () => {
   expect((await run('explain', '10.0.0.12', '-o', 'value')).output).toBe('/self/node/ip\n/self/node/zone\n');
 });
 
+test('explain names the range and the layer of each value, in a network too', async () => {
+  await cluster.client().data.merge('/sites/a', { ntp: 'n', port: '1', secret: 'z' });
+  const flags = ['--path', 'config=/sites/a,/roles/web', '--forbid', '/roles/web/secret'];
+  expect(await run('range', 'set', '10.0.8.0/24@red', ...flags)).toMatchObject({ code: 0 });
+  expect((await run('explain', '10.0.8.5@red')).output).toBe(`10.0.8.5@red (in the range 10.0.8.0/24@red)
+          PATH                                     VALUES  DECIDED BY
+sees      /self/config/ntp → /sites/a/ntp          1       layer 1
+shadowed  /self/config/port → /sites/a/port        1       layer 1, shadowed by /roles/web
+sees      /self/config/port → /roles/web/port      1       layer 2
+sees      /self/config/secret → /sites/a/secret    1       layer 1
+hidden    /self/config/secret → /roles/web/secret  1       layer 2, rule 3: forbid /roles/web/secret
+hidden    all other paths                                  nothing allows them
+`);
+  expect(await run('get', '/self/config/port', '--as', '10.0.8.5@red')).toEqual({ code: 0, output: '80\n' });
+  expect(await run('get', '/self/config/port', '--as', '10.0.8.5')).toMatchObject({ code: 3 });
+});
+
 test('explain says why a host sees nothing', async () => {
   expect(await run('explain', '10.0.0.99')).toEqual({
     code: 0,

@@ -1,5 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
@@ -46,12 +47,15 @@ test('a host reads its own data after host add, and more after host edit', async
   );
   expect(edited.code, edited.output).toBe(0);
   expect(await seenBy('10.0.0.11')).toEqual({ node: { zone: 'a' }, role: { port: '80' } });
-  expect((await run('host', 'show', 'web-1')).output).toBe(`web-1  10.0.0.11
+  const { output } = await run('host', 'show', 'web-1');
+  expect(output.replace(/\b([hi])-[0-9a-f]+/g, '$1-ID')).toBe(`web-1  10.0.0.11
   /self/node  /nodes/web-1
   /self/role  /roles/web
   allow /nodes/web-1
   allow /roles/web
   forbid /roles/web/secret
+  id:           h-ID
+  instance-id:  i-ID
 `);
 });
 
@@ -99,7 +103,7 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
   const added = await run('host', 'add', 'web-4', '10.0.0.14', '--cloud-init', folder);
   expect(added.code, added.output).toBe(0);
   expect(await read('/latest/user-data')).toBe('#cloud-config\nhostname: web-4\n');
-  expect(await read('/nocloud/meta-data')).toBe('{"instance-id":"web-4","local-hostname":"web-4"}');
+  expect(await read('/nocloud/meta-data')).toMatch(/^{"instance-id":"i-\w{17}","local-hostname":"web-4"}$/);
 
   rmSync(join(folder, 'vendor-data'));
   file('meta-data', 'instance-id: i-4\n');
@@ -109,7 +113,7 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
       routes: [{to: default, via: 10.0.0.1, metric: 50}], nameservers: {search: [shop.internal]}}}}`,
   );
   const edited = await run('host', 'edit', 'web-4', '--cloud-init', folder);
-  expect(edited.output).toContain('- /nodes/web-4/cloud-init/vendor-data');
+  expect(edited.output).toContain('- file web-4/vendor-data');
   expect(await read('/latest/meta-data/instance-id')).toBe('i-4');
   expect(JSON.parse(await read('/openstack/latest/network_data.json'))).toEqual({
     links: [{ id: 'eth0', type: 'phy', name: 'eth0' }],
@@ -139,5 +143,8 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
     output: expect.stringContaining(`"bonds"); write ${folder}/network_data.json`),
   });
   file('network_data.json', '');
+  const packed = gzipSync('#cloud-config\n');
+  writeFileSync(join(folder, 'user-data'), packed);
   expect(await run('host', 'edit', 'web-4', '--cloud-init', folder)).toMatchObject({ code: 0 });
+  expect(await cluster.client().hosts.file('web-4', 'user-data')).toMatchObject({ value: packed });
 });

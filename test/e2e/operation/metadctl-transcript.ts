@@ -64,11 +64,31 @@ export const CHAPTERS: readonly Chapter[] = [
     commands: [
       'metadctl host add web-1 10.0.0.11',
       'metadctl host edit web-1 --path role=/roles/web --forbid /roles/web/password',
+      'metadctl host add web-1 fd00::11',
+      'metadctl host add shop-1 --network red',
+      'metadctl host bind shop-1 10.0.0.11@red',
       'metadctl host list',
       'metadctl host show web-1',
-      'metadctl explain web-1',
+      'metadctl explain 10.0.0.11',
       'metadctl get /self --as 10.0.0.11',
+      'metadctl host release shop-1 10.0.0.11@red',
       'metadctl host remove web-1',
+    ],
+  },
+  {
+    group: 'Networks',
+    about:
+      'Serve whole [ranges](operations/ranges-and-layers.md), and set up the [networks](operations/networks.md) of tenants.',
+    commands: [
+      'metadctl range set 10.0.8.0/24 --path role=/roles/web',
+      'metadctl range edit 10.0.8.0/24 --forbid /roles/web/password',
+      'metadctl range list',
+      'metadctl range show 10.0.8.0/24',
+      'metadctl range remove 10.0.8.0/24',
+      'metadctl network set red --proxies 10.0.9.2 --max_lag 10',
+      'metadctl network list',
+      'metadctl network show red -o yaml',
+      'metadctl network remove red',
     ],
   },
   {

@@ -9,9 +9,14 @@ import { buildProgram } from './program.ts';
 async function main(args: readonly string[]): Promise<void> {
   const interrupt = new AbortController();
   let signal: AbortSignal | undefined;
-  process.stdout.on('error', onOutputError);
+  let isOutputClosed = false;
+  process.stdout.on('error', (error) => {
+    isOutputClosed = true;
+    onOutputError(error);
+  });
   const program = buildProgram({
     print: (text) => process.stdout.write(`${text}\n`),
+    isOutputClosed: () => isOutputClosed,
     interruption: () => {
       signal ??= onSignal(interrupt);
       return signal;

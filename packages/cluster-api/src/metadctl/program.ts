@@ -13,6 +13,8 @@ import { diffCommand } from './data/diff.ts';
 import { historyCommand, undoCommand } from './data/history.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host.ts';
+import { networkCommand } from './networks/network.ts';
+import { rangeCommand } from './networks/range.ts';
 import { certCommand } from './setup/cert.ts';
 import { completionCommands } from './setup/completion.ts';
 import { contextCommand } from './setup/context.ts';
@@ -34,6 +36,7 @@ export function buildProgram(options: ProgramOptions): Command {
     'Data:': dataCommands(options),
     'History:': [historyCommand(options), undoCommand(options), diffCommand(options)],
     'Hosts:': [hostCommand(options), explainCommand(options)],
+    'Networks:': [rangeCommand(options), networkCommand(options)],
     'Cluster:': [
       statusCommand(options),
       transferLeaderCommand(options),

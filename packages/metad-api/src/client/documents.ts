@@ -81,6 +81,8 @@ export interface ExplainedBranch {
   /** The mapping key that leads to the branch, and its target. Absent without a mapping key. */
   readonly key?: string;
   readonly target?: string;
+  /** The position of the target among the layers of the key, from 0. Absent if the key has one target. */
+  readonly layer?: number;
   readonly leaves: readonly ExplainedLeaf[];
 }
 
@@ -92,6 +94,8 @@ export interface ExplainedLeaf {
   readonly rule?: AccessRule & { readonly index: number };
   /** The mapping target that makes the leaf visible to a client without rules. */
   readonly target?: { readonly key: string; readonly path: string };
+  /** The later layer that wins over this leaf. */
+  readonly shadowedBy?: string;
   /** A description, when neither a rule nor a target decided. */
   readonly reason?: string;
 }
@@ -100,6 +104,13 @@ export interface ExplainedLeaf {
 export interface Explanation {
   readonly version: number;
   readonly ip: string;
+  /** The host that has the address. Nodes of release 0.2.0 send none of `host`, `network` and `range`. */
+  readonly host?: string | null;
+  readonly network?: string;
+  /** The range that serves the address. */
+  readonly range?: string | null;
+  /** Set if the path is answered from the host's boot files. */
+  readonly bootFiles?: readonly string[];
   readonly path: string;
   /** Number of rules of the client. Null when it has no list of rules. */
   readonly rules: number | null;

@@ -5,6 +5,7 @@ import { Command, Option } from 'commander';
 import { isLoopback, parseAddress } from '../../base/config/address.ts';
 import { readTokenFile } from '../../base/config/secrets.ts';
 import { reasonOf } from '../../base/process/reason.ts';
+import { printable } from './changes.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import {
@@ -24,6 +25,8 @@ export interface ProgramOptions {
    * temporary files need it, to clean up. An interrupt simply ends the others.
    */
   readonly interruption: () => AbortSignal;
+  /** Whether the reader of standard output has gone, as `head` does. */
+  readonly isOutputClosed?: () => boolean;
 }
 
 /** What {@link withClient} passes to a command. */
@@ -38,6 +41,10 @@ export interface ManageSession {
   readonly output: OutputForm;
   /** Prints a text for people. */
   readonly print: (text: string) => void;
+  /** Prints a warning to standard error. */
+  readonly warn: (text: string) => void;
+  /** A long list may end early if this is true. */
+  readonly isOutputClosed: () => boolean;
   /** Prints the document in the form of `--output`. `text` makes the forms that are not JSON or YAML. */
   readonly show: (document: unknown, text: TextForms) => void;
 }
@@ -98,7 +105,7 @@ function option(flags: string, help: string): Option {
 /** Runs `act` with a client for the command's options, and closes the client. Throws a CommandError. */
 export async function withClient<T>(
   command: Command,
-  { print, interruption }: ProgramOptions,
+  { print, interruption, isOutputClosed = () => false }: ProgramOptions,
   act: (session: ManageSession) => Promise<T>,
 ): Promise<T> {
   const flags: ManageFlags = command.opts();
@@ -134,6 +141,8 @@ export async function withClient<T>(
       signal,
       output,
       print,
+      warn: (text) => process.stderr.write(`metadctl: warning: ${printable(text)}\n`),
+      isOutputClosed,
       show,
     });
   } catch (error) {
@@ -251,7 +260,7 @@ function explain({ kind, message, status, cause }: MetadError): CommandError {
     );
   const isForeign = cause instanceof Error && 'code' in cause && UNKNOWN_AUTHORITY.has(cause.code);
   const advice = isForeign ? '; pass the ca.crt of the cluster with --ca' : '';
-  return new CommandError(message + advice, EXIT_OF[kind] ?? EXIT.failed);
+  return new CommandError(printable(message) + advice, EXIT_OF[kind] ?? EXIT.failed);
 }
 
 /** Codes of OpenSSL for a certificate that none of the known authorities has signed. */

@@ -1,6 +1,8 @@
-import type { Batch } from '@metad/metad-api/client';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Batch, BatchOperation, BatchPatch, WriteResult } from '@metad/metad-api/client';
 import type { Command } from 'commander';
-import { type Difference, formatDifferences } from './changes.ts';
+import { type Difference, formatDifferences, printable } from './changes.ts';
+import { CommandError, EXIT } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
 
@@ -10,16 +12,29 @@ export interface WriteFlags {
   readonly yes?: true;
 }
 
-export interface PlannedWrite {
+interface Plan {
   readonly differences: readonly Difference[];
-  readonly batch: Batch;
   /** Asks the user even if little is removed. */
   readonly needsConsent?: boolean;
+  /** Printed together with those of the cluster. */
+  readonly warnings?: readonly string[];
+}
+
+export interface PlannedWrite extends Plan {
+  readonly batch: Batch<BatchOperation | BatchPatch>;
+}
+
+/** A write that a batch can't contain. */
+export interface SingleWrite extends Plan {
+  readonly send: () => Promise<WriteResult>;
 }
 
 const MAX_SHOWN = 20;
 /** A removal of more values than this needs the user's consent. */
 const MAX_REMOVED_UNASKED = 100;
+/** Of several writers one succeeds in each round, so at least this many can write at once. */
+const MAX_ATTEMPTS = 100;
+const PAUSE_MS = { first: 10, longest: 500 };
 
 export function writeCommand(name: string, description: string): Command {
   return manageCommand(name, description)
@@ -29,23 +44,88 @@ export function writeCommand(name: string, description: string): Command {
 
 /** Shows the changes, asks the user if there are many, and makes them together. */
 export async function write(
-  { differences, batch, needsConsent = false }: PlannedWrite,
+  plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
-  { client, signal, output, print, show }: ManageSession,
+  session: ManageSession,
 ): Promise<void> {
-  const showResult = (version: number | null, text: string): void => {
-    show({ version, changes: differences }, { table: () => text, value: () => String(version ?? '') });
-  };
-  if (differences.length === 0) return showResult(null, 'Nothing to change.');
-  if (output === 'table') print(formatDifferences(differences, MAX_SHOWN));
-  if (flags.dry_run) return showResult(null, '');
-  const removed = differences.filter(({ to }) => to === null).length;
-  if (!flags.yes && (needsConsent || removed > MAX_REMOVED_UNASKED))
-    await confirm(question(differences.length - removed, removed), signal);
-  const { version, isFinal } = await withAdvice(client.batch(batch, { signal }));
+  const { differences } = plan;
+  showDifferences(plan, session);
+  if (differences.length === 0 || flags.dry_run) return showResult(plan, null, session);
+  const removed = countRemoved(plan);
+  if (needsQuestion(plan, flags))
+    await confirm(question(differences.length - removed, removed), session.signal);
+  showResult(plan, await withAdvice(send(plan, session)), session);
+}
+
+/**
+ * Like `write`, but plans again if somebody else has changed the same things meanwhile. A plan that the user was asked
+ * about is not replaced.
+ */
+export async function writeRetrying(
+  makePlan: () => Promise<PlannedWrite | SingleWrite>,
+  flags: WriteFlags,
+  session: ManageSession,
+): Promise<void> {
+  try {
+    for (let attempt = 1; ; attempt += 1) {
+      const plan = await makePlan();
+      const isPlain = plan.differences.length > 0 && !flags.dry_run && !needsQuestion(plan, flags);
+      if (!isPlain || attempt === MAX_ATTEMPTS) return await write(plan, flags, session);
+      const result = await send(plan, session).catch((error: unknown) => {
+        if (statusOf(error) === 412) return null;
+        throw error;
+      });
+      if (result !== null) {
+        showDifferences(plan, session);
+        return showResult(plan, result, session);
+      }
+      const longest = Math.min(PAUSE_MS.first * 2 ** attempt, PAUSE_MS.longest);
+      await sleep(Math.random() * longest, undefined, { signal: session.signal });
+    }
+  } catch (error) {
+    if (!(error instanceof Error) || statusOf(error) !== 409) throw error;
+    throw new CommandError(printable(error.message), EXIT.conflict);
+  }
+}
+
+/** The HTTP status of a refused request. */
+export function statusOf(error: unknown): unknown {
+  return error instanceof Error && 'status' in error ? error.status : undefined;
+}
+
+function send(plan: PlannedWrite | SingleWrite, { client, signal }: ManageSession): Promise<WriteResult> {
+  return 'send' in plan ? plan.send() : client.batch(plan.batch, { signal });
+}
+
+function countRemoved({ differences }: Plan): number {
+  return differences.filter(({ to }) => to === null).length;
+}
+
+function needsQuestion(plan: Plan, { yes }: WriteFlags): boolean {
+  return !yes && (plan.needsConsent === true || countRemoved(plan) > MAX_REMOVED_UNASKED);
+}
+
+function showDifferences({ differences }: Plan, { output, print }: ManageSession): void {
+  if (output === 'table' && differences.length > 0) print(formatDifferences(differences, MAX_SHOWN));
+}
+
+/** `result` is null if nothing was written. */
+function showResult(plan: Plan, result: WriteResult | null, { show, warn }: ManageSession): void {
+  const { differences } = plan;
+  const warnings = [...(plan.warnings ?? []), ...(result?.warnings ?? [])];
+  warnings.forEach(warn);
+  const version = result?.version ?? null;
+  show(
+    { version, changes: differences, ...(warnings.length > 0 && { warnings }) },
+    { table: () => resultText(differences, result), value: () => String(version ?? '') },
+  );
+}
+
+function resultText(differences: readonly Difference[], result: WriteResult | null): string {
+  if (result === null) return differences.length === 0 ? 'Nothing to change.' : '';
   // A write that changed nothing has the version of an earlier one.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
-  showResult(version, mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(version, isFinal)}`);
+  return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result.version, result.isFinal)}`;
 }
 
 function undoAdvice(version: number, isFinal = false): string {
@@ -80,6 +160,9 @@ async function withAdvice<T>(writing: Promise<T>): Promise<T> {
 }
 
 /** The target of a batch operation. */
-export function targetOf(tree: '/v1/data' | '/v1/mapping', path: string): string {
+export function targetOf(
+  tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/ranges',
+  path: string,
+): string {
   return `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;
 }

@@ -5,16 +5,17 @@ import { contentText, printable } from '../command/changes.ts';
 import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { formatContent, formatTable, leavesOf } from '../command/output.ts';
-import { addressesOf } from '../hosts/host-record.ts';
+import { addressToAsk } from '../hosts/explain.ts';
 
 /** `get`: shows a value or a branch, as it is stored or as a host sees it. */
 export function getCommand(options: ProgramOptions): Command {
   return manageCommand('get', 'Show a value, or everything below a path.')
     .argument('[path]', 'Path in the data', '/')
-    .option('--as <host>', 'Show what the host with this name or IP address sees, for example at /self')
+    .option('--as <host>', 'Show what the host with this name, address or id sees, for example at /self')
     .action((path: string, { as: host }: { as?: string }, command: Command) =>
-      withClient(command, options, async ({ client, output, signal, print }) => {
-        const [ip] = host === undefined ? [] : await addressesOf(client, host, signal);
+      withClient(command, options, async (session) => {
+        const { client, output, signal, print } = session;
+        const ip = host === undefined ? undefined : await addressToAsk(host, session);
         const state =
           ip === undefined
             ? await client.data.get(path, { signal })

@@ -2,6 +2,7 @@ import { canonicalPath, isAtOrBelow, joinPath, segmentsOf } from '@metad/kv-stor
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import { CommandError, EXIT } from '../command/command-error.ts';
+import { statusOf } from '../command/write.ts';
 
 /** Values by path. */
 export type Values = ReadonlyMap<string, string>;
@@ -100,5 +101,5 @@ export function collectFilters(text: string, others: readonly Filter[] = []): Fi
 }
 
 export function isForbidden(error: unknown): boolean {
-  return error instanceof Error && 'status' in error && error.status === 403;
+  return statusOf(error) === 403;
 }

@@ -1,81 +1,152 @@
-import { existsSync } from 'node:fs';
+import { isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MetadataTree, MetadataValue } from '@metad/metad-api/client';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { parseContent, readText } from '../command/document-file.ts';
+import { dataPathOf } from '@metad/kv-store/internal';
+import type { BootFile, MetadataTree, MetadataValue } from '@metad/metad-api/client';
+import { reasonOf } from '../../base/process/reason.ts';
+import { differencesBetween } from '../command/changes.ts';
+import { CommandError } from '../command/command-error.ts';
+import { parseContent } from '../command/document-file.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { leavesOf } from '../command/output.ts';
-import { type PlannedWrite, targetOf } from '../command/write.ts';
-import { NODES } from './host-record.ts';
+import { targetOf } from '../command/write.ts';
+import type { Grant } from '../grants/grant.ts';
+import { editGrant } from '../grants/grant-edit.ts';
+import { needsUpgrade } from '../grants/level.ts';
+import type { BootChange } from './host-changes.ts';
+import { exists, type Host } from './host-record.ts';
 import { networkDataOf } from './network-data.ts';
 
-/** A host with this key in its mapping can boot with cloud-init. */
-export const SEED_KEY = '/cloud-init';
+// A host stores its boot files as bytes. Below feature level 3, they are a seed instead: a branch of the data, which the
+// mapping key `cloud-init` leads to.
 
-const TEXTS = ['user-data', 'vendor-data', 'network-config', 'network_data.json'];
+const SEED_KEY = '/cloud-init';
+const NAMES = ['user-data', 'vendor-data', 'meta-data', 'network-config', 'network_data.json'] as const;
+/** The highest `max_value_size` of a node. */
+const MAX_FILE_BYTES = 64 * 1024 * 1024;
 
-export function seedPathOf(name: string): string {
-  return `${NODES}/${name}${SEED_KEY}`;
+export interface BootFiles {
+  readonly folder: string;
+  readonly content: ReadonlyMap<BootFile, Buffer>;
 }
 
-/** Plans to replace everything that cloud-init gets on a host by the files in a folder. Null: no folder was given. */
-export async function planSeed(
-  name: string | null,
-  folder: string | undefined,
-  { client, signal }: ManageSession,
-): Promise<PlannedWrite | null> {
+/** Returns null if no folder was given. Throws a CommandError. */
+export function readBootFiles(folder: string | undefined): BootFiles | null {
   if (folder === undefined) return null;
-  if (name === null)
-    throw new CommandError('--cloud-init: this client has no data at /nodes/NAME', EXIT.usage);
-  const path = seedPathOf(name);
-  const value = readSeed(folder, name);
-  const state = await client.data.get(path, { signal });
-  const before = new Map(state.found ? leavesOf(state.value) : []);
-  const after = new Map(leavesOf(value));
-  const differences = [...new Set([...before.keys(), ...after.keys()])]
-    .map((key) => ({ place: `${path}${key}`, from: before.get(key) ?? null, to: after.get(key) ?? null }))
-    .filter(({ from, to }) => from !== to);
-  return { differences, batch: { do: [{ post: targetOf('/v1/data', path), value }] } };
-}
-
-function readSeed(folder: string, name: string): MetadataTree {
-  const texts = TEXTS.flatMap((file) => {
-    const text = readFile(folder, file);
-    return text === null ? [] : [[file, text] as const];
-  });
-  const metaData = readFile(folder, 'meta-data');
-  if (texts.length === 0 && metaData === null)
+  const content = new Map<BootFile, Buffer>();
+  for (const name of NAMES) {
+    const bytes = readFile(join(folder, name));
+    if (bytes !== null) content.set(name, bytes);
+  }
+  if (content.size === 0)
     throw new CommandError(
       `${folder} has no file for cloud-init; write at least ${join(folder, 'user-data')}`,
     );
-  const files: Record<string, string> = Object.fromEntries(texts);
-  return {
-    ...openStackNetwork(files['network-config'] ?? '', folder),
-    ...files,
-    'meta-data': { 'instance-id': name, 'local-hostname': name, ...parseMetaData(metaData ?? '', folder) },
-  };
-}
-
-/** Translates `network-config`, unless the folder has a file for OpenStack already. */
-function openStackNetwork(networkConfig: string, folder: string): MetadataTree {
-  const name = 'network_data.json';
-  if (networkConfig.trim() === '' || existsSync(join(folder, name))) return {};
-  const file = join(folder, 'network-config');
-  const translated = networkDataOf(parseContent(networkConfig, file));
-  if (typeof translated === 'string') return { [name]: translated };
-  throw new CommandError(
-    `${file} can't be translated for OpenStack's data source (${translated.problem}); write ${join(folder, name)}, or leave it empty if no host uses that source`,
-  );
+  const networkConfig = content.get('network-config')?.toString() ?? '';
+  if (networkConfig.trim() !== '' && !content.has('network_data.json'))
+    content.set('network_data.json', Buffer.from(translated(networkConfig, folder)));
+  return { folder, content };
 }
 
 /** Returns null if there is no such file. */
-function readFile(folder: string, name: string): string | null {
-  const file = join(folder, name);
-  return existsSync(file) ? readText(file, file) : null;
+function readFile(file: string): Buffer | null {
+  try {
+    const found = statSync(file, { throwIfNoEntry: false });
+    if (found === undefined) return null;
+    if (found.isFile() && found.size <= MAX_FILE_BYTES) return readFileSync(file);
+  } catch (error) {
+    throw new CommandError(`cannot read ${file}: ${reasonOf(error)}`);
+  }
+  throw new CommandError(`${file} must be a regular file of at most ${MAX_FILE_BYTES / 1024 / 1024} MiB`);
 }
 
-function parseMetaData(text: string, folder: string): MetadataTree {
-  const file = join(folder, 'meta-data');
+function translated(networkConfig: string, folder: string): string {
+  const file = join(folder, 'network-config');
+  const networkData = networkDataOf(parseContent(networkConfig, file));
+  if (typeof networkData === 'string') return networkData;
+  throw new CommandError(
+    `${file} can't be translated for OpenStack's data source (${networkData.problem}); write ${join(folder, 'network_data.json')}, or leave it empty if no host uses that source`,
+  );
+}
+
+function seedPathOf({ name }: Host): string {
+  return `${dataPathOf(name ?? '')}${SEED_KEY}`;
+}
+
+/** With new files, adds the key of the seed below feature level 3, and removes it from then on. */
+export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): Grant {
+  const [path, present] = [seedPathOf(host), grant.mapping.get(SEED_KEY)];
+  if (files === null) return grant;
+  if (!host.isEarlier) return present === path ? editGrant(grant, { path: [[SEED_KEY, null]] }) : grant;
+  if (present !== undefined) return grant;
+  // The rule of a new host allows all its data.
+  if (!exists(host)) return { ...grant, mapping: new Map([...grant.mapping, [SEED_KEY, path]]) };
+  return editGrant(grant, { path: [[SEED_KEY, path]] });
+}
+
+/** Plans to replace everything that cloud-init gets. An old seed is removed, as the host could still read its secrets. */
+export async function planBoot(
+  host: Host,
+  files: BootFiles | null,
+  session: ManageSession,
+): Promise<BootChange | null> {
+  if (files === null) return null;
+  const path = seedPathOf(host);
+  const target = targetOf('/v1/data', path);
+  const state = await session.client.data.get(path, { signal: session.signal });
+  const seed = new Map(state.found ? leavesOf(state.value) : []);
+  if (host.isEarlier) {
+    const value = seedOf(files, host, exists(host) ? seed.get('/meta-data/instance-id') : undefined);
+    const differences = differencesBetween(seed, new Map(leavesOf(value)), path);
+    return { differences, operations: [{ post: target, value }] };
+  }
+  const entries = [...files.content];
+  const wanted = new Map(entries.map(([name, bytes]) => [name, summaryOf(bytes)]));
+  return {
+    differences: [
+      ...differencesBetween(await readSummaries(host, session), wanted, `file ${host.name}/`),
+      ...differencesBetween(seed, new Map(), path),
+    ],
+    cloudInit: Object.fromEntries(
+      entries.map(([name, bytes]) => [name, { base64: bytes.toString('base64') }]),
+    ),
+    operations: state.found ? [{ delete: target }] : [],
+  };
+}
+
+async function readSummaries(
+  { record }: Host,
+  { client, signal }: ManageSession,
+): Promise<Map<string, string>> {
+  const summaries = new Map<string, string>();
+  if (record === null) return summaries;
+  for (const name of record.files) {
+    const file = await client.hosts.file(record.name, name, { signal });
+    if (file.found) summaries.set(name, summaryOf(file.value));
+  }
+  return summaries;
+}
+
+function summaryOf(bytes: Uint8Array): string {
+  return `${bytes.length} bytes, sha256 ${hash('sha256', bytes).slice(0, 16)}`;
+}
+
+/** The default instance id is the name, so that metadctl 0.2.0 keeps it. */
+function seedOf({ folder, content }: BootFiles, host: Host, instanceId: string | undefined): MetadataTree {
+  const texts = [...content].map(([name, bytes]) => {
+    if (isUtf8(bytes)) return [name, bytes.toString()];
+    throw needsUpgrade(`${join(folder, name)} is not UTF-8 text, and a binary file`);
+  });
+  const name = host.name ?? '';
+  const given = parseMetaData(content.get('meta-data')?.toString() ?? '', join(folder, 'meta-data'));
+  return {
+    ...Object.fromEntries(texts),
+    'meta-data': { 'instance-id': instanceId ?? name, 'local-hostname': name, ...given },
+  };
+}
+
+function parseMetaData(text: string, file: string): MetadataTree {
   const document: MetadataValue = text.trim() === '' ? {} : parseContent(text, file);
   if (typeof document === 'object') return document;
   throw new CommandError(`${file} must be YAML with lines such as "instance-id: i-1"`);

@@ -1,8 +1,10 @@
 import { styleText } from 'node:util';
 import { isAtOrBelow } from '@metad/kv-store';
 import type { ExplainedBranch, ExplainedLeaf, Explanation } from '@metad/metad-api/client';
+import { canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
 import { printable, ruleText } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -10,22 +12,23 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { addressesOf, type Host, readHost } from './host-record.ts';
+import { type Grant, grantOf, isEmpty, targetsOf } from '../grants/grant.ts';
+import { type Client, differs, HOST_ARGUMENT, type Host, type Named, readNamed } from './host-record.ts';
 
 /** The most values that the API explains in one answer. */
 const MAX_VALUES = 1000;
 
 /** `explain`: what a host sees, and why. */
 export function explainCommand(options: ProgramOptions): Command {
-  return manageCommand('explain', 'Show what a host sees, and which rule decided.')
-    .argument('<host>', 'Name or IP address')
+  return manageCommand('explain', 'Show what a host sees, and which rule or layer decided.')
+    .argument(...HOST_ARGUMENT)
     .argument('[path]', 'Path that the host reads. Default: everything that it may see')
     .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { client, signal, show } = session;
-        const addresses = await addressesOf(client, name, signal);
-        const views = await Promise.all(addresses.map((address) => readView(address, path, session)));
-        show(
+        const { host, clients } = expectAddress(await readNamed(name, session));
+        const views: View[] = [];
+        for (const one of clients) views.push(await readView(host, one, path, session));
+        session.show(
           views.flatMap(({ explanations }) => explanations),
           {
             table: () => views.map(formatView).join('\n\n'),
@@ -36,35 +39,63 @@ export function explainCommand(options: ProgramOptions): Command {
     );
 }
 
+/** The address whose answer `get --as` shows. */
+export async function addressToAsk(text: string, session: ManageSession): Promise<string | undefined> {
+  const address = canonicalClient(text);
+  if (address !== null && !address.includes('@')) return address;
+  const { clients } = expectAddress(await readNamed(text, session));
+  const first = clients[0]?.address;
+  if (differs(clients)) session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
+  return first;
+}
+
+function expectAddress(named: Named): Named {
+  if (named.clients.length > 0) return named;
+  const name = printable(named.host.name ?? '');
+  throw new CommandError(
+    `${name} has no address; give it one with metadctl host add ${name} ADDRESS`,
+    EXIT.notFound,
+  );
+}
+
 interface View {
-  readonly host: Host;
+  readonly name: string | null;
+  readonly address: string;
+  /** The range that serves the address, which then has the grant of the range. */
+  readonly range: string | null;
+  readonly grant: Grant;
   readonly explanations: readonly Explanation[];
   /** Whether all values outside the explained paths are hidden. */
   readonly hidesRest: boolean;
 }
 
 async function readView(
-  ip: string,
+  { name }: Host,
+  own: Client,
   path: string | undefined,
   { client, signal }: ManageSession,
 ): Promise<View> {
-  const host = await readHost(client, ip, signal);
-  const allowed = allowedOutsideSelf(host);
-  const explanations: Explanation[] = [];
-  for (const one of path === undefined ? ['/self', ...allowed] : [path]) {
-    const explanation = await client.explain({ ip, path: one, limit: MAX_VALUES }, { signal });
+  const ask = (at: string) => client.explain({ ip: own.address, path: at, limit: MAX_VALUES }, { signal });
+  const first = await ask(path ?? '/self');
+  const { range = null } = first;
+  const served = range === null ? null : await client.ranges.get(range, { signal });
+  const grant = served?.found ? grantOf(served.value) : own;
+  const allowed = allowedOutsideSelf(grant);
+  const explanations = [first];
+  for (const one of path === undefined ? allowed : []) {
+    const explanation = await ask(one);
     // The root shows the branches of /self again.
-    const isRepeated = path === undefined && one === '/';
-    const branches = explanation.branches.filter(({ key }) => !isRepeated || key === undefined);
+    const branches = explanation.branches.filter(({ key }) => one !== '/' || key === undefined);
     explanations.push({ ...explanation, branches });
   }
-  const coversAll = [...host.mapping.values(), ...allowed].includes('/');
-  return { host, explanations, hidesRest: path === undefined && !coversAll };
+  const coversAll = [...targetsOf(grant), ...allowed].includes('/');
+  const hidesRest = path === undefined && !coversAll;
+  return { name, address: own.address, range, grant, explanations, hidesRest };
 }
 
 /** The branches that rules allow, except those that the host sees at `/self`. */
-function allowedOutsideSelf({ mapping, rules }: Host): string[] {
-  const targets = [...mapping.values()];
+function allowedOutsideSelf({ mapping, rules }: Grant): string[] {
+  const targets = targetsOf({ mapping });
   const allowed = (rules ?? [])
     .filter(({ mode }) => mode === 1)
     .map(({ path }) => path.replace(/\/\*(\/.*)?$/, '') || '/');
@@ -83,16 +114,29 @@ function visiblePaths({ explanations }: View): string[] {
 const HEADINGS = ['', 'PATH', 'VALUES', 'DECIDED BY'];
 const SEES = 'sees';
 const HIDDEN = 'hidden';
+const SHADOWED = 'shadowed';
 const REST = [HIDDEN, 'all other paths', '', 'nothing allows them'];
 
-function formatView({ host, explanations, hidesRest }: View): string {
-  const { address, name, mapping, rules } = host;
-  const title = name === null ? address : `${printable(name)} (${address})`;
-  if (rules === null && mapping.size === 0)
-    return `${title} sees nothing: it has neither a mapping nor rules.\nTo add it, run metadctl host add NAME ${address}.`;
-  const rows = explanations.flatMap(({ branches }) => branches.flatMap(rowsOf));
+function formatView({ name, address, range, grant, explanations, hidesRest }: View): string {
+  const served = range === null ? address : `${address} (in the range ${range})`;
+  const title = name === null ? served : `${printable(name)} (${address})`;
+  const [{ bootFiles, answer } = { answer: null }] = explanations;
+  if (bootFiles !== undefined)
+    return answer?.status === 200
+      ? `${title} gets this path from its boot files: ${printable(bootFiles.join(', '))}. No rule applies to them.`
+      : `${title} sees nothing there: its boot files have no such path.`;
+  if (isEmpty(grant)) {
+    const remedy = range !== null ? `range edit ${range}` : `host edit ${address}`;
+    const advice =
+      (name ?? range) === null
+        ? `To add it, run metadctl host add NAME ${address}.`
+        : `To show it a path, run metadctl ${remedy} --path KEY=PATH.`;
+    return `${title} sees nothing: it has neither a mapping nor rules.\n${advice}`;
+  }
+  const rows = explanations.flatMap(({ branches }) => rowsIn(branches));
+  const show = range === null ? `host show ${address}` : `range show ${range}`;
   if (rows.length === 0 && !hidesRest)
-    return `${title} sees nothing there: no key of its mapping leads to this path.\nmetadctl host show ${address} lists the keys.`;
+    return `${title} sees nothing there: no key of its mapping leads to this path.\nmetadctl ${show} lists the keys.`;
   const table = formatTable([HEADINGS, ...rows, ...(hidesRest ? [REST] : [])]);
   const lines = table.split('\n').map(colour);
   return [title, ...lines, ...explanations.flatMap(notesOf)].join('\n');
@@ -100,6 +144,7 @@ function formatView({ host, explanations, hidesRest }: View): string {
 
 function colour(line: string): string {
   if (line.startsWith(SEES)) return styleText('green', line);
+  if (line.startsWith(SHADOWED)) return styleText('dim', line);
   return line.startsWith(HIDDEN) ? styleText('red', line) : line;
 }
 
@@ -109,6 +154,29 @@ function notesOf({ ip, path, answer, truncated }: Explanation): string[] {
   return [
     `This covers only the first ${MAX_VALUES} values at ${path}. For others, run metadctl explain ${ip} PATH.`,
   ];
+}
+
+function rowsIn(branches: readonly ExplainedBranch[]): string[][] {
+  const keys = Map.groupBy(branches, (branch) => (branch.layer === undefined ? branch : branch.key));
+  return [...keys.values()].flatMap((ofKey) =>
+    ofKey[0]?.layer === undefined ? ofKey.flatMap(rowsOf) : layerRows(ofKey),
+  );
+}
+
+/** One row for each value of the layers of one key. The candidates for a path follow each other. */
+function layerRows(layers: readonly ExplainedBranch[]): string[][] {
+  const values = layers.flatMap(({ layer = 0, leaves }) => leaves.map((leaf) => ({ ...leaf, layer })));
+  const rows = values
+    .sort((a, b) => Number(a.path > b.path) - Number(a.path < b.path))
+    .map((leaf) => {
+      const { path, data, visible, shadowedBy } = leaf;
+      const layer = `layer ${leaf.layer + 1}`;
+      const at = pathText(path, data);
+      if (shadowedBy !== undefined)
+        return [SHADOWED, at, '1', `${layer}, shadowed by ${printable(shadowedBy)}`];
+      return visible ? [SEES, at, '1', layer] : [HIDDEN, at, '1', `${layer}, ${reasonOf(leaf)}`];
+    });
+  return [...rows, ...layers.filter(({ leaves }) => leaves.length === 0).flatMap(rowsOf)];
 }
 
 /** One row for each rule that decided something in the branch. */

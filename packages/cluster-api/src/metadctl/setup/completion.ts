@@ -4,7 +4,7 @@ import type { ProgramOptions } from '../command/manage-command.ts';
 /** `completion`, and the hidden command that its scripts run at each press of the Tab key. */
 export function completionCommands({ print }: ProgramOptions): [completion: Command, complete: Command] {
   const completion = new Command('completion')
-    .description('Print a script that completes commands, options and paths.')
+    .description('Print a script that completes commands, options, paths and hosts.')
     .addArgument(new Argument('<shell>', 'Shell that will run the script').choices(Object.keys(SCRIPTS)))
     .addHelpText('after', NOTES)
     .action((shell: keyof typeof SCRIPTS) => print(SCRIPTS[shell].trim()));
@@ -27,8 +27,8 @@ To use it in every new shell:
   zsh    echo 'source <(metadctl completion zsh)' >> ~/.zshrc
   fish   metadctl completion fish > ~/.config/fish/completions/metadctl.fish
 
-Paths come from the cluster that the options, the METADCTL_ variables or the
-context name.`;
+Paths, hosts, ranges and networks come from the cluster that the options, the
+METADCTL_ variables or the context name.`;
 
 // Bash splits COMP_WORDS at ":" and "=", too, and replaces only the last part. So the script splits the line itself.
 const BASH = `

@@ -1,0 +1,28 @@
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { statusOf } from '../command/write.ts';
+
+// During a rolling upgrade from release 0.2.0, the cluster has no hosts, ranges and networks yet.
+
+/** Returns null if the cluster is below feature level 3 (409), or if the node does not know the list (404). */
+export async function unlessEarlier<T>(listing: Promise<T>): Promise<T | null> {
+  try {
+    return await listing;
+  } catch (error) {
+    if (statusOf(error) === 409 || statusOf(error) === 404) return null;
+    throw error;
+  }
+}
+
+export function needsUpgrade(feature: string): CommandError {
+  return new CommandError(
+    `${feature} needs feature level 3; upgrade all nodes, and check the level with metadctl status`,
+    EXIT.failed,
+  );
+}
+
+/** Throws a CommandError below feature level 3. */
+export async function expectLevel(feature: string, { client, signal }: ManageSession): Promise<void> {
+  if ((await unlessEarlier(client.networks.page({ pageSize: 1, signal }))) === null)
+    throw needsUpgrade(feature);
+}

@@ -1,0 +1,142 @@
+import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { type Command, InvalidArgumentError } from 'commander';
+import { printable } from '../command/changes.ts';
+import { Listing, parseLimit } from '../command/listing.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { GRANT_HEADINGS, grantCells, grantOf } from '../grants/grant.ts';
+import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+import { parseNetwork } from '../grants/names.ts';
+import { type Client, firstGrant, type Host, hostOf, nameIn, readMappings } from './host-record.ts';
+import { documentsOf } from './host-show.ts';
+
+/** Hosts come first, and then the clients without a name. Each list has its own cursors. */
+interface Position {
+  readonly list: 'hosts' | 'clients';
+  readonly cursor: string | null;
+}
+
+interface ListFlags {
+  readonly prefix?: string;
+  readonly network?: string;
+  readonly instance_id?: string;
+  readonly limit?: number;
+  readonly cursor?: Position;
+}
+
+interface HostPage {
+  readonly hosts: readonly Host[];
+  readonly next: Position | null;
+}
+
+const MAX_PAGE_HOSTS = 1000;
+
+/** `host list`: prints page after page, so its memory does not grow with the fleet. */
+export function listCommand(options: ProgramOptions): Command {
+  return manageCommand('list', 'List the hosts by name, and then the addresses that have no host.')
+    .option('--prefix <text>', 'Only hosts whose name starts with this')
+    .option('--network <network>', 'Only hosts and addresses in this network', parseNetwork)
+    .option('--instance_id <id>', 'Only hosts with this instance-id')
+    .option('--limit <number>', 'Maximum number of hosts', parseLimit)
+    .option('--cursor <cursor>', 'Continue a list that --limit has ended', parsePosition)
+    .action((flags: ListFlags, command: Command) =>
+      withClient(command, options, (session) => listHosts(flags, session)),
+    );
+}
+
+async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {
+  const listing = new Listing(session, ['NAME', 'ADDRESS', ...GRANT_HEADINGS]);
+  let left = flags.limit ?? Number.POSITIVE_INFINITY;
+  let position: Position | null = flags.cursor ?? { list: 'hosts', cursor: null };
+  while (position !== null && left > 0 && !session.isOutputClosed()) {
+    const page: HostPage = await readPage(position, Math.min(left, MAX_PAGE_HOSTS), flags, session);
+    listing.add(page.hosts.flatMap((host) => entriesOf(host, flags)));
+    left -= page.hosts.length;
+    position = page.next;
+  }
+  const isFiltered = (flags.prefix ?? flags.network ?? flags.instance_id ?? flags.cursor) !== undefined;
+  listing.end(
+    isFiltered ? 'No host matches.' : 'There are no hosts. Add one with metadctl host add NAME ADDRESS.',
+  );
+  if (position !== null && left <= 0)
+    process.stderr.write(`For more, add --cursor ${position.list}.${printable(position.cursor ?? '')}\n`);
+}
+
+async function readPage(
+  { list, cursor }: Position,
+  pageSize: number,
+  flags: ListFlags,
+  session: ManageSession,
+): Promise<HostPage> {
+  const { client, signal } = session;
+  const { prefix, network, instance_id: instanceId } = flags;
+  if (list === 'clients') {
+    const page = await client.clients.page({ cursor, pageSize, signal });
+    const clients = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
+    return {
+      hosts: inNetwork(clients, network).map((one) => alone(null, one)),
+      next: page.cursor === null ? null : { list, cursor: page.cursor },
+    };
+  }
+  const page = await unlessEarlier(
+    client.hosts.page({ prefix, network, instanceId, cursor, pageSize, signal }),
+  );
+  if (page === null) return { hosts: await readEarlierHosts(flags, session), next: null };
+  const hosts = page.items.map((record) => hostOf(record, page.version));
+  if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
+  const hasUnnamed =
+    (prefix ?? instanceId) === undefined &&
+    (await client.clients.page({ pageSize: 1, signal })).items.length > 0;
+  return { hosts, next: hasUnnamed ? { list: 'clients', cursor: null } : null };
+}
+
+/** Below feature level 3, all clients are read at once. */
+async function readEarlierHosts(flags: ListFlags, session: ManageSession): Promise<Host[]> {
+  const flag = (['instance_id', 'limit', 'cursor'] as const).find((one) => flags[one] !== undefined);
+  if (flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if ((flags.network ?? DEFAULT_NETWORK) !== DEFAULT_NETWORK) throw needsUpgrade('--network');
+  const mappings = await readMappings(session);
+  const { rules } = await session.client.rules.get({ signal: session.signal });
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const orderOf = ({ name, clients }: Host) =>
+    `${name === null ? 1 : 0} ${name ?? ''} ${clients[0]?.address}`;
+  return [...new Set([...mappings.keys(), ...Object.keys(rules)])]
+    .map((address) => {
+      const mapping = mappings.get(address) ?? new Map<string, string>();
+      return alone(nameIn(mapping), { address, mapping, rules: rules[address] ?? null });
+    })
+    .filter(({ name }) => flags.prefix === undefined || name?.startsWith(flags.prefix))
+    .sort((a, b) => compare(orderOf(a), orderOf(b)));
+}
+
+function alone(name: string | null, client: Client): Host {
+  return { name, clients: [client], record: null, isEarlier: false, conditions: [] };
+}
+
+function inNetwork(clients: readonly Client[], network: string | undefined): readonly Client[] {
+  return clients.filter(({ address }) => network === undefined || networkNameOf(address) === network);
+}
+
+/** One entry for each address. */
+function entriesOf(host: Host, { network }: ListFlags) {
+  const clients = inNetwork(host.clients, network);
+  return documentsOf(host, clients).map((document, at) => {
+    const client = clients[at];
+    const cells = [
+      printable(host.name ?? '-'),
+      client?.address ?? '-',
+      ...grantCells(client ?? firstGrant(host)),
+    ];
+    return { document, cells, value: client?.address ?? null };
+  });
+}
+
+function parsePosition(text: string): Position {
+  const [, list, cursor] = /^(hosts|clients)\.([\w-]{0,2048})$/.exec(text) ?? [];
+  if (list === 'hosts' || list === 'clients') return { list, cursor: cursor || null };
+  throw new InvalidArgumentError('Expected the cursor that an earlier host list has printed.');
+}
