@@ -27,9 +27,13 @@ until grep -qs 'serving reads' "$folder/log" && curl --fail -o /dev/null "$manag
   sleep 0.1
 done
 
-register() { curl --fail --show-error -o /dev/null -X PUT "$manage/v1/hosts/$1" -d "$2"; }
-register red-db '{"addresses": ["127.0.0.1@red"], "data": {"password": "cherry"}}'
-register blue-db '{"addresses": ["127.0.0.1@blue"], "data": {"password": "blueberry"}}'
+# Your own contexts and tokens are not for this node.
+unset "${!METADCTL_@}"
+export METADCTL_CONFIG=/dev/null
+metadctl() { node packages/cluster-api/bin/metadctl.js "$@" --endpoints "$manage" > /dev/null; }
+metadctl host add red-db 127.0.0.1@red
+metadctl host add blue-db 127.0.0.1@blue
+echo '{red-db: {password: cherry}, blue-db: {password: blueberry}}' | metadctl put /nodes -f -
 
 # Every request comes from 127.0.0.1.
 show() { printf '%-40s%s\n' "$1" "$(curl "${@:2}")"; }
