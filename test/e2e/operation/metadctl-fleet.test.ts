@@ -62,6 +62,13 @@ test('host list prints all pages as one document, and then the clients without a
   expect(downloaded).toBeLessThan(5000);
 });
 
+test('list downloads only names, and find only matches', async () => {
+  expect(await run('list /nodes')).toBe(NAMES.map((name) => `${name}/\n`).join(''));
+  expect(downloaded).toBeLessThan(15 * NAMES.length);
+  expect(await run('find 10.1.4.26')).toBe('/nodes/vm-1050/ip  10.1.4.26\n');
+  expect(downloaded).toBeLessThan(500);
+});
+
 test('host list continues where its limit has ended it', async () => {
   const [, cursor] = /--cursor (\S+)/.exec(await run('host list --limit 1099 -o value')) ?? [];
   expect((await run(`host list --cursor ${cursor}`)).split('\n').map((line) => line.split(/ {2,}/))).toEqual([

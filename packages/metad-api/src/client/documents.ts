@@ -127,6 +127,28 @@ export interface LeafPage {
   readonly cursor: string | null;
 }
 
+export interface NamePage {
+  readonly names: readonly string[];
+  readonly cursor: string | null;
+}
+
+export interface MatchPage {
+  readonly matches: Readonly<Record<string, string>>;
+  readonly cursor: string | null;
+}
+
+export function isNamePage(document: unknown): document is NamePage {
+  return (
+    isRecord(document) &&
+    isList(document.names, (name) => typeof name === 'string') &&
+    isText(document.cursor)
+  );
+}
+
+export function isMatchPage(document: unknown): document is MatchPage {
+  return isRecord(document) && isLeafPage({ leaves: document.matches, cursor: document.cursor });
+}
+
 export function isHistoryPage(document: unknown): document is HistoryPage {
   return (
     isRecord(document) &&

@@ -1,6 +1,6 @@
 import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
-import { isLeafPage, type LeafPage } from './documents.ts';
+import { isLeafPage, isMatchPage, isNamePage, type LeafPage } from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
 import {
   expectDocument,
@@ -12,6 +12,7 @@ import {
   type WriteResult,
 } from './manage-call.ts';
 import { MetadError } from './metad-error.ts';
+import { Matcher } from './search-match.ts';
 import type { WatchOptions } from './watch.ts';
 
 /** A document to write. A node stores strings: `1` becomes `"1"`, and an array an object with the keys 0, 1, … */
@@ -44,6 +45,7 @@ export interface LeavesOptions extends ManageReadOptions {
 }
 
 const MAX_PAGE_LEAVES = 1000;
+const MAX_SEARCH_CHARACTERS = 1024;
 /** A node ends a wait on the manage port within this time. */
 const MAX_HOLD_SECONDS = 10;
 
@@ -92,9 +94,17 @@ export class ManagedTree {
    */
   async *leaves(
     path = '/',
-    { pageSize, consistency, ...options }: LeavesOptions = {},
+    options: LeavesOptions = {},
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
-    let cursor: string | null | undefined;
+    yield* this.#leavesFrom(path, null, options);
+  }
+
+  async *#leavesFrom(
+    path: string,
+    first: string | null,
+    { pageSize, consistency, ...options }: LeavesOptions,
+  ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
+    let cursor = first;
     do {
       const query = { consistency, limit: pageSize ?? MAX_PAGE_LEAVES, cursor };
       const page = await this.#page(path, query, options);
@@ -110,16 +120,84 @@ export class ManagedTree {
    */
   async *names(
     path = '/',
-    { prefix = '', consistency, ...options }: ManageReadOptions & { readonly prefix?: string } = {},
+    { prefix = '', ...options }: ManageReadOptions & { readonly prefix?: string } = {},
   ): AsyncGenerator<string, void, undefined> {
-    const start = path.endsWith('/') ? path : `${path}/`;
+    let cursor: string | null = null;
+    let last: string | undefined;
+    do {
+      const document = await this.#askNode(
+        '/v1/names',
+        path,
+        { prefix: prefix || undefined, cursor },
+        options,
+      );
+      if (document === null) return yield* this.#namesInLeaves(path, { prefix, last }, options);
+      const page = expectDocument(document, isNamePage, 'a page of names');
+      yield* page.names;
+      last = page.names.at(-1) ?? last;
+      cursor = page.cursor;
+    } while (cursor !== null);
+  }
+
+  /**
+   * Finds a text in the names and values at and below a path, in upper or lower case. A branch whose name has the text is
+   * listed once, with a path that ends with "/" and an empty value. The node searches the data in pages; from an older node,
+   * and for mappings, all leaves are downloaded.
+   */
+  async *find(
+    text: string,
+    { path = '/', ...options }: ManageReadOptions & { readonly path?: string | undefined } = {},
+  ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
+    const matcher = new Matcher(text);
+    let cursor: string | null = null;
+    // The node takes no other texts.
+    while (text !== '' && text.length <= MAX_SEARCH_CHARACTERS) {
+      const document = await this.#askNode('/v1/search', path, { text, cursor }, options);
+      if (document === null) break;
+      const page = expectDocument(document, isMatchPage, 'a page of matches');
+      yield* Object.entries(page.matches).filter((match) => matcher.unlessRepeated(match) !== null);
+      if (page.cursor === null) return;
+      cursor = page.cursor;
+    }
+    // Searches and pages of leaves have the same cursors.
+    for await (const [leaf, value] of this.#leavesFrom(path, cursor, options)) {
+      const match = matcher.match(leaf, value);
+      if (match !== null) yield match;
+    }
+  }
+
+  /** Returns null if the route may be missing. A node of release 0.2.0 answers 404, or 403 to a limited credential. */
+  async #askNode(
+    route: string,
+    path: string,
+    query: Query,
+    { consistency, ...options }: ManageReadOptions,
+  ): Promise<unknown> {
+    if (this.#prefix !== '/v1/data') return null;
+    try {
+      return (await this.#calls.read(targetOf(route, path, { ...query, consistency }), options)).document;
+    } catch (error) {
+      if (error instanceof MetadError && (error.status === 403 || error.status === 404)) return null;
+      throw error;
+    }
+  }
+
+  /** Like `names`, from pages of leaves. Continues after the name `last`. */
+  async *#namesInLeaves(
+    path: string,
+    { prefix, last: listed }: { readonly prefix: string; readonly last: string | undefined },
+    { consistency, ...options }: ManageReadOptions,
+  ): AsyncGenerator<string, void, undefined> {
+    const start = `/${path}/`.replace(/\/+/g, '/');
     const first = `${start}${prefix}`;
-    if (prefix !== '') {
+    const endOf = (name: string): string => `${start}${name}${name.endsWith('/') ? LAST_CHARACTER : ''}`;
+    if (prefix !== '' && listed === undefined) {
       // The pages below continue after this path.
       const page = await this.#page(first, { consistency, limit: 1 }, options);
       if (page !== null && first in page.leaves) yield prefix;
     }
     let after = prefix === '' ? null : first;
+    if (listed !== undefined) after = endOf(listed);
     for (;;) {
       const cursor = after === null ? null : cursorAfter(after);
       const page = await this.#page(path, { consistency, limit: MAX_PAGE_LEAVES, cursor }, options);
@@ -133,7 +211,7 @@ export class ManagedTree {
         last = shown;
       }
       if (page.cursor === null) return;
-      after = `${start}${last}${last.endsWith('/') ? LAST_CHARACTER : ''}`;
+      after = endOf(last);
     }
   }
 

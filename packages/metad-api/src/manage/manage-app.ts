@@ -19,6 +19,7 @@ import { networkRoutes } from './network-routes.ts';
 import { type MetricsPage, nodeRoutes } from './node-routes.ts';
 import { rangeRoutes } from './range-routes.ts';
 import { ruleRoutes } from './rule-routes.ts';
+import { searchRoutes } from './search-routes.ts';
 import { sessionRoutes } from './session-routes.ts';
 import { treeRoutes } from './tree-routes.ts';
 
@@ -66,6 +67,7 @@ export function createManageApp(options: {
   });
   treeRoutes(app, kinds.data, DATA_DOCUMENTS, parts);
   treeRoutes(app, kinds.mapping, MAPPING_DOCUMENTS, parts);
+  searchRoutes(app, parts);
   ruleRoutes(app, parts);
   rangeRoutes(app, parts);
   hostRoutes(app, parts);

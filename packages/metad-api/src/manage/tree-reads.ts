@@ -198,12 +198,12 @@ function readWanted({ limit, cursor, version }: ReadRequest['query'], path: stri
 }
 
 /** The cursor contains the last path of a page, so it stays valid on every node and after every change. */
-function cursorOf(path: string): string {
+export function cursorOf(path: string): string {
   return Buffer.from(path).toString('base64url');
 }
 
 /** Returns the path in a cursor, which must be at or below the listed path. */
-function readCursor(cursor: string, path: string): Checked<string> {
+export function readCursor(cursor: string, path: string): Checked<string> {
   const after = Buffer.from(cursor, 'base64url').toString();
   const isOurs = cursorOf(after) === cursor && canonicalPath(after) === after && isAtOrBelow(after, path);
   return isOurs

@@ -11,7 +11,7 @@ import { namesIn } from '../routes/schemas.ts';
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';
 /** Release 0.2.0 ignored these parameters, so only the routes of hosts refuse them. */
-const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over'];
+const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over', 'text'];
 /** Other empty parameters count as absent. With these, an unset shell variable would select the wrong hosts. */
 const SELECTORS = ['network', 'address', 'id', 'instance_id'];
 

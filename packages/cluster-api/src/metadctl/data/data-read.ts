@@ -60,10 +60,7 @@ export function findCommand(options: ProgramOptions): Command {
     .action((text: string, path: string, _flags: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const found = new Map<string, string>();
-        for await (const [leaf, value] of client.data.leaves(path, { signal })) {
-          const match = matchOf(text.toLowerCase(), leaf, value);
-          if (match !== null) found.set(match, match === leaf ? value : '');
-        }
+        for await (const [match, value] of client.data.find(text, { path, signal })) found.set(match, value);
         if (found.size === 0) throw new CommandError(`found no ${JSON.stringify(text)}`, EXIT.notFound);
         show(Object.fromEntries(found), {
           table: () => formatTable([...found].map(rowOf)),
@@ -76,12 +73,4 @@ export function findCommand(options: ProgramOptions): Command {
 /** Branches have no value. */
 function rowOf([path, value]: readonly [path: string, value: string]): string[] {
   return path.endsWith('/') ? [printable(path)] : [printable(path), contentText(value)];
-}
-
-/** Returns the path of a found value, or of the highest branch with the text in its name, which ends with a slash. */
-function matchOf(text: string, leaf: string, value: string): string | null {
-  const at = leaf.toLowerCase().indexOf(text);
-  const end = at === -1 ? -1 : leaf.indexOf('/', at + text.length);
-  if (end !== -1 && !value.toLowerCase().includes(text)) return leaf.slice(0, end + 1);
-  return at !== -1 || value.toLowerCase().includes(text) ? leaf : null;
 }

@@ -1,0 +1,94 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { z } from 'zod';
+import { type Checked, ok } from '../http/problem.ts';
+import { type Document, record } from '../render/document.ts';
+import type { PortApp, PortContext } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { needs, queryOf, REST, response } from '../routes/schemas.ts';
+import type { Steps } from '../steps.ts';
+import { answerDocument, documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
+import { type PageRequest, readNames, search } from './data-search.ts';
+import { findReadLack } from './permissions.ts';
+import { cursorOf, readCursor } from './tree-reads.ts';
+
+const MAX_PAGE_ITEMS = 1000;
+const MAX_TEXT_CHARACTERS = 1024;
+
+const EXPECTED_TEXT = `expected a text of 1 to ${MAX_TEXT_CHARACTERS} characters`;
+const TEXT = z.string(EXPECTED_TEXT).max(MAX_TEXT_CHARACTERS, EXPECTED_TEXT);
+const PAGE_QUERY = z.object({ limit: LIMIT.optional(), cursor: z.string().optional(), ...READ_QUERY });
+const NAMES_QUERY = PAGE_QUERY.extend({ prefix: TEXT.optional().describe('The start of the names') });
+const SEARCH_QUERY = PAGE_QUERY.extend({ text: TEXT.describe('The text to find, in upper or lower case') });
+
+const CURSOR = z.string().nullable().describe('Null on the last page. Other pages may be empty');
+const NAME_PAGE = z
+  .object({ names: z.array(z.string()).describe('Branches end with a slash'), cursor: CURSOR })
+  .meta({ id: 'NamePage' });
+const MATCH_PAGE = z
+  .object({
+    matches: z
+      .record(z.string(), z.string())
+      .describe('Values by path. The path of a branch ends with a slash, and its value is empty'),
+    cursor: CURSOR,
+  })
+  .meta({ id: 'MatchPage' });
+
+/** `/v1/names` and `/v1/search`: look into large data without downloading them. */
+export function searchRoutes(app: PortApp, parts: ManageParts): void {
+  for (const [below, name] of [
+    ['', 'Root'],
+    [`/${REST}`, ''],
+  ]) {
+    const common = { method: 'get' as const, tags: ['data'], ...needs(['read'], { byPath: true }) };
+    const names = createRoute({
+      ...common,
+      path: `/v1/names${below}`,
+      operationId: `listNames${name}`,
+      summary: 'List the names directly below a path of the data',
+      request: { query: queryOf(NAMES_QUERY) },
+      responses: {
+        200: response('A page of names; none for a missing path or a value', documentContent(NAME_PAGE)),
+      },
+    });
+    app.openapi(names, (c) => {
+      const { prefix = '', ...query } = c.req.valid('query');
+      return answerPage(c, { key: `names ${prefix}`, query }, parts, function* (view, page) {
+        const { items, last } = yield* readNames(view, page, prefix);
+        return ok(record({ names: items, cursor: last && cursorOf(last) }));
+      });
+    });
+    const find = createRoute({
+      ...common,
+      path: `/v1/search${below}`,
+      operationId: `search${name}`,
+      summary: 'Find a text in the names and values at and below a path of the data',
+      request: { query: queryOf(SEARCH_QUERY) },
+      responses: { 200: response('A page of matches', documentContent(MATCH_PAGE)) },
+    });
+    app.openapi(find, (c) => {
+      const { text, ...query } = c.req.valid('query');
+      return answerPage(c, { key: `search ${text}`, query }, parts, function* (view, page) {
+        const { items, last } = yield* search(view, page, text);
+        return ok(record({ matches: new Map(items), cursor: last && cursorOf(last) }));
+      });
+    });
+  }
+}
+
+async function answerPage(
+  c: PortContext,
+  { key, query }: { readonly key: string; readonly query: z.output<typeof PAGE_QUERY> },
+  { freshness, trees }: ManageParts,
+  read: (view: StateView, page: PageRequest) => Steps<Checked<Document>>,
+): Promise<Response> {
+  const { http, identity, path, search: parameters } = c.var;
+  const lack = findReadLack(identity, 'data', path);
+  if (lack !== null) return respond(c, lack);
+  const after = query.cursor === undefined ? ok(null) : readCursor(query.cursor, path);
+  if (after.type === 'problem') return respond(c, after.problem);
+  const problem = await freshness.ensure(http, parameters, 'linearizable');
+  if (problem !== null) return respond(c, problem);
+  const page = { path, after: after.value, limit: Math.min(query.limit ?? MAX_PAGE_ITEMS, MAX_PAGE_ITEMS) };
+  return answerDocument(c, trees, JSON.stringify([key, page]), (view) => read(view, page));
+}
