@@ -65,7 +65,8 @@ export async function readNamed(text: string, session: ManageSession): Promise<N
     return { host, clients: host.clients.filter((one) => one.address === address), isByAddress: true };
   }
   const named = await readHost(text, session);
-  const host = exists(named) || named.isEarlier ? named : await findHost({ id: text }, session);
+  const mayBeId = !exists(named) && !named.isEarlier && text.startsWith('h-');
+  const host = mayBeId ? await findHost({ id: text }, session) : named;
   if (host !== null && exists(host)) return { host, clients: host.clients, isByAddress: false };
   throw new CommandError(
     `no host is called "${printable(text)}"; metadctl host list shows all hosts`,
