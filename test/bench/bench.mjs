@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
+import { measureOperator } from './suites/operator.ts';
 import { measureOverwrites } from './suites/overwrites.mjs';
 import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
@@ -25,6 +26,7 @@ const SUITES = {
   read: measureReads,
   waits: measureWaits,
   tree: measureTree,
+  operator: measureOperator,
   overwrites: measureOverwrites,
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
@@ -38,6 +40,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
+  operator    host show, host list, list and find with 1,000 and with 100,000 hosts
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone
 

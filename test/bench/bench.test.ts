@@ -21,6 +21,7 @@ const TABLES = {
   read: ['reads', 'GET /self/node, JSON, a follower', 'linearizable, a learner', 'goal'],
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'goal'],
+  operator: ["an operator's commands", 'host show NAME', 'during find', 'goal'],
   overwrites: ['overwrites; MB', 'the most of each'],
 };
 
