@@ -5,12 +5,12 @@ const TOKEN = 'a-token-for-compatibility-tests';
 export const TOKEN_FLAGS = ['--manage_token', TOKEN, '--cluster_token', TOKEN];
 export const AS_ADMIN = { Authorization: `Bearer ${TOKEN}` };
 
-/** Also the name of a value and of a credential, so that it fits the path parameter of every route. */
+/** Also the name of a value, a credential, a host and a network, so that it fits the path parameter of every route. */
 export const CLIENT = '10.0.0.1';
 /** Needs a session token, in releases that have them. */
 export const GUARDED_CLIENT = '10.0.0.2';
 
-/** The status and the body for each `WHO PATH`. `WHO` is `manage`, or the address of a metadata client. */
+/** The status and the body for each `WHO PATH`. `WHO` is `manage`, or a metadata client: `ADDRESS` or `ADDRESS@NETWORK`. */
 export type Answers = Readonly<Record<string, { readonly status: number; readonly body?: unknown }>>;
 
 export const QUESTIONS = [
@@ -18,6 +18,12 @@ export const QUESTIONS = [
   ...['/', '/self', '/nodes/web/secret'].map((path) => `${CLIENT} ${path}`),
   `${GUARDED_CLIENT} /self`,
   'fd00::3 /self',
+  ...['hosts', 'clients', 'ranges', 'networks', 'mapping?network=red'].map((name) => `manage /v1/${name}`),
+  ...['/self', '/latest/user-data', '/openstack/latest/meta_data.json'].map(
+    (path) => `${CLIENT}@red ${path}`,
+  ),
+  '10.0.8.5@red /self',
+  '10.0.0.4 /self',
 ];
 
 export function manage({ ports }: Node, method: string, path: string, body?: unknown): Promise<Reply> {
@@ -26,8 +32,7 @@ export function manage({ ports }: Node, method: string, path: string, body?: unk
 
 /** Writes some of everything, partly before a snapshot. Returns the token of a credential, if the release has them. */
 export async function writeSample(node: Node): Promise<string | null> {
-  const write = async (method: string, path: string, body?: unknown) =>
-    done(await manage(node, method, path, body));
+  const write = writerOf(node);
   await write('PUT', '/v1/data', {
     nodes: {
       web: { name: 'Grüße, 世界 🌍', secret: 'hidden', ports: [80, 443], empty: '' },
@@ -52,7 +57,40 @@ export async function writeSample(node: Node): Promise<string | null> {
   if ((await manage(node, 'GET', '/v1/credentials')).status === 404) return null;
   await write('PUT', '/v1/sessions', { clients: { [GUARDED_CLIENT]: 'required' } });
   const created = await write('PUT', `/v1/credentials/${CLIENT}`, { scopes: { read: true } });
+  if ((await manage(node, 'GET', '/v1/hosts')).status !== 404) await writeHosts(node);
   return (json(created) as { token: string }).token;
+}
+
+/** Each kind of record, and each command on them. */
+async function writeHosts(node: Node): Promise<void> {
+  const write = writerOf(node);
+  await write('PUT', '/v1/networks/red', { proxies: ['127.0.0.1'], maxLag: 60, session: 'reported' });
+  await write('PUT', `/v1/networks/${CLIENT}`, { neutron: true });
+  await write('PUT', '/v1/ranges/10.0.8.0/24@red', {
+    mapping: { ports: '/nodes/web/ports' },
+    rules: [{ path: '/nodes/web/ports/0', mode: 1 }],
+  });
+  await write('PUT', '/v1/hosts/db', {
+    addresses: [`${CLIENT}@red`, 'fd00::1@red'],
+    mapping: { config: ['/nodes/web', '/nodes/db'] },
+    data: { name: 'db', ports: [5432] },
+    cloudInit: { 'user-data': '#cloud-config\n', 'vendor-data': { base64: 'AP8=' } },
+    instanceId: 'i-2',
+    tenant: 'shop',
+  });
+  await write('PUT', '/v1/hosts/guarded', { addresses: [], session: 'required' });
+  await write('PUT', '/v1/hosts/guarded/addresses/10.0.0.4');
+  await write('PUT', '/v1/hosts/parked', { addresses: ['10.0.0.5'], rules: [] });
+  await write('DELETE', '/v1/hosts/parked/addresses/10.0.0.5');
+  await write('PUT', '/v1/hosts/gone', { addresses: ['10.0.0.6'], cloudInit: { 'user-data': 'gone' } });
+  await write('DELETE', '/v1/hosts/gone');
+  // Only a mapping can make a host with this name.
+  await write('PUT', '/v1/mapping/10.0.0.7', { node: `/nodes/${CLIENT}` });
+  await write('PUT', '/v1/credentials/dhcp', { scopes: { addresses: ['red'] } });
+}
+
+function writerOf(node: Node) {
+  return async (method: string, path: string, body?: unknown) => done(await manage(node, method, path, body));
 }
 
 /** A write with an idempotency key. Returns the version that it made the first time. */
@@ -66,9 +104,14 @@ export async function writeOnce({ ports }: Node): Promise<number> {
 export async function readAnswer(node: Node, question: string): Promise<Answers[string]> {
   const [who = '', path = ''] = question.split(' ');
   const port = who === 'manage' ? node.ports.manage : node.ports.metadata;
-  const sender = who === 'manage' ? AS_ADMIN : { 'X-Forwarded-For': who };
+  const [address, network] = who.split('@');
+  const sender =
+    who === 'manage'
+      ? AS_ADMIN
+      : { 'X-Forwarded-For': address, ...(network && { 'X-Metad-Network': network }) };
   const reply = await send({ port, path, headers: { ...sender, Accept: 'application/json' } });
-  return reply.status === 200 ? { status: 200, body: json(reply) } : { status: reply.status };
+  if (reply.status !== 200) return { status: reply.status };
+  return { status: 200, body: reply.headers['content-type']?.includes('json') ? json(reply) : reply.text };
 }
 
 function done(reply: Reply): Reply {
