@@ -60,9 +60,11 @@ export class LargeEdits {
     this.#db = db;
     this.#tree = tree;
     this.#limits = limits;
+    // With a bare parameter as its limit, SQLite would compile the statement again for each call.
     this.#measure = db.prepare(
       `SELECT count(*) AS rows, coalesce(sum(bytes), 0) AS bytes FROM (
-         SELECT octet_length(path) + octet_length(value) AS bytes FROM ${tree} WHERE path >= ? AND path < ? LIMIT ?)`,
+         SELECT octet_length(path) + octet_length(value) AS bytes FROM ${tree} WHERE path >= ? AND path < ?
+         LIMIT CAST(? AS INTEGER))`,
     );
   }
 

@@ -67,6 +67,7 @@ export class Tree {
   apply(commands: readonly TreeCommand[], recording: Recording): TreeChange | null {
     const outcome = combineCommands(commands);
     const { version, prior } = recording;
+    if (this.#isNewBranch(outcome)) return this.#addBranch(outcome, recording);
     const isLarge = (prior === null || prior.takesMany) && this.#removesMany(outcome);
     if (isLarge) return this.#applyLarge(outcome, recording);
     const edits = this.#plan(outcome, prior);
@@ -125,6 +126,32 @@ export class Tree {
     for (const [path, hidden] of hiddenChanges)
       if (!restored.has(path)) (hidden === 0 ? appeared : shown).push(path);
     return { paths: [...appeared, ...shown], appeared: appeared.length };
+  }
+
+  /** Whether the outcome only fills a branch that has no rows yet, as the registration of a host does. */
+  #isNewBranch({ cleared: [branch, other], removed, leaves }: Outcome): boolean {
+    if (branch === undefined || other !== undefined || removed.length > 0 || leaves.length === 0)
+      return false;
+    const { from, to } = rangeBelow(branch);
+    return (
+      leaves.every(([path]) => path.startsWith(from)) && this.#statements.isFree.get(branch, from, to) === 1
+    );
+  }
+
+  /** Needs no look-up for each row, as there are none but the new ones. This is in the path of every registration. */
+  #addBranch({ cleared, leaves }: Outcome, { version, prior }: Recording): ChangedLeaves {
+    const parents = new Set<string>();
+    for (const [path] of leaves)
+      for (let at = parentOf(path); at !== null && !parents.has(at); at = parentOf(at)) parents.add(at);
+    const appeared: string[] = [];
+    for (const [path, value] of leaves) {
+      prior?.note([this.#name, path, null]);
+      this.#statements.set.run(path, value, version);
+      if (parents.has(path)) this.#statements.setHidden.run(1, version, path);
+      else appeared.push(path);
+    }
+    const covered = this.#refreshHidden(this.#nearestAbove(cleared), version).map(([path]) => path);
+    return { paths: [...appeared, ...covered], appeared: appeared.length };
   }
 
   /** Whether many more rows are removed than set. The number of set rows is limited by the size of the command. */
@@ -302,6 +329,12 @@ function prepareStatements(db: Database.Database, table: TreeName) {
     anyBetween: db.prepare<[from: string, to: string], unknown>(
       `SELECT 1 FROM ${table} WHERE path >= ? AND path < ? LIMIT 1`,
     ),
+    isFree: db
+      .prepare<[path: string, from: string, to: string], 0 | 1>(
+        `SELECT NOT EXISTS (SELECT 1 FROM ${table} WHERE path = ?)
+           AND NOT EXISTS (SELECT 1 FROM ${table} WHERE path >= ? AND path < ?)`,
+      )
+      .pluck(),
     set: db.prepare<[path: string, value: string, version: number]>(
       `INSERT INTO ${table} (path, hidden, value, version) VALUES (?, 0, ?, ?)
        ON CONFLICT (path) DO UPDATE SET value = excluded.value, version = excluded.version`,

@@ -64,5 +64,7 @@ function outcomeOf(command: TreeCommand): Outcome {
 
 /** Keeps the last value of each path. */
 function eachOnce(leaves: readonly Leaf[]): readonly Leaf[] {
-  return leaves.length < 2 ? leaves : [...new Map(leaves)];
+  if (leaves.length < 2) return leaves;
+  const last = new Map(leaves);
+  return last.size === leaves.length ? leaves : [...last];
 }
