@@ -127,7 +127,9 @@ export class HostEdits {
       if (binding !== null) hosts.add(binding.host);
       const hasRows = this.rows.has(client);
       this.records.mark('unnamed', client, binding === null && hasRows);
-      this.records.mark('empty', client, binding !== null && !hasRows);
+      // Only an address that had an owner can be marked already.
+      if (!hasRows || this.records.wasStored('address', client))
+        this.records.mark('empty', client, binding !== null && !hasRows);
     }
     this.records.flush(recording, hosts);
     return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };

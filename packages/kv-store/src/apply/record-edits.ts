@@ -42,6 +42,11 @@ export class RecordEdits {
     return this.#editOf(kind, name).value;
   }
 
+  /** Whether the row existed before this write. */
+  wasStored(kind: RowKind, name: string): boolean {
+    return this.#editOf(kind, name).stored !== null;
+  }
+
   /** Changes a row without history. */
   set(kind: RowKind, name: string, value: string | null): void {
     this.#editOf(kind, name).value = value;
