@@ -66,6 +66,17 @@ test('a range has ETags, idempotency and undo, and is no mapping', async () => {
   expect(await port.get(ONE)).toEqual({ range: '10.0.8.0/24', mapping: {}, rules: null });
 });
 
+test('an undo of data needs consent if a range no longer excludes some clients', async () => {
+  const port = ManagePort.open();
+  await port.must(`PUT ${ONE}`, GRANT);
+  await port.must('PUT /v1/ranges/10.0.8.0/25', { rules: [] });
+  await port.must('PUT /v1/data/a/secret', 'x');
+  const { version } = await port.must('DELETE /v1/data/a/secret');
+  await port.must('DELETE /v1/ranges/10.0.8.0/25');
+  expect(await port.status('POST /v1/undo', { version })).toBe(412);
+  await port.must('POST /v1/undo', { version, expose: true });
+});
+
 test('a range needs no mapping beside its rules', async () => {
   const port = ManagePort.open();
   await port.must(`PUT ${ONE}`, { rules: [] });

@@ -145,7 +145,7 @@ export class UndoConflicts {
       this.#restoresBelow(version, 'data', path);
     const shows = (target: string) => targetsOf(target).some((layer) => restores(canonicalPath(layer)));
     const allows = ({ path, mode }: AccessRule) => mode === 1 && restores(fixedPart(path));
-    for (const [range, text] of rangesSince.iterate(version)) {
+    for (const [range, text] of rangesSince.iterate({ version })) {
       const { mapping, rules }: Grant = JSON.parse(text);
       if (rules?.some(allows) ?? mapping.some(([, target]) => shows(target))) return range;
     }
@@ -212,9 +212,12 @@ function prepareStatements(db: Database.Database) {
         'SELECT host, rules FROM rules WHERE version > ? ORDER BY host',
       )
       .raw(),
+    // The clients of a removed range get a wider one, so then all ranges count as new.
     rangesSince: db
-      .prepare<[version: number], [range: string, grant: string]>(
-        "SELECT name, value FROM registry WHERE kind = 'range' AND version > ? ORDER BY name",
+      .prepare<{ version: number }, [range: string, grant: string]>(
+        `SELECT name, value FROM registry WHERE kind = 'range' AND (version > :version OR EXISTS (
+           SELECT 1 FROM undo JOIN main.kept ON kept.version = undo.version AND kind = 'range' AND removed = 1
+           WHERE undo.version > :version)) ORDER BY name`,
       )
       .raw(),
     rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),
