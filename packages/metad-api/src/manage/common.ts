@@ -64,6 +64,16 @@ export const READ_QUERY = {
 
 export const LIMIT = wholeNumber({ min: 1, max: 999_999_999 }, 'expected a number of entries, at least 1');
 
+/** The cursor contains the last name or path of a page, so it stays valid on every node and after every change. */
+export function cursorOf(name: string): string {
+  return Buffer.from(name).toString('base64url');
+}
+
+/** The reverse of `cursorOf`. */
+export function nameIn(cursor: string): string {
+  return Buffer.from(cursor, 'base64url').toString();
+}
+
 /** An IP address in any spelling. */
 export const ADDRESS = z
   .string('expected an IP address')

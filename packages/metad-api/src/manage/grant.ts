@@ -9,8 +9,6 @@ import { RULE, readRules } from './rule-commands.ts';
 import type { LeafLimits } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 
-export { grantDocument } from '../render/grant-document.ts';
-
 /** Describes the mapping and the rules of a host or a range in the OpenAPI document. */
 export const GRANT = {
   mapping: MAPPING,

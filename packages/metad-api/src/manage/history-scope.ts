@@ -1,10 +1,10 @@
 import { type HistoryChange, isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
-import { dataPathOf } from '@metad/kv-store/internal';
 import { allows, type Identity } from '../credentials/credential.ts';
 import { readRange } from '../hosts/range.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import type { HistoryScope } from './history/changes.ts';
+import { bootPathOf } from './hosts/host-permissions.ts';
 import { notAClient } from './named-network.ts';
 import { findReadLack } from './permissions.ts';
 import type { TreeKinds } from './tree-commands.ts';
@@ -46,8 +46,7 @@ export function readScope(
   const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
   const mayRead = ({ kind, path: name }: HistoryChange): boolean => {
     // Even a hash would let a client guess a password in a file.
-    if (kind === 'file')
-      return allows(identity, 'read', `${dataPathOf(name.slice(0, name.indexOf('/')))}/cloud-init`);
+    if (kind === 'file') return allows(identity, 'read', bootPathOf(name.slice(0, name.indexOf('/'))));
     return kind === 'data' ? allows(identity, 'read', name) : mayReadRules;
   };
   return ok({

@@ -23,7 +23,7 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from './common.ts';
-import { findLevelProblem } from './hosts/level.ts';
+import { ensureReadable, findLevelProblem } from './hosts/level.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from './write.ts';
 
 const ONE = '/v1/networks/:name{[^]+}';
@@ -59,7 +59,7 @@ function listRoute(app: PortApp, parts: ManageParts): void {
     responses: { 200: response('One page, by name', documentContent(PAGE)) },
   });
   app.openapi(route, async (c) => {
-    const problem = await ensureReadable(c, parts);
+    const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const { limit = 100, cursor = '' } = c.req.valid('query');
     return answerDocument(c, parts.trees, `networks ${limit} ${cursor}`, (view) =>
@@ -98,7 +98,7 @@ function showRoute(app: PortApp, parts: ManageParts): void {
       const headers = tagHeaders(version, form.format);
       return documentAnswer(record({ name: name.value, ...network }), form, { version, headers });
     };
-    return respond(c, (await ensureReadable(c, parts)) ?? parts.feed.read(show));
+    return respond(c, (await ensureReadable(c.var, parts)) ?? parts.feed.read(show));
   });
 }
 
@@ -155,10 +155,6 @@ function nameIn(c: PortContext): Checked<string> {
   return NETWORK_NAME.test(name)
     ? ok(name)
     : refuse(badRequest(`${JSON.stringify(name)}: ${EXPECTED_NETWORK}`));
-}
-
-async function ensureReadable(c: PortContext, { freshness, feed }: ManageParts): Promise<Problem | null> {
-  return (await freshness.ensure(c.var.http, c.var.search, 'linearizable')) ?? feed.read(findLevelProblem);
 }
 
 /** A concurrent write can get past these checks. The metadata port then refuses Neutron's requests for those clients. */

@@ -6,6 +6,7 @@ import { canonicalRange, readRange } from '../hosts/range.ts';
 import { tagHeaders } from '../http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
+import { grantDocument } from '../render/grant-document.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../routes/context.ts';
 import { checkDocument } from '../routes/invalid.ts';
 import type { JsonValue } from '../routes/json-body.ts';
@@ -14,18 +15,20 @@ import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../routes/s
 import { inTurns, LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../steps.ts';
 import {
   answerDocument,
+  cursorOf,
   documentAnswer,
   documentContent,
   documentForm,
   findOtherName,
   LIMIT,
   type ManageParts,
+  nameIn,
   READ_QUERY,
   WRITE_QUERY,
 } from './common.ts';
 import { catchUpWithTags, findUnchanged } from './conditional-read.ts';
-import { GRANT, grantDocument, readGrantMapping, readGrantRules } from './grant.ts';
-import { findLevelProblem } from './hosts/level.ts';
+import { GRANT, readGrantMapping, readGrantRules } from './grant.ts';
+import { ensureReadable } from './hosts/level.ts';
 import { NETWORK } from './named-network.ts';
 import type { LeafLimits } from './tree-commands.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from './write.ts';
@@ -98,7 +101,7 @@ const SET = createRoute({
 /** `/v1/ranges`: one mapping and one list of rules for many addresses. */
 export function rangeRoutes(app: PortApp, parts: ManageParts): void {
   app.openapi(LIST, async (c) => {
-    const problem = await parts.freshness.ensure(c.var.http, c.var.search, 'linearizable');
+    const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const query = c.req.valid('query');
     return answerDocument(c, parts.trees, `ranges ${JSON.stringify(query)}`, (view) =>
@@ -156,21 +159,18 @@ function* readGrant(
   return refuse(badRequest(`a range can have at most ${most}`));
 }
 
-async function showRange(
-  { http, search, path, form }: RequestVariables,
-  { feed, freshness, catchUp }: ManageParts,
-): Promise<Result> {
+async function showRange(request: RequestVariables, parts: ManageParts): Promise<Result> {
+  const [{ http, search, path, form }, { feed, catchUp }] = [request, parts];
   const range = readRange(path.slice(1));
   if (range.type === 'problem') return range.problem;
-  const problem = await freshness.ensure(http, search, 'linearizable');
+  const problem = await ensureReadable(request, parts);
   if (problem !== null) return problem;
   const name = range.value;
   const { format } = documentForm(form);
   await catchUpWithTags(http, { query: search, format }, catchUp);
   return feed.read((view, version): Result => {
     const row = view.registry().row('range', name);
-    if (row === undefined)
-      return findLevelProblem(view) ?? { reason: 'notFound', message: `there is no range ${name}` };
+    if (row === undefined) return { reason: 'notFound', message: `there is no range ${name}` };
     return (
       findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= row.version }) ??
       documentAnswer(rangeDocument(name, row.value), form, { version, headers: tagHeaders(version, format) })
@@ -182,8 +182,6 @@ function* listRanges(
   view: StateView,
   { network, cursor, limit = STANDARD_PAGE }: z.output<typeof LIST_QUERY>,
 ): Steps<Checked<Document>> {
-  const problem = findLevelProblem(view);
-  if (problem !== null) return refuse(problem);
   const meter = new StepMeter();
   const ranges: Document[] = [];
   let characters = 0;
@@ -192,7 +190,7 @@ function* listRanges(
     const names = view.registry().names('range', { after, limit: MAX_STEP_LEAVES });
     for (const name of names.filter((one) => network === undefined || networkNameOf(one) === network)) {
       if (ranges.length >= Math.min(limit, MAX_PAGE) || characters >= MAX_CHARACTERS)
-        return ok(record({ ranges, cursor: Buffer.from(after).toString('base64url') }));
+        return ok(record({ ranges, cursor: cursorOf(after) }));
       const stored = view.registry().row('range', name)?.value ?? '';
       ranges.push(rangeDocument(name, stored));
       characters += stored.length;
@@ -207,8 +205,4 @@ function* listRanges(
 
 function rangeDocument(range: string, stored: string): Document {
   return record({ range, ...grantDocument(JSON.parse(stored)) });
-}
-
-function nameIn(cursor: string): string {
-  return Buffer.from(cursor, 'base64url').toString();
 }

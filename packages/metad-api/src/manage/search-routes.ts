@@ -7,10 +7,10 @@ import type { PortApp, PortContext } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, REST, response } from '../routes/schemas.ts';
 import type { Steps } from '../steps.ts';
-import { answerDocument, documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
+import { answerDocument, cursorOf, documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
 import { type PageRequest, readNames, search } from './data-search.ts';
 import { findReadLack } from './permissions.ts';
-import { cursorOf, readCursor } from './tree-reads.ts';
+import { readCursor } from './tree-reads.ts';
 
 const MAX_PAGE_ITEMS = 1000;
 const MAX_TEXT_CHARACTERS = 1024;

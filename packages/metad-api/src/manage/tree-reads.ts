@@ -24,7 +24,16 @@ import type { RequestVariables, Result } from '../routes/context.ts';
 import type { Steps } from '../steps.ts';
 import { LeafReader, type ReadLimits } from '../view/leaf-reader.ts';
 import type { NamedChange } from '../wait/change-window.ts';
-import { documentAnswer, documentForm, LIMIT, type ManageParts, READ_QUERY, VERSION } from './common.ts';
+import {
+  cursorOf,
+  documentAnswer,
+  documentForm,
+  LIMIT,
+  type ManageParts,
+  nameIn,
+  READ_QUERY,
+  VERSION,
+} from './common.ts';
 import { catchUpWithTags, findUnchanged, waitForChange } from './conditional-read.ts';
 import { type Branch, describeLimits, readPastTree } from './history/past-tree.ts';
 import { showLayers } from './mapping-answer.ts';
@@ -197,14 +206,9 @@ function readWanted({ limit, cursor, version }: ReadRequest['query'], path: stri
   });
 }
 
-/** The cursor contains the last path of a page, so it stays valid on every node and after every change. */
-export function cursorOf(path: string): string {
-  return Buffer.from(path).toString('base64url');
-}
-
 /** Returns the path in a cursor, which must be at or below the listed path. */
 export function readCursor(cursor: string, path: string): Checked<string> {
-  const after = Buffer.from(cursor, 'base64url').toString();
+  const after = nameIn(cursor);
   const isOurs = cursorOf(after) === cursor && canonicalPath(after) === after && isAtOrBelow(after, path);
   return isOurs
     ? ok(after)

@@ -3,10 +3,11 @@ import type { Grant } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
+import { grantDocument } from '../../render/grant-document.ts';
 import { MODE } from '../../sessions/policy.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import { GRANT, grantDocument } from '../grant.ts';
+import { GRANT } from '../grant.ts';
 import { noSuchHost } from './conflicts.ts';
 
 export const HOST = z

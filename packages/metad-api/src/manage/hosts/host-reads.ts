@@ -17,23 +17,22 @@ import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
 import {
   answerDocument,
+  cursorOf,
   documentAnswer,
   documentContent,
   documentForm,
   LIMIT,
   type ManageParts,
+  nameIn,
   READ_QUERY,
 } from '../common.ts';
 import { findUnchanged } from '../conditional-read.ts';
 import { CLIENT, HOST, HostReader } from './host-documents.ts';
 import { bootPathOf } from './host-permissions.ts';
-import { findLevelProblem } from './level.ts';
+import { ensureReadable } from './level.ts';
 
 const PAGE = { standard: 100, max: 1000 };
 const BYTES = 'application/octet-stream';
-
-const cursorOf = (name: string): string => Buffer.from(name).toString('base64url');
-const nameIn = (cursor: string): string => Buffer.from(cursor, 'base64url').toString();
 
 const PAGE_QUERY = z.object({
   limit: LIMIT.optional(),
@@ -106,10 +105,9 @@ const FILE = createRoute({
 
 /** The reading routes of `/v1/hosts`. */
 export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
-  const { freshness, feed, trees } = parts;
+  const { feed, trees } = parts;
   const fresh = async (c: PortContext, answer: () => Promise<Response> | Response): Promise<Response> => {
-    const problem =
-      (await freshness.ensure(c.var.http, c.var.search, 'linearizable')) ?? feed.read(findLevelProblem);
+    const problem = await ensureReadable(c.var, parts);
     return problem === null ? answer() : respond(c, problem);
   };
   const list = (c: PortContext, member: 'hosts' | 'clients', query: Filter) =>
@@ -216,11 +214,12 @@ function candidates(
 
 function matches(view: StateView, name: string, { id, instance_id, network }: Filter): boolean {
   if ((id ?? instance_id ?? network) === undefined) return true;
-  const host = view.registry().host(name);
+  const registry = view.registry();
+  const host = registry.host(name);
   return (
     host !== undefined &&
     (id ?? host.id) === host.id &&
-    (instance_id ?? host.instanceId) === host.instanceId &&
+    (instance_id === undefined || instance_id === registry.instanceIdOf(host)) &&
     (network === undefined || host.networks.includes(network))
   );
 }
