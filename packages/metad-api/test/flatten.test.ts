@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { flatten } from '../src/manage/data-tree.ts';
-import { WriteSize } from '../src/manage/write-size.ts';
+import { flatten } from '../src/manage/commands/data-tree.ts';
+import { WriteSize } from '../src/manage/commands/write-size.ts';
 import { type JsonValue, parseJsonBody } from '../src/routes/json-body.ts';
 import { finish } from '../src/steps.ts';
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { dataTree } from '../src/manage/data-tree.ts';
-import { mappingTree } from '../src/manage/mapping-tree.ts';
-import { setRules } from '../src/manage/rule-commands.ts';
-import { WriteSize } from '../src/manage/write-size.ts';
+import { dataTree } from '../src/manage/commands/data-tree.ts';
+import { mappingTree } from '../src/manage/commands/mapping-tree.ts';
+import { setRules } from '../src/manage/commands/rule-commands.ts';
+import { WriteSize } from '../src/manage/commands/write-size.ts';
 import { parseJsonBody, SentNumber } from '../src/routes/json-body.ts';
 import { shapeLimits } from '../src/routes/json-shape.ts';
 import { parseInSteps } from '../src/routes/large-json.ts';

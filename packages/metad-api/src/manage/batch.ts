@@ -18,19 +18,20 @@ import type { JsonValue } from '../routes/json-body.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, needs } from '../routes/schemas.ts';
 import { inTurns, type Steps } from '../steps.ts';
-import { type ManageParts, notAnAddress, WRITE_QUERY } from './common.ts';
-import { addressCommand, putHost, readClient } from './hosts/host-commands.ts';
-import { rangeOperation } from './range-routes.ts';
-import { deleteRules, setRules } from './rule-commands.ts';
+import { notAnAddress } from './commands/named-network.ts';
+import { deleteRules, setRules } from './commands/rule-commands.ts';
 import {
   deleteFromTree,
   type LeafLimits,
   type TreeKind,
   type TreeKinds,
   writeTree,
-} from './tree-commands.ts';
+} from './commands/tree-commands.ts';
+import { WriteSize } from './commands/write-size.ts';
+import { type ManageParts, WRITE_QUERY } from './common.ts';
+import { addressCommand, putHost, readClient } from './hosts/host-commands.ts';
+import { rangeOperation } from './range-routes.ts';
 import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
-import { WriteSize } from './write-size.ts';
 
 /** Operations that are applied together, and their preconditions. */
 interface Batch {

@@ -4,14 +4,14 @@ import type { Networks } from '../hosts/networks.ts';
 import { type Answer, answerOf } from '../http/answer.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
-import { badRequest, type Checked, type Problem } from '../http/problem.ts';
+import type { Checked, Problem } from '../http/problem.ts';
 import type { Answers } from '../read/answers.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { TreeAnswers, TreeQuestion } from '../read/tree-answers.ts';
 import type { Document } from '../render/document.ts';
 import { nameOf, problemAnswer, renderDocument } from '../render/render.ts';
 import type { Replica } from '../replica.ts';
-import type { Content, PortContext, ProblemForm } from '../routes/context.ts';
+import type { Content, PortContext, ProblemForm, RequestVariables } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { CONSISTENCY, queryOf, wholeNumber } from '../routes/schemas.ts';
 import type { Sessions } from '../sessions/sessions.ts';
@@ -21,6 +21,7 @@ import type { ClientProfiles } from '../view/client-profiles.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
+import { findLevelProblem } from './hosts/level.ts';
 
 /** The parts of a node that the routes of the manage port use. */
 export interface ManageParts {
@@ -79,11 +80,6 @@ export const ADDRESS = z
   .string('expected an IP address')
   .refine((text) => canonicalAddress(text.trim()) !== null, 'expected an IP address')
   .describe('An IPv4 or IPv6 address');
-
-/** For the first name in a path of a mapping, which must be a client's address. */
-export function notAnAddress(name = ''): Problem {
-  return badRequest(`${JSON.stringify(name)} is not an IP address`);
-}
 
 /** A document that is sent as JSON, as YAML, or as text with one line per leaf. */
 export function contentOf(document: z.ZodType): Content {
@@ -149,9 +145,10 @@ export async function answerDocument(
   return respond(c, await trees.answer(ask, form, http));
 }
 
-/** A record that was read can be written back with its name. Another name means that the client has mixed up two records. */
-export function findOtherName(member: string, inBody: string | undefined, inPath: string): Problem | null {
-  if (inBody === undefined || inBody === inPath) return null;
-  const given = JSON.stringify(inBody.slice(0, 300));
-  return badRequest(`"${member}" is ${given}, but the path names ${inPath}; leave this member out`);
+/** Returns a problem unless this node may answer a read of hosts, ranges or networks. */
+export async function ensureReadable(
+  { http, search }: RequestVariables,
+  { freshness, feed }: ManageParts,
+): Promise<Problem | null> {
+  return (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findLevelProblem);
 }

@@ -8,6 +8,7 @@ import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, needs, queryOf, REST, response } from '../routes/schemas.ts';
+import type { TreeKinds } from './commands/tree-commands.ts';
 import {
   answerDocument,
   documentContent,
@@ -21,7 +22,6 @@ import { readDiff } from './history/diff.ts';
 import { readHistoryPage } from './history/history-page.ts';
 import { findHistoryLack, HISTORY_TREES, readScope } from './history-scope.ts';
 import { findReadLack } from './permissions.ts';
-import type { TreeKinds } from './tree-commands.ts';
 import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 const STANDARD_PAGE = 100;

@@ -3,11 +3,11 @@ import { allows, type Identity } from '../credentials/credential.ts';
 import { readRange } from '../hosts/range.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
+import { notAClient } from './commands/named-network.ts';
+import type { TreeKinds } from './commands/tree-commands.ts';
 import type { HistoryScope } from './history/changes.ts';
 import { bootPathOf } from './hosts/host-permissions.ts';
-import { notAClient } from './named-network.ts';
 import { findReadLack } from './permissions.ts';
-import type { TreeKinds } from './tree-commands.ts';
 
 export const HISTORY_TREES = ['data', 'mapping', 'rule', 'host', 'range', 'network'] as const;
 type Tree = (typeof HISTORY_TREES)[number];

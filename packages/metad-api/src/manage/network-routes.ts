@@ -8,6 +8,7 @@ import { tagHeaders } from '../http/headers.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
 import type { PortApp, PortContext, Result } from '../routes/context.ts';
+import { findOtherName } from '../routes/invalid.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, needs, queryOf, response, wholeNumber } from '../routes/schemas.ts';
@@ -18,12 +19,12 @@ import {
   documentAnswer,
   documentContent,
   documentForm,
-  findOtherName,
+  ensureReadable,
   type ManageParts,
   READ_QUERY,
   WRITE_QUERY,
 } from './common.ts';
-import { ensureReadable, findLevelProblem } from './hosts/level.ts';
+import { findLevelProblem } from './hosts/level.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from './write.ts';
 
 const ONE = '/v1/networks/:name{[^]+}';

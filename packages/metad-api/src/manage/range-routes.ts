@@ -8,18 +8,22 @@ import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
 import { grantDocument } from '../render/grant-document.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../routes/context.ts';
-import { checkDocument } from '../routes/invalid.ts';
+import { checkDocument, findOtherName } from '../routes/invalid.ts';
 import type { JsonValue } from '../routes/json-body.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../routes/schemas.ts';
 import { inTurns, LOOK_LEAVES, MAX_STEP_LEAVES, StepMeter, type Steps } from '../steps.ts';
+import { GRANT, readGrantMapping, readGrantRules } from './commands/grant.ts';
+import { NETWORK } from './commands/named-network.ts';
+import type { LeafLimits } from './commands/tree-commands.ts';
+import { WriteSize } from './commands/write-size.ts';
 import {
   answerDocument,
   cursorOf,
   documentAnswer,
   documentContent,
   documentForm,
-  findOtherName,
+  ensureReadable,
   LIMIT,
   type ManageParts,
   nameIn,
@@ -27,12 +31,7 @@ import {
   WRITE_QUERY,
 } from './common.ts';
 import { catchUpWithTags, findUnchanged } from './conditional-read.ts';
-import { GRANT, readGrantMapping, readGrantRules } from './grant.ts';
-import { ensureReadable } from './hosts/level.ts';
-import { NETWORK } from './named-network.ts';
-import type { LeafLimits } from './tree-commands.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from './write.ts';
-import { WriteSize } from './write-size.ts';
 
 /** A range is one record, which is parsed in one step. A page ends with the range that makes it as long. */
 const MAX_CHARACTERS = 256 * 1024;

@@ -14,10 +14,10 @@ import { compareUtf8 } from '../sort.ts';
 import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
 import type { ReadLimits } from '../view/leaf-reader.ts';
 import type { NamedChange } from '../wait/change-window.ts';
+import { clientIn, type NamedNetwork, NETWORK_QUERY, readNetwork } from './commands/named-network.ts';
+import { deleteRules, RULES, type RuleCommand, setRules } from './commands/rule-commands.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY } from './common.ts';
 import { catchUpWithTags, findUnchanged } from './conditional-read.ts';
-import { clientIn, type NamedNetwork, NETWORK_QUERY, readNetwork } from './named-network.ts';
-import { deleteRules, RULES, type RuleCommand, setRules } from './rule-commands.ts';
 import { wholeTreeLimits } from './tree-reads.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, type Plan, WRITE_RESPONSES, write } from './write.ts';
 

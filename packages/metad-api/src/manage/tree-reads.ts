@@ -24,6 +24,7 @@ import type { RequestVariables, Result } from '../routes/context.ts';
 import type { Steps } from '../steps.ts';
 import { LeafReader, type ReadLimits } from '../view/leaf-reader.ts';
 import type { NamedChange } from '../wait/change-window.ts';
+import type { TreeKind } from './commands/tree-commands.ts';
 import {
   cursorOf,
   documentAnswer,
@@ -38,7 +39,6 @@ import { catchUpWithTags, findUnchanged, waitForChange } from './conditional-rea
 import { type Branch, describeLimits, readPastTree } from './history/past-tree.ts';
 import { showLayers } from './mapping-answer.ts';
 import { findReadLack } from './permissions.ts';
-import type { TreeKind } from './tree-commands.ts';
 
 /** Maximum and default number of leaves in a page. */
 const MAX_PAGE_LEAVES = 1000;

@@ -7,13 +7,13 @@ import { shapeLimits } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, REST, response } from '../routes/schemas.ts';
 import { inTurns, type Steps } from '../steps.ts';
+import { mappingTree } from './commands/mapping-tree.ts';
+import { NETWORK_QUERY, readNetwork } from './commands/named-network.ts';
+import { deleteFromTree, type TreeKind, writeTree } from './commands/tree-commands.ts';
+import { WriteSize } from './commands/write-size.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts } from './common.ts';
-import { mappingTree } from './mapping-tree.ts';
-import { NETWORK_QUERY, readNetwork } from './named-network.ts';
-import { deleteFromTree, type TreeKind, writeTree } from './tree-commands.ts';
 import { TREE_QUERY, TreeReads } from './tree-reads.ts';
 import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from './write.ts';
-import { WriteSize } from './write-size.ts';
 
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
 /** The parameters that only one tree has. */

@@ -29,12 +29,13 @@ import type { ProposeOutcome } from '../replica.ts';
 import type { PortContext, PortEnv, RequestVariables, Result } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
-import { contentOf, documentAnswer, type ManageParts, notAnAddress } from './common.ts';
+import { notAnAddress } from './commands/named-network.ts';
+import type { TreeKind } from './commands/tree-commands.ts';
+import { contentOf, documentAnswer, type ManageParts } from './common.ts';
 import { describeConflict } from './hosts/conflicts.ts';
 import { withoutPresentModes } from './hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from './hosts/host-review.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
-import type { TreeKind } from './tree-commands.ts';
 import { warningsOf } from './warnings.ts';
 
 /** The headers of every write. */

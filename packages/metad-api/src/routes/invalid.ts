@@ -38,3 +38,10 @@ function describePosition([first, ...rest]: readonly PropertyKey[]): string {
   const steps = rest.map((step) => (typeof step === 'number' ? `[${step}]` : ` ${String(step)}`));
   return `${String(first)}${steps.join('')}: `;
 }
+
+/** A record that was read can be written back with its name. Another name means that the client has mixed up two records. */
+export function findOtherName(member: string, inBody: string | undefined, inPath: string): Problem | null {
+  if (inBody === undefined || inBody === inPath) return null;
+  const given = JSON.stringify(inBody.slice(0, 300));
+  return badRequest(`"${member}" is ${given}, but the path names ${inPath}; leave this member out`);
+}

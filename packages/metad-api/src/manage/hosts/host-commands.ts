@@ -4,14 +4,13 @@ import { z } from 'zod';
 import { readMetaData } from '../../hosts/meta-data.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
-import { checkDocument } from '../../routes/invalid.ts';
+import { checkDocument, findOtherName } from '../../routes/invalid.ts';
 import type { JsonValue } from '../../routes/json-body.ts';
 import type { Steps } from '../../steps.ts';
-import { findOtherName } from '../common.ts';
-import { dataTree } from '../data-tree.ts';
-import { GRANT, readGrantMapping, readGrantRules } from '../grant.ts';
-import { type LeafLimits, writeTree } from '../tree-commands.ts';
-import type { WriteSize } from '../write-size.ts';
+import { dataTree } from '../commands/data-tree.ts';
+import { GRANT, readGrantMapping, readGrantRules } from '../commands/grant.ts';
+import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
+import type { WriteSize } from '../commands/write-size.ts';
 
 const BOOT_FILES = ['user-data', 'vendor-data', 'meta-data', 'network-config', 'network_data.json'] as const;
 

@@ -7,7 +7,7 @@ import { grantDocument } from '../../render/grant-document.ts';
 import { MODE } from '../../sessions/policy.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import { GRANT } from '../grant.ts';
+import { GRANT } from '../commands/grant.ts';
 import { noSuchHost } from './conflicts.ts';
 
 export const HOST = z

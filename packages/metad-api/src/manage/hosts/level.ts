@@ -1,8 +1,6 @@
 import type { StateView } from '@metad/kv-store';
 import { HOSTS_LEVEL } from '@metad/kv-store/internal';
 import type { Problem } from '../../http/problem.ts';
-import type { RequestVariables } from '../../routes/context.ts';
-import type { ManageParts } from '../common.ts';
 
 const TOO_LOW: Problem = {
   reason: 'conflict',
@@ -12,12 +10,4 @@ const TOO_LOW: Problem = {
 /** For reads, which would otherwise say that there are no hosts. The leader refuses writes. */
 export function findLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem | null {
   return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
-}
-
-/** Returns a problem unless this node may answer a read of hosts, ranges or networks. */
-export async function ensureReadable(
-  { http, search }: RequestVariables,
-  { freshness, feed }: ManageParts,
-): Promise<Problem | null> {
-  return (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findLevelProblem);
 }

@@ -1,6 +1,6 @@
-import { type Problem, tooLarge } from '../http/problem.ts';
-import type { MetadSettings } from '../settings.ts';
-import { StepMeter } from '../steps.ts';
+import { type Problem, tooLarge } from '../../http/problem.ts';
+import type { MetadSettings } from '../../settings.ts';
+import { StepMeter } from '../../steps.ts';
 
 /** A command can be larger than its request: many short names below a long path repeat that path. */
 const ENTRY_BYTES_PER_BODY_BYTE = 2;

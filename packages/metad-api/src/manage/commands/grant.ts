@@ -1,9 +1,9 @@
 import type { AccessRule, Leaf } from '@metad/kv-store';
 import { z } from 'zod';
-import { type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
-import { isJsonObject, type JsonValue } from '../routes/json-body.ts';
-import type { Steps } from '../steps.ts';
-import { SELF } from '../view/mapping.ts';
+import { type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
+import { isJsonObject, type JsonValue } from '../../routes/json-body.ts';
+import type { Steps } from '../../steps.ts';
+import { SELF } from '../../view/mapping.ts';
 import { MAPPING, mappingLeaves } from './mapping-tree.ts';
 import { RULE, readRules } from './rule-commands.ts';
 import type { LeafLimits } from './tree-commands.ts';

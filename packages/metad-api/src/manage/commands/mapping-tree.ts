@@ -1,10 +1,10 @@
 import { canonicalPath, joinPath, type Leaf, ROOT, segmentsOf } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkPath } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
-import { describePathExcess, findPathExcess } from '../http/target.ts';
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../routes/json-body.ts';
-import type { Steps } from '../steps.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { describePathExcess, findPathExcess } from '../../http/target.ts';
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../../routes/json-body.ts';
+import type { Steps } from '../../steps.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';

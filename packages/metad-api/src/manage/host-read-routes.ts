@@ -2,34 +2,34 @@ import { createRoute } from '@hono/zod-openapi';
 import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
 import type { RecordPage } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { findLack } from '../../credentials/permission.ts';
-import type { Answer } from '../../http/answer.ts';
-import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
-import { tagHeaders } from '../../http/headers.ts';
-import { type Checked, ok } from '../../http/problem.ts';
-import type { TreeQuestion } from '../../read/tree-answers.ts';
-import { type Document, record } from '../../render/document.ts';
-import { nameOf } from '../../render/render.ts';
-import type { PortApp, PortContext, RequestVariables, Result } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response } from '../../routes/schemas.ts';
-import { compareUtf8 } from '../../sort.ts';
-import type { Steps } from '../../steps.ts';
+import { findLack } from '../credentials/permission.ts';
+import type { Answer } from '../http/answer.ts';
+import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
+import { tagHeaders } from '../http/headers.ts';
+import { type Checked, ok } from '../http/problem.ts';
+import type { TreeQuestion } from '../read/tree-answers.ts';
+import { type Document, record } from '../render/document.ts';
+import { nameOf } from '../render/render.ts';
+import type { PortApp, PortContext, RequestVariables, Result } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { needs, queryOf, response } from '../routes/schemas.ts';
+import { compareUtf8 } from '../sort.ts';
+import type { Steps } from '../steps.ts';
 import {
   answerDocument,
   cursorOf,
   documentAnswer,
   documentContent,
   documentForm,
+  ensureReadable,
   LIMIT,
   type ManageParts,
   nameIn,
   READ_QUERY,
-} from '../common.ts';
-import { findUnchanged } from '../conditional-read.ts';
-import { CLIENT, HOST, HostReader } from './host-documents.ts';
-import { bootPathOf } from './host-permissions.ts';
-import { ensureReadable } from './level.ts';
+} from './common.ts';
+import { findUnchanged } from './conditional-read.ts';
+import { CLIENT, HOST, HostReader } from './hosts/host-documents.ts';
+import { bootPathOf } from './hosts/host-permissions.ts';
 
 const PAGE = { standard: 100, max: 1000 };
 const BYTES = 'application/octet-stream';

@@ -7,8 +7,8 @@ import {
   type Problem,
   refuse,
   tooLarge,
-} from '../http/problem.ts';
-import { describePathExcess, findPathExcess, findWrittenExcess } from '../http/target.ts';
+} from '../../http/problem.ts';
+import { describePathExcess, findPathExcess, findWrittenExcess } from '../../http/target.ts';
 import {
   isJsonArray,
   isJsonObject,
@@ -16,8 +16,8 @@ import {
   type JsonScalar,
   type JsonValue,
   SentNumber,
-} from '../routes/json-body.ts';
-import type { Steps } from '../steps.ts';
+} from '../../routes/json-body.ts';
+import type { Steps } from '../../steps.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';
 

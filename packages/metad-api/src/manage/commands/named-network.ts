@@ -1,9 +1,8 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { canonicalClient, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../http/client-name.ts';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
-import type { PortContext } from '../routes/context.ts';
-import { notAnAddress } from './common.ts';
+import { canonicalClient, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../../http/client-name.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import type { PortContext } from '../../routes/context.ts';
 
 /** The parameter `network` of a request. Null if it has none. */
 export type NamedNetwork = string | null;
@@ -45,4 +44,9 @@ function findForeign(network: NamedNetwork, names: readonly string[]): Problem |
     .find((name) => clientIn(network, name) === null && canonicalClient(name) !== null);
   if (foreign === undefined) return null;
   return badRequest(`${foreign} is not in the network ${network}, which the parameter "network" names`);
+}
+
+/** For the first name in a path of a mapping, which must be a client's address. */
+export function notAnAddress(name = ''): Problem {
+  return badRequest(`${JSON.stringify(name)} is not an IP address`);
 }
