@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureOperator } from './suites/operator.ts';
+import { measureFleet } from './suites/fleet.ts';
 import { measureOverwrites } from './suites/overwrites.mjs';
 import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
@@ -24,6 +25,7 @@ const SUITES = {
   write: measureWrites,
   register: measureRegistrations,
   read: measureReads,
+  fleet: measureFleet,
   waits: measureWaits,
   tree: measureTree,
   operator: measureOperator,
@@ -38,6 +40,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   write       durable writes, compared with etcd (if it is on the PATH), bare Node.js and single SQLite transactions
   register    registrations of new hosts, compared with transactions of etcd (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
+  fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts

@@ -1,0 +1,133 @@
+import { join } from 'node:path';
+import { type FleetHost, hostOf, nameOf, SHARED_PATH } from '../../../examples/learner-capacity/fleet.ts';
+import { ask, compare, printRows, type Row, repeated, type SuiteOptions } from '../fleet/comparison.ts';
+import { type Question, sourceOf } from '../fleet/requests.ts';
+import { FleetNode, SELF_AS_JSON, startPeers } from '../fleet/servers.ts';
+import { measureStorm } from '../fleet/storm.ts';
+import { end } from '../processes.mjs';
+import { digits, printGoals, printTable } from '../report.mjs';
+
+const SIZES = [{ hosts: 1000 }, { hosts: 10_000, atLeast: 0.7 }, { hosts: 100_000, atLeast: 0.6 }];
+const WAITING_HOSTS = 10_000;
+const VARIANT_HOSTS = 10_000;
+
+interface Goal {
+  readonly goal: string;
+  readonly measured: number;
+  readonly atLeast?: number;
+  readonly atMost?: number;
+}
+
+/** Measures reads and long polls of many hosts, each with its own response, while new hosts are registered. */
+export async function measureFleet(options: SuiteOptions): Promise<void> {
+  const goals = await measureSizes(options);
+  await measureVariants({ ...options, dir: join(options.dir, 'variants') });
+  printGoals(goals);
+}
+
+async function measureSizes({ dir, seconds, passes, scale }: SuiteOptions): Promise<Goal[]> {
+  const node = await FleetNode.start(dir);
+  const peers = await startPeers(dir);
+  const [rows, goals]: [Row[], Goal[]] = [[], []];
+  const note = (measured: Row[], atLeast: number | undefined): void => {
+    rows.push(...measured);
+    const [, own] = measured;
+    if (own && atLeast) goals.push({ goal: `${own.work} / node:http`, measured: own.ratio, atLeast });
+  };
+  let count = 0;
+  for (const size of SIZES) {
+    const added = { from: count, count: Math.ceil(size.hosts * scale) - count };
+    count += added.count;
+    const work = { hosts: { from: 0, count }, question: SELF_AS_JSON, seconds };
+    for (const server of [node, ...peers]) await server.register?.(added);
+    await ask(node, { ...work, seconds: null });
+    for (const server of [node, ...peers]) await ask(server, work);
+    const same = repeated(passes, () => work);
+    note(await compare(`${count} hosts`, [node, ...peers], same), size.atLeast);
+  }
+  for (const { child } of peers) await end(child, 'SIGKILL');
+
+  await node.restart();
+  const part = (pass: number) => {
+    const size = Math.floor(count / (passes + 1));
+    return { hosts: { from: pass * size, count: size }, question: SELF_AS_JSON, seconds: null };
+  };
+  await ask(node, part(passes));
+  note(await compare("a host's first read", [node], repeated(passes, part)), 0.25);
+  printRows('GET /self, JSON', rows);
+
+  await node.restart();
+  const waiting = Math.ceil(WAITING_HOSTS * scale);
+  const { bareMs, ownMs } = await measureStorm(node, { count: waiting, passes });
+  printTable(
+    [`one change answers ${waiting} hosts`, 'last response, ms'],
+    Object.entries({ 'node:http': bareMs, metad: ownMs }).map(([name, ms]) => [name, digits(ms, 0)]),
+  );
+  await end(node.child, 'SIGTERM');
+  return [...goals, { goal: 'the last long poll / node:http', measured: ownMs / bareMs, atMost: 2 }];
+}
+
+function withLayers(n: number): FleetHost {
+  return { ...hostOf(n), mapping: { config: [SHARED_PATH, `/nodes/${nameOf(n)}`] } };
+}
+
+function withForbiddenValues(n: number): FleetHost {
+  const host = hostOf(n);
+  const forbidden = [`${SHARED_PATH}/setting-7`, '/nodes/*/owner', `/nodes/${nameOf(n)}/key`];
+  return { ...host, rules: [...host.rules, ...forbidden.map((path) => ({ path, mode: 0 as const }))] };
+}
+
+function withBootFiles(n: number): FleetHost {
+  const key = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)} admin`;
+  const cloudInit = {
+    'meta-data': `local-hostname: ${nameOf(n)}\npublic-keys:\n  admin: ${key}\n`,
+    'user-data': `#cloud-config\nfqdn: ${nameOf(n)}.shop.internal\npackages: [nginx]\n`,
+  };
+  return { ...hostOf(n), addresses: [sourceOf(n)], cloudInit };
+}
+
+/** The paths that cloud-init's EC2 data source reads. */
+const CRAWL = [
+  'meta-data/instance-id',
+  'user-data',
+  'meta-data/',
+  'meta-data/local-hostname',
+  'meta-data/public-keys/',
+  'meta-data/public-keys/0/openssh-key',
+  'dynamic/instance-identity/document',
+].map((path) => `/latest/${path}`);
+
+const asText = (path: string): Question => ({ type: 'read', path, accept: 'text/plain' });
+
+const VARIANTS = [
+  { name: '/self, text', describe: hostOf, question: asText('/self') },
+  { name: '/self/node/ip, text', describe: hostOf, question: asText('/self/node/ip') },
+  { name: '/self, two layers', describe: withLayers, question: SELF_AS_JSON },
+  { name: '/self, three forbidding rules', describe: withForbiddenValues, question: SELF_AS_JSON },
+];
+
+async function measureVariants({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
+  const node = await FleetNode.start(dir);
+  const count = Math.ceil(VARIANT_HOSTS * scale);
+  const rows: Row[] = [];
+  for (const [i, { name, describe, question }] of VARIANTS.entries()) {
+    const work = { hosts: { from: i * count, count }, question, seconds };
+    await node.register(work.hosts, describe);
+    await ask(node, { ...work, seconds: null });
+    await ask(node, work);
+    const same = repeated(passes, () => work);
+    rows.push(...(await compare(name, [node], same)));
+  }
+  // A host boots once, so each pass has other hosts.
+  const from = VARIANTS.length * count;
+  await node.register({ from, count }, withBootFiles);
+  const part = (pass: number) => {
+    const size = Math.floor(count / (passes + 1));
+    const question: Question = { type: 'crawl', paths: CRAWL };
+    return { hosts: { from: from + pass * size, count: size }, question, seconds: null };
+  };
+  await ask(node, part(passes));
+  rows.push(...(await compare("cloud-init's crawl, new connections", [node], repeated(passes, part))));
+  printRows(`variants, ${count} hosts`, rows);
+  await end(node.child, 'SIGTERM');
+}
