@@ -4,6 +4,7 @@ import { BoundedCache } from '../bounded-cache.ts';
 
 /** Prefix of an IPv4-mapped IPv6 address. */
 const MAPPED = '::ffff:';
+const [ZERO, DOT] = [0x30, 0x2e];
 
 /**
  * Returns the canonical spelling of an IP address, under which it is stored and looked up: dotted decimal, or RFC 5952.
@@ -58,13 +59,15 @@ const THIS_MACHINE = ['127.0.0.0/8', '::1'];
  */
 export function createClientIp(settings: ProxySettings): ClientIp {
   const trusted = trustedPrefixes(settings);
-  const peers = new BoundedCache<Peer>({ maxWeight: MAX_REMEMBERED });
+  const peerOf = createPeerReader(trusted);
   const headers = new BoundedCache<string | null>({ maxWeight: MAX_REMEMBERED });
 
   return (peerAddress, forwardedFor) => {
     if (peerAddress === undefined) return null;
-    const peer = remembered(peers, peerAddress, (text) => readPeer(text, trusted));
+    const peer = peerOf(peerAddress);
     if (!settings.xff || forwardedFor === undefined || !peer.isTrusted) return peer.address;
+    const client = readIpv4Peer(forwardedFor, trusted);
+    if (client !== null) return client.isTrusted ? null : client.address;
     const named = remembered(headers, forwardedFor, (header) => rightMostUntrusted(header, trusted));
     return named === '' ? peer.address : named;
   };
@@ -76,10 +79,8 @@ export function createClientIp(settings: ProxySettings): ClientIp {
  */
 export function createProxyCheck(settings: ProxySettings): (peerAddress: string) => boolean {
   if (!settings.xff) return () => false;
-  const trusted = trustedPrefixes(settings);
-  const peers = new BoundedCache<boolean>({ maxWeight: MAX_REMEMBERED });
-  const check = (text: string): boolean => readPeer(text, trusted).isTrusted;
-  return (peerAddress) => remembered(peers, peerAddress, check);
+  const peerOf = createPeerReader(trustedPrefixes(settings));
+  return (peerAddress) => peerOf(peerAddress).isTrusted;
 }
 
 /**
@@ -101,8 +102,19 @@ export function createForwardCheck(
   };
 }
 
-function trustedPrefixes({ trustedProxies }: ProxySettings): readonly Prefix[] {
-  return (trustedProxies.length > 0 ? trustedProxies : THIS_MACHINE).map(parsePrefix);
+interface Trusted {
+  readonly prefixes: readonly Prefix[];
+  /** The IPv4 ones as numbers: the first address and the size. */
+  readonly ranges: readonly { readonly first: number; readonly size: number }[];
+}
+
+function trustedPrefixes({ trustedProxies }: ProxySettings): Trusted {
+  const prefixes = (trustedProxies.length > 0 ? trustedProxies : THIS_MACHINE).map(parsePrefix);
+  const ranges = prefixes.flatMap(([address, bits]) => {
+    const [number, size] = [ipv4Number(address.toString()), 2 ** (32 - bits)];
+    return number < 0 ? [] : [{ first: number - (number % size), size }];
+  });
+  return { prefixes, ranges };
 }
 
 /** The remote end of a connection. */
@@ -111,7 +123,41 @@ interface Peer {
   readonly isTrusted: boolean;
 }
 
-function readPeer(text: string, trusted: readonly Prefix[]): Peer {
+function createPeerReader(trusted: Trusted): (text: string) => Peer {
+  const peers = new BoundedCache<Peer>({ maxWeight: MAX_REMEMBERED });
+  const read = (text: string): Peer => readPeer(text, trusted);
+  return (text) => readIpv4Peer(text, trusted) ?? remembered(peers, text, read);
+}
+
+/** This is in the path of every read, and faster than a cache that a fleet would overflow. Null for any other text. */
+function readIpv4Peer(text: string, { ranges }: Trusted): Peer | null {
+  const address = text.startsWith(MAPPED) ? text.slice(MAPPED.length) : text;
+  const number = ipv4Number(address);
+  if (number < 0) return null;
+  for (const { first, size } of ranges)
+    if (number >= first && number < first + size) return { address, isTrusted: true };
+  return { address, isTrusted: false };
+}
+
+/** The value of a canonical IPv4 address; -1 for any other text. */
+function ipv4Number(text: string): number {
+  let number = 0;
+  let octet = -1;
+  let dots = 0;
+  for (let i = 0; i < text.length; i += 1) {
+    const digit = text.charCodeAt(i) - ZERO;
+    if (digit === DOT - ZERO && octet >= 0) {
+      number = number * 256 + octet;
+      octet = -1;
+      dots += 1;
+    } else if (digit < 0 || digit > 9 || octet === 0) return -1;
+    else octet = Math.max(octet, 0) * 10 + digit;
+    if (octet > 255) return -1;
+  }
+  return dots === 3 && octet >= 0 ? number * 256 + octet : -1;
+}
+
+function readPeer(text: string, trusted: Trusted): Peer {
   const address = readAddress(text);
   return { address, isTrusted: address !== null && isTrusted(address, trusted) };
 }
@@ -128,7 +174,7 @@ function remembered<T>(cache: BoundedCache<T>, text: string, read: (text: string
  * Returns the right-most address that is not trusted, or null if there is none or it is malformed. Returns the empty
  * string if the header has no elements. Empty elements are ignored.
  */
-function rightMostUntrusted(header: string, trusted: readonly Prefix[]): string | null {
+function rightMostUntrusted(header: string, trusted: Trusted): string | null {
   let rest = header;
   let isEmpty = true;
   for (let count = 0; count < MAX_ELEMENTS; count += 1) {
@@ -181,7 +227,7 @@ export function readPrefix(text: string): Prefix | null {
   return given >= 0 && given <= bits ? [parsed, given] : null;
 }
 
-function isTrusted(address: string, trusted: readonly Prefix[]): boolean {
+function isTrusted(address: string, { prefixes }: Trusted): boolean {
   const parsed = ipaddr.parse(address);
-  return trusted.some(([network, bits]) => parsed.kind() === network.kind() && parsed.match(network, bits));
+  return prefixes.some(([network, bits]) => parsed.kind() === network.kind() && parsed.match(network, bits));
 }
