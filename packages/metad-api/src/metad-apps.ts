@@ -14,7 +14,7 @@ import { EventStreams } from './metadata/event-stream.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
 import { PermittedAnswers } from './metadata/permitted-answers.ts';
 import { StreamOpener } from './metadata/stream-opener.ts';
-import { Answers } from './read/answers.ts';
+import { Answers, type CacheUse } from './read/answers.ts';
 import { Freshness } from './read/freshness.ts';
 import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
@@ -43,6 +43,7 @@ export interface MetadApps {
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
   budgets(): BudgetsInUse;
+  cache(): CacheUse;
   readsWithoutToken(): ReadsWithoutToken;
   /** The number of requests and streams that are held open. */
   waiters(): number;
@@ -84,6 +85,9 @@ export interface MetadDependencies {
   readonly random?: () => number;
 }
 
+/** Each read may need the owner of its client, and each connection its rank. These are far smaller than a profile. */
+const RECORDS_PER_PROFILE = 8;
+
 /** Applied changes are normally delivered at once, so nobody waits longer than this for their delivery. */
 const DELIVERY_TIMEOUT_MS = 500;
 
@@ -98,9 +102,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const profiles = followProfiles(feed, settings);
   const { catchUpTimeoutMs } = settings;
   const networks = new Networks(feed);
-  const owners = createOwners(feed, settings.maxCachedClients);
+  const maxRecords = RECORDS_PER_PROFILE * settings.maxCachedClients;
+  const owners = createOwners(feed, maxRecords);
   const callers = new Callers({ ...dependencies, feed, networks });
-  const claimants = createClaimants({ feed, profiles, callers });
+  const claimants = createClaimants({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
   const catchUp = new CatchUp({
     ...common,
@@ -167,6 +172,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     claimants,
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
+    cache: () => answers.cacheUse,
     readsWithoutToken: () => sessions.readsWithoutToken,
     waiters: held,
     stop() {
@@ -181,10 +187,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   };
 }
 
-/** Must be the first listener of the feed. The later ones read profiles, which must not be older than the changes. */
 function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfiles {
   const profiles = new ClientProfiles(settings);
-  feed.listen((changes) => {
+  feed.listenFirst((changes) => {
     for (const change of changes) profiles.follow(change);
   });
   return profiles;

@@ -1,7 +1,7 @@
 import type { AccessRule, Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { answerKey } from '../src/read/answers.ts';
+import { answerKey } from '../src/read/answer-keys.ts';
 import { Access } from '../src/view/access.ts';
 import type { ClientProfile } from '../src/view/client-profiles.ts';
 import { readMapping } from '../src/view/mapping.ts';

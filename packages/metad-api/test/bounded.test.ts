@@ -1,9 +1,6 @@
-import { version } from '@metad/kv-store';
 import { describe, expect, test } from 'vitest';
 import { BoundedCache } from '../src/bounded-cache.ts';
-import type { Answer } from '../src/http/answer.ts';
 import { createRequestIds } from '../src/http/observer.ts';
-import { AnswerCache } from '../src/read/answers.ts';
 import { Access } from '../src/view/access.ts';
 import { type ClientProfile, NO_PROFILE } from '../src/view/client-profiles.ts';
 import { Deadlines, type Timed } from '../src/wait/deadlines.ts';
@@ -46,29 +43,6 @@ describe('a bounded cache', () => {
     cache.clear();
     expect(cache.get('c')).toBeUndefined();
   });
-});
-
-test('the answer cache holds answers of the newest version only', () => {
-  const answer: Answer = {
-    status: 200,
-    contentType: '',
-    body: 'x',
-    length: 1,
-    version: version(5),
-    headers: {},
-  };
-  const cache = new AnswerCache({ maxAnswerCacheBytes: 10_000 });
-  cache.set(version(5), 'k', answer);
-  expect([cache.get(version(5), 'k'), cache.get(version(6), 'k'), cache.get(version(4), 'k')]).toEqual([
-    answer,
-    undefined,
-    undefined,
-  ]);
-  cache.set(version(6), 'other', answer);
-  expect(cache.get(version(5), 'k')).toBeUndefined();
-  cache.set(version(5), 'late', answer);
-  expect(cache.get(version(5), 'late')).toBeUndefined();
-  expect(cache.get(version(6), 'other')).toBe(answer);
 });
 
 describe('deadlines', () => {

@@ -65,27 +65,38 @@ export function answerOf(options: {
   };
 }
 
-/** Returns the same answer with its `wire` form, for answers that are sent often. */
-export function prepared(answer: Answer): Answer {
+/** Returns the same answer with its `wire` form. `fields` are those of `fieldsOf`, if the caller has them. */
+export function prepared(answer: Answer, fields = fieldsOf(answer)): Answer {
   const { status, contentType, body, length, version, headers } = answer;
-  return { status, contentType, body, length, version, headers, wire: wireFormOf(answer) };
+  return { status, contentType, body, length, version, headers, wire: newWireForm(answer, fields) };
 }
 
 export function wireFormOf(answer: Answer): WireForm {
-  if (answer.wire !== undefined) return answer.wire;
-  const fields = answer.status === NOT_MODIFIED ? [] : bodyFields(answer);
-  for (const [name, value] of Object.entries(answer.headers)) fields.push(name, value);
-  if (answer.version !== null) fields.push(VERSION_HEADER, String(answer.version));
-  return { fields, body: shareable(answer) };
+  return answer.wire ?? newWireForm(answer, fieldsOf(answer));
 }
 
-function shareable({ body, length }: Answer): WireForm['body'] {
-  return typeof body !== 'string' || length < MIN_SHARED_BYTES ? body : Buffer.from(body);
+/** The header fields that don't describe the body. Names and values alternate. */
+export function fieldsOf({ headers, version }: Pick<Answer, 'headers' | 'version'>): readonly string[] {
+  const fields: string[] = [];
+  for (const [name, value] of Object.entries(headers)) fields.push(name, value);
+  if (version !== null) fields.push(VERSION_HEADER, String(version));
+  return fields;
 }
 
-/** The headers that describe the body. A 304 must not have them: a cache would apply them to its stored answer. */
-function bodyFields({ contentType, length }: Answer): string[] {
-  return ['Content-Type', contentType, 'Content-Length', String(length)];
+/** A 304 must not describe the body: a cache would apply these fields to its stored answer. */
+function newWireForm(answer: Answer, others: readonly string[]): WireForm {
+  const { status, contentType, length } = answer;
+  const fields =
+    status === NOT_MODIFIED
+      ? others
+      : ['Content-Type', contentType, 'Content-Length', `${length}`, ...others];
+  const body = shareable(answer);
+  return { fields, body: typeof body !== 'string' && body.length === 1 ? (body[0] ?? body) : body };
+}
+
+/** The body in the form that is cheapest to send to many clients. */
+export function shareable({ body, length }: Pick<Answer, 'body' | 'length'>): Body {
+  return typeof body !== 'string' || length < MIN_SHARED_BYTES ? body : [Buffer.from(body)];
 }
 
 /** Returns the same answer with more header fields. Names and values alternate. */

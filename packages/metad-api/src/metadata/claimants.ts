@@ -1,10 +1,12 @@
+import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Callers } from '../hosts/callers.ts';
+import { RecordCache } from '../hosts/record-cache.ts';
 import type { ClaimantOf } from '../http/api-request.ts';
 import type { Claimant } from '../http/budget.ts';
 import { addressOf, inNetwork } from '../http/client-name.ts';
 import { networkOf } from '../http/ip-address.ts';
-import { type ClientProfiles, profileAt } from '../view/client-profiles.ts';
+import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 
 /** Finds the client whose budgets are charged on the metadata port. */
@@ -22,17 +24,29 @@ export function createClaimants(parts: {
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
   readonly callers: Callers;
+  readonly maxRecords: number;
 }): Claimants {
   const { feed, profiles, callers } = parts;
 
+  const profileIn = (view: StateView, host: string): ClientProfile =>
+    profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.deliveredVersion });
+  // Most guests open a connection for each read, and a fleet has more of them than there are cached profiles.
+  const ownAccess = new RecordCache({
+    feed,
+    maxEntries: parts.maxRecords,
+    changedBy: ['owner', 'mapping', 'rules'],
+    load(view, host) {
+      const profile = profileIn(view, host);
+      return seesAnything(profile) && profile.range === undefined;
+    },
+  });
+
   const claimantOf = (host: string | null): Claimant => {
     if (host === null) return UNIDENTIFIED;
+    if (ownAccess.get(host)) return { name: host, rank: 'client' };
     const at = { version: feed.version, changesKnownTo: feed.deliveredVersion };
-    const { access, boot, range } =
-      profiles.known(host, at) ??
-      feed.read((view, version) => profileAt(profiles, host, { ...at, view, version }));
-    const rank = access?.allowsAnything || boot !== undefined ? 'client' : 'stranger';
-    if (rank === 'client' && range === undefined) return { name: host, rank };
+    const profile = profiles.known(host, at) ?? feed.read((view) => profileIn(view, host));
+    const rank = seesAnything(profile) ? 'client' : 'stranger';
     return { name: inNetwork(networkOf(addressOf(host)), networkNameOf(host)), rank };
   };
   return {
@@ -42,4 +56,8 @@ export function createClaimants(parts: {
         ? { name: peerAddress, rank: 'proxy' }
         : claimantOf(callers.peer(peerAddress, network)),
   };
+}
+
+function seesAnything({ access, boot }: ClientProfile): boolean {
+  return access?.allowsAnything || boot !== undefined;
 }

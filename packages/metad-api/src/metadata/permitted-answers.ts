@@ -36,6 +36,11 @@ export class PermittedAnswers {
     });
   }
 
+  /** See `Answers.prepare`. */
+  prepare(question: Question): void {
+    this.#parts.answers.prepare(question);
+  }
+
   #isPermitted({ status, version }: Answer, host: string, before: ClientProfile): boolean {
     const { feed } = this.#parts;
     if (status !== 200 || version === null || version === feed.version) return true;

@@ -1,31 +1,27 @@
 import { isUtf8 } from 'node:buffer';
 import type { StateView, Version } from '@metad/kv-store';
-import { BoundedCache } from '../bounded-cache.ts';
-import { type Answer, answerOf, prepared } from '../http/answer.ts';
+import { type Answer, answerOf, shareable } from '../http/answer.ts';
 import type { Asker } from '../http/api-request.ts';
 import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
-import { nameOf, renderDocument } from '../render/render.ts';
+import { renderDocument, renderMembers } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
+import type { Steps } from '../steps.ts';
 import { fileDocument, readBootFile } from '../view/boot-files.ts';
-import { type ClientProfile, type ClientProfiles, NO_PROFILE, profileAt } from '../view/client-profiles.ts';
+import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
-import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
-import { readMetadata } from '../view/metadata-read.ts';
-import { sharedPath } from '../view/scope.ts';
+import { LeafReader, METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
+import { readGroup, readMetadata } from '../view/metadata-read.ts';
+import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
+import { AnswerCache, type Content, Part, type Recipe } from './answer-cache.ts';
+import { answerKey, MAX_MEMBERS, type Member, membersOf, type Question, recipeKey } from './answer-keys.ts';
+import { Assembly } from './assembly.ts';
+import { ChangeStamps } from './change-stamps.ts';
 import type { Reading, TreeAnswers, TreeQuestion } from './tree-answers.ts';
 
-/** A read of the metadata API. */
-export interface Question {
-  /** The client's address; null for a client that can't be identified. */
-  readonly host: string | null;
-  readonly path: string;
-  readonly form: Form;
-  /** Whether the answer becomes an event of a stream. It is JSON then, even for a boot file. */
-  readonly isEvent?: boolean;
-}
+export type { Question };
 
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 const TOO_LARGE: Problem = {
@@ -35,15 +31,44 @@ const TOO_LARGE: Problem = {
   headers: CACHE_HEADERS,
 };
 
+/** So members that were read at different times are within the limits of one answer together. */
+const MEMBER_LIMITS: ReadLimits = {
+  maxLeaves: Math.floor(METADATA_LIMITS.maxLeaves / MAX_MEMBERS),
+  maxBytes: METADATA_LIMITS.maxBytes / MAX_MEMBERS,
+};
+
+/** An attempt to prepare a large answer wastes milliseconds, and the next client probably has the same question. */
+const SKIPPED_AFTER_LARGE = 100;
+
+export interface CacheUse {
+  readonly bytes: number;
+  readonly limitBytes: number;
+  /** Reads that needed neither the state nor a profile. */
+  readonly hits: number;
+  readonly misses: number;
+}
+
+/** A question within one read transaction. */
+interface Look {
+  readonly question: Question;
+  readonly view: StateView;
+  readonly version: Version;
+  readonly profile: ClientProfile;
+  /** The cache at the start. If the whole state is replaced meanwhile, the results go into a cache that nobody reads. */
+  readonly cache: AnswerCache;
+}
+
 /** Answers reads of the metadata API with the newest state of this node, from a cache where possible. */
 export class Answers {
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
   readonly #trees: TreeAnswers;
-  readonly #cache: AnswerCache;
-  #last: LastAnswer | null = null;
-  /** Counts replacements of the whole state. An answer that was read before the last one must not be cached. */
-  #resets = 0;
+  readonly #assembly = new Assembly();
+  #cache: AnswerCache;
+  /** The number of calls that `prepare` will skip. */
+  #unprepared = 0;
+  #hits = 0;
+  #misses = 0;
 
   constructor(parts: {
     readonly feed: ChangeFeed;
@@ -51,69 +76,145 @@ export class Answers {
     readonly trees: TreeAnswers;
     readonly settings: MetadSettings;
   }) {
-    this.#feed = parts.feed;
+    const { feed, settings } = parts;
+    this.#feed = feed;
     this.#profiles = parts.profiles;
     this.#trees = parts.trees;
-    this.#cache = new AnswerCache(parts.settings);
-    parts.feed.listen((changes) => {
-      if (!changes.some((change) => change.type === 'reset')) return;
-      this.#cache.clear();
-      this.#last = null;
-      this.#resets += 1;
+    const stamps = new ChangeStamps();
+    const newCache = (): AnswerCache => new AnswerCache(feed, stamps, settings.maxAnswerCacheBytes);
+    this.#cache = newCache();
+    feed.listenFirst((changes) => {
+      for (const change of changes) {
+        if (change.type === 'reset') this.#cache = newCache();
+        else stamps.follow(change);
+      }
     });
   }
 
-  /** The body and its version come from one read transaction. Returns a promise only for a large answer. */
-  answer(question: Question, asker: Asker): Answer | Promise<Answer> {
-    return (
-      this.#cachedAnswer(question) ??
-      this.#trees.answer((view, version) => this.#ask(question, view, version), question.form, asker)
-    );
+  get cacheUse(): CacheUse {
+    return {
+      bytes: this.#cache.bytes,
+      limitBytes: this.#cache.maxBytes,
+      hits: this.#hits,
+      misses: this.#misses,
+    };
   }
 
-  #cachedAnswer(question: Question): Answer | undefined {
+  /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
+  answer(question: Question, asker: Asker): Answer | Promise<Answer> {
+    const { version } = this.#feed;
+    const parts = this.#cachedParts(question, version);
+    if (parts === undefined) {
+      this.#misses += 1;
+      return this.#trees.answer((view, newest) => this.#ask(question, view, newest), question.form, asker);
+    }
+    this.#hits += 1;
+    return parts instanceof Part
+      ? this.#assembly.whole(parts, question.form, version)
+      : this.#assembly.joined(parts, question.form, version);
+  }
+
+  /** Caches a small answer that will be needed later, perhaps together with thousands of others. */
+  prepare(question: Question): void {
+    if (this.#cachedParts(question, this.#feed.version) !== undefined) return;
+    if (this.#unprepared > 0) this.#unprepared -= 1;
+    else if (!this.#trees.tryAtOnce((view, version) => this.#ask(question, view, version)))
+      this.#unprepared = SKIPPED_AFTER_LARGE;
+  }
+
+  #cachedParts(question: Question, version: Version): Recipe['parts'] | undefined {
     // Without the feed, nobody says when an answer is out of date.
-    if (!this.#feed.isLive) return undefined;
-    const { host } = question;
-    const { version, deliveredVersion } = this.#feed;
-    const profile =
-      host === null ? NO_PROFILE : this.#profiles.known(host, { version, changesKnownTo: deliveredVersion });
-    if (profile === null) return undefined;
-    const { path, form } = question;
-    const shared = sharedPath(profile, path);
-    if (this.#last?.isFor(version, shared, form)) return this.#last.answer;
-    const answer = this.#cache.get(version, keyOf(profile, shared, question));
-    if (answer !== undefined && shared !== null) this.#last = new LastAnswer(version, shared, form, answer);
-    return answer;
+    if (!this.#feed.isLive || question.host === null) return undefined;
+    return this.#cache.partsOf(recipeKey(question.host, question), version);
   }
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
     const { host, path, form } = question;
     const changesKnownTo = this.#feed.deliveredVersion;
     const profile = profileAt(this.#profiles, host, { view, version, changesKnownTo });
+    const look: Look = { question, view, version, profile, cache: this.#cache };
     const key = answerKey(profile, question);
-    const resets = this.#resets;
+    const known = look.cache.part(key, version);
+    if (known !== undefined) noteRecipe(look, known);
+    const assembly = this.#assembly;
+    let joined: Answer | null = null;
     return {
       key,
       form,
       version,
-      // The first lookup may have failed because the profile was unknown. Another client may share the answer.
-      known: this.#cache.get(version, key),
+      known: known && assembly.whole(known, form, version),
       *read() {
-        const boot = bootAt(profile, path);
-        if (boot !== null) return fileReading(readBootFile(view.registry(), boot, path), question, version);
-        const reader = new LeafReader(view, METADATA_LIMITS);
-        const found = yield* readMetadata(reader, profile, path);
-        if (reader.isOver) return refuse(TOO_LARGE);
-        return found.type === 'missing' ? refuse(MISSING) : found;
+        const members = membersOf(profile, question);
+        const contents = members && (yield* readMembers(look, members));
+        if (contents === null) return yield* readWhole(look);
+        joined = assembly.joined(contents, form, version);
+        return { type: 'made', answer: joined };
       },
-      keep: (made) => {
-        const answer = prepared(made);
-        if (resets === this.#resets) this.#cache.set(version, key, answer);
-        return answer;
+      keep(made) {
+        if (made === joined) return made;
+        const content = { ...made, body: shareable(made) };
+        noteRecipe(look, look.cache.setPart(key, content, version, scopeOf(profile, path).interests));
+        return assembly.whole(content, form, version);
       },
     };
   }
+}
+
+function noteRecipe({ question, profile, version, cache }: Look, parts: Recipe['parts']): void {
+  const { host } = question;
+  if (host !== null) cache.setRecipe(recipeKey(host, question), parts, { host, profile, version });
+}
+
+/** Reads only the members that are not cached. Null: one of them is too large. */
+function* readMembers(look: Look, members: readonly Member[]): Steps<Content[] | null> {
+  const { question, view, version, profile, cache } = look;
+  const parts = new Array<Part>(members.length);
+  const contents: Content[] = [];
+  let steps = 0;
+  for (const [i, { key, keys }] of members.entries()) {
+    const known = cache.part(key, version);
+    if (known !== undefined) {
+      parts[i] = known;
+      contents.push({ ...known });
+      continue;
+    }
+    const reader = new LeafReader(view, MEMBER_LIMITS);
+    const tree = yield* readGroup(reader, profile, { keys, as: '' });
+    if (reader.isOver) return null;
+    const content = yield* contentOf(renderMembers(tree, question.form), question.form);
+    const interests = keys.flatMap(({ targets }) =>
+      targets.flatMap((to) => profile.access?.searchPaths(to) ?? []),
+    );
+    parts[i] = cache.setPart(key, content, version, interests);
+    contents.push(content);
+    // Each reader measures only its own member.
+    steps += reader.steps % 1;
+    if (steps < 1) continue;
+    steps = 0;
+    yield;
+  }
+  noteRecipe(look, parts);
+  return contents;
+}
+
+function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
+  let body: string | null = null;
+  for (const piece of pieces) {
+    if (body !== null) yield;
+    body = (body ?? '') + piece;
+  }
+  const made = answerOf({ form, body: body ?? '', version: null });
+  return { ...made, body: shareable(made) };
+}
+
+function* readWhole({ question, view, version, profile }: Look): Steps<Reading> {
+  const { path } = question;
+  const boot = bootAt(profile, path);
+  if (boot !== null) return fileReading(readBootFile(view.registry(), boot, path), question, version);
+  const reader = new LeafReader(view, METADATA_LIMITS);
+  const found = yield* readMetadata(reader, profile, path);
+  if (reader.isOver) return refuse(TOO_LARGE);
+  return found.type === 'missing' ? refuse(MISSING) : found;
 }
 
 /** A boot file is sent as it is, whatever format the client accepts. */
@@ -128,72 +229,4 @@ function fileReading(bytes: Buffer | null, { form, isEvent }: Question, version:
     type: 'made',
     answer: { ...answerOf({ ...parts, body: isText ? bytes.toString() : [bytes] }), contentType },
   };
-}
-
-/** The last answer from a shared path. When thousands wait for one path, each of them repeats the read before it. */
-class LastAnswer {
-  readonly answer: Answer;
-  readonly #version: Version;
-  readonly #sharedPath: string;
-  readonly #form: Form;
-
-  constructor(version: Version, shared: string, form: Form, answer: Answer) {
-    this.answer = answer;
-    this.#version = version;
-    this.#sharedPath = shared;
-    this.#form = form;
-  }
-
-  isFor(version: Version, shared: string | null, { format, pretty }: Form): boolean {
-    const form = this.#form;
-    return (
-      version === this.#version &&
-      shared === this.#sharedPath &&
-      format === form.format &&
-      pretty === form.pretty
-    );
-  }
-}
-
-type Asked = Pick<Question, 'path' | 'form' | 'isEvent'>;
-
-/** Two reads with equal keys have the same answer at the same version. */
-export function answerKey(profile: ClientProfile, asked: Asked): string {
-  return keyOf(profile, sharedPath(profile, asked.path), asked);
-}
-
-function keyOf(profile: ClientProfile, shared: string | null, { path, form, isEvent }: Asked): string {
-  if (shared !== null) return nameOf(form) + shared;
-  return `${profile.id}${isEvent && bootAt(profile, path) !== null ? 'event' : nameOf(form)}${path}`;
-}
-
-/** Estimated memory of a cached answer besides its key and its body. */
-const ENTRY_OVERHEAD_BYTES = 256;
-
-/** Rendered answers of one version of the state. The first answer of a newer version removes all others. */
-export class AnswerCache {
-  readonly #answers: BoundedCache<Answer>;
-  #version: Version | null = null;
-
-  constructor(options: { readonly maxAnswerCacheBytes: number }) {
-    this.#answers = new BoundedCache({ maxWeight: options.maxAnswerCacheBytes });
-  }
-
-  get(version: Version, key: string): Answer | undefined {
-    return version === this.#version ? this.#answers.get(key) : undefined;
-  }
-
-  /** `answer` must have been read at `version`. An answer older than the cached ones is ignored. */
-  set(version: Version, key: string, answer: Answer): void {
-    if (this.#version === null || version > this.#version) {
-      this.#answers.clear();
-      this.#version = version;
-    }
-    if (version !== this.#version) return;
-    this.#answers.set(key, answer, ENTRY_OVERHEAD_BYTES + 2 * key.length + answer.length);
-  }
-
-  clear(): void {
-    this.#answers.clear();
-  }
 }

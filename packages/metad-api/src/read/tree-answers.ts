@@ -69,6 +69,11 @@ export class TreeAnswers {
     return this.#outcomeOf(first ?? this.#begin(ask), form, asker);
   }
 
+  /** Reads the answer if it is small, only so that the question can keep it. Returns false for a large one. */
+  tryAtOnce(ask: Ask): boolean {
+    return this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask)) !== null;
+  }
+
   async #answerQueued(ask: Ask, form: Form, asker: Asker): Promise<Answer> {
     const turn = await this.#queue.join(asker);
     if (turn.type !== 'ok') return problemAnswer(turn.problem, form, this.#feed.version);

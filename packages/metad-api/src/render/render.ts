@@ -6,7 +6,7 @@ import { compareUtf8 } from '../sort.ts';
 import { StepMeter } from '../steps.ts';
 import { type Document, type DocumentWriter, record, writePart } from './document.ts';
 import { JsonWriter, writeJson } from './json-writer.ts';
-import type { Found } from './read-result.ts';
+import type { Found, Tree } from './read-result.ts';
 import { textLines, writeTree } from './tree-writer.ts';
 import { writeYaml, YamlWriter } from './yaml-writer.ts';
 
@@ -24,7 +24,32 @@ const CONFIRMATION = { code: 200, type: 'OK' };
 export function* renderFound(found: Exclude<Found, { type: 'missing' }>, form: Form): Generator<string> {
   if (found.type === 'leaf') yield form.format === 'text' ? found.value : renderDocument(found.value, form);
   else if (form.format === 'text') yield* textLines(found.leaves);
-  else yield* writeTree(found, form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form));
+  else yield* writeTree(found, writerOf(form));
+}
+
+/** Like `renderFound`, without the frame around the members of the tree. */
+export function renderMembers(tree: Tree, form: Form): Generator<string> {
+  return form.format === 'text'
+    ? textLines(tree.leaves)
+    : writeTree(tree, writerOf(form), { hasFrame: false });
+}
+
+/** The ASCII texts that make a document of rendered members. `empty` is the document without any. */
+type Frame = Readonly<Record<'start' | 'between' | 'end' | 'empty', string>>;
+
+const FRAMES = {
+  text: { start: '', between: '', end: '', empty: '' },
+  yaml: { start: '', between: '', end: '', empty: '{}\n' },
+  json: { start: '{', between: ',', end: '}', empty: '{}' },
+  prettyJson: { start: '{', between: ',', end: '\n}', empty: '{}' },
+};
+
+export function frameOf({ format, pretty }: Form): Frame {
+  return pretty && format === 'json' ? FRAMES.prettyJson : FRAMES[format];
+}
+
+function writerOf(form: Form): DocumentWriter {
+  return form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form);
 }
 
 /** Renders the answer to a successful write. */
@@ -47,7 +72,7 @@ export function problemAnswer(problem: Problem, form: Form, version: Version | n
 /** Renders rules in pieces of text. Each piece takes one step. */
 export function* renderRuleSets(ruleSets: RuleSets, form: Form): Generator<string> {
   const lines: string[] = [];
-  const writer = form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form);
+  const writer = writerOf(form);
   const isText = form.format === 'text';
   const take = (): string => (isText ? lines.splice(0).join('') : writer.take());
   const meter = new StepMeter();

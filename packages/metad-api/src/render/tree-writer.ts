@@ -21,12 +21,13 @@ export function* textLines(leaves: readonly Leaf[]): Generator<string> {
  * Renders a tree as a document, in pieces. The members of each object are sorted by the UTF-8 bytes of their names. No
  * document is built in memory: the path of each leaf shows which objects end and begin before it.
  */
-export function* writeTree(tree: Tree, writer: DocumentWriter): Generator<string> {
+export function* writeTree(tree: Tree, writer: DocumentWriter, { hasFrame = true } = {}): Generator<string> {
   const ordering = inNameOrder(entriesOf(tree));
   let step = ordering.next();
   for (; !step.done; step = ordering.next()) yield '';
   const meter = new StepMeter();
   const objects = new ObjectPath(writer);
+  if (!hasFrame) writer.take();
   for (const [path, value] of step.value) {
     if (value === null) {
       objects.moveTo(`${path}/`);
@@ -37,7 +38,8 @@ export function* writeTree(tree: Tree, writer: DocumentWriter): Generator<string
     writer.scalar(value);
     if (meter.isFullWith(1, path.length + value.length)) yield writer.take();
   }
-  objects.close();
+  objects.moveTo('/');
+  if (hasFrame) writer.endObject();
   yield writer.take();
 }
 
@@ -72,11 +74,6 @@ class ObjectPath {
       this.#writer.beginObject();
       this.path = path.slice(0, end + 1);
     }
-  }
-
-  close(): void {
-    this.moveTo('/');
-    this.#writer.endObject();
   }
 
   #leave(): void {

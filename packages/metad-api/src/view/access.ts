@@ -10,7 +10,8 @@ export interface Ruling {
 }
 
 interface RuleNode {
-  readonly exact: Map<string, RuleNode>;
+  /** Null without children: an empty Map takes more memory than the rest of a rule. */
+  exact: Map<string, RuleNode> | null;
   wildcard: RuleNode | null;
   ruling: Ruling | null;
 }
@@ -19,6 +20,8 @@ interface RuleNode {
 const MAX_SEARCH_PATHS = 32;
 /** Wildcards at several levels have more combinations than there are rules. The search gives up after this many. */
 const MAX_VISITED = 1000;
+/** Limits `describeBelow`. A name in a rule takes three. */
+const MAX_WORDS = 200;
 
 /**
  * The access rules of one client, compiled into a tree of names.
@@ -64,8 +67,14 @@ export class Access {
   /** True or false when this is the answer for everything at and below `path`; null when it depends on the leaf. */
   allowsAllBelow(path: string): boolean | null {
     const { nodes, ruling } = this.#match(path);
-    const isFinal = nodes.every((node) => node.exact.size === 0 && node.wildcard === null);
-    return isFinal ? (ruling?.allows ?? false) : null;
+    return nodes.every(isLast) ? (ruling?.allows ?? false) : null;
+  }
+
+  /** Clients with equal texts for a path may read the same leaves at and below it. Null if too many rules matter there. */
+  describeBelow(path: string): string | null {
+    const { nodes, ruling } = this.#match(path);
+    const words = [ruling?.allows ? '+' : '-'];
+    return nodes.every((node) => isLast(node) || describe(node, words)) ? words.join('') : null;
   }
 
   /**
@@ -111,10 +120,25 @@ export class Access {
 }
 
 function createNode(): RuleNode {
-  return { exact: new Map(), wildcard: null, ruling: null };
+  return { exact: null, wildcard: null, ruling: null };
+}
+
+function isLast({ exact, wildcard }: RuleNode): boolean {
+  return exact === null && wildcard === null;
+}
+
+/** Adds the node and all below it to `words`. Returns false when these become too many. */
+function describe({ exact, wildcard, ruling }: RuleNode, words: string[]): boolean {
+  words.push(ruling === null ? '(' : ruling.allows ? '(+' : '(-');
+  for (const [name, child] of exact ?? []) {
+    if (words.push(JSON.stringify(name)) > MAX_WORDS || !describe(child, words)) return false;
+  }
+  if (wildcard !== null && !describe(wildcard, words)) return false;
+  return words.push(')') <= MAX_WORDS;
 }
 
 function childOf(node: RuleNode, name: string): RuleNode {
+  node.exact ??= new Map();
   let child = node.exact.get(name);
   if (child === undefined) {
     child = createNode();
@@ -135,7 +159,7 @@ interface Match {
 function matchBelow({ nodes, ruling }: Match, name: string | null): Match {
   const below: RuleNode[] = [];
   for (const { exact, wildcard } of nodes) {
-    for (const node of [name === null ? undefined : exact.get(name), wildcard]) {
+    for (const node of [name === null ? undefined : exact?.get(name), wildcard]) {
       if (node == null) continue;
       below.push(node);
       // This rule beats all weaker nodes, including their children.
@@ -179,6 +203,6 @@ class PathSearch {
 /** The names of children that rules mention. */
 function namesBelow({ nodes }: Match): Iterable<string> {
   const [first] = nodes;
-  if (nodes.length < 2) return first?.exact.keys() ?? [];
-  return new Set(nodes.flatMap(({ exact }) => [...exact.keys()]));
+  if (nodes.length < 2) return first?.exact?.keys() ?? [];
+  return new Set(nodes.flatMap(({ exact }) => [...(exact?.keys() ?? [])]));
 }

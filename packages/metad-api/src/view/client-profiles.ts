@@ -54,6 +54,9 @@ interface At {
   readonly changesKnownTo: Version;
 }
 
+/** The rules and mapping keys of a profile that counts as one client. */
+const SIZE_PER_CLIENT = 6;
+
 /** A request may name any network. Beyond this number, the cache starts again. */
 const MAX_NETWORKS = 100_000;
 
@@ -72,6 +75,7 @@ export class ClientProfiles {
   readonly #history: ProfileHistory;
   /** The current period of each network. */
   readonly #periods = new Map<string, RangePeriod>();
+  readonly #maxWeight: number;
   #lastId = NO_PROFILE.id;
 
   constructor(options: { readonly maxCachedClients: number }) {
@@ -79,6 +83,7 @@ export class ClientProfiles {
     this.#byContent = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#byRules = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#history = new ProfileHistory(options);
+    this.#maxWeight = Math.floor(options.maxCachedClients / 8);
   }
 
   /** The cached profile; null when it is missing or may be out of date. */
@@ -106,7 +111,11 @@ export class ClientProfiles {
       ? this.#ofRange(findRange(registry, host))
       : this.#shared(rules ?? null, mapping, owner === undefined ? null : bootOf(registry, owner));
     const ranges = isUnregistered ? this.#periodOf(networkNameOf(host)) : null;
-    this.#byHost.set(host, { profile, readAt: at.version, ranges });
+    this.#byHost.set(
+      host,
+      { profile, readAt: at.version, ranges },
+      ranges ? 1 : this.#weightOf(rules, mapping),
+    );
     return profile;
   }
 
@@ -116,6 +125,12 @@ export class ClientProfiles {
     else if (change.type === 'network')
       for (const name of change.hosts) this.#endPeriod(name, change.version);
     else if (change.type !== 'data') for (const host of change.hosts) this.#forget(host, change.version);
+  }
+
+  /** A large profile counts as several clients. Even the largest is cached, because it costs most to compile. */
+  #weightOf(rules: Grant['rules'] | undefined, mapping: Mapping | null): number {
+    const size = (rules?.length ?? 0) + (mapping?.length ?? 0);
+    return Math.max(1, Math.min(Math.round(size / SIZE_PER_CLIENT), this.#maxWeight));
   }
 
   #periodOf(network: string): RangePeriod {
@@ -179,14 +194,14 @@ export class ClientProfiles {
       : mapping && Access.ofTargets(mapping.flatMap(({ targets }) => targets));
     this.#lastId += 1;
     const profile: ClientProfile = { id: this.#lastId, access, ...parts, hasRules: rules !== null };
-    this.#byContent.set(content, profile);
+    this.#byContent.set(content, profile, this.#weightOf(rules, mapping));
     return profile;
   }
 
   #accessOf(rules: readonly AccessRule[]): Access {
     const content = JSON.stringify(rules);
     const access = this.#byRules.get(content) ?? Access.ofRules(rules);
-    this.#byRules.set(content, access);
+    this.#byRules.set(content, access, this.#weightOf(rules, null));
     return access;
   }
 }

@@ -1,5 +1,5 @@
 import { isAtOrBelow, type Leaf, parentOf, ROOT } from '@metad/kv-store';
-import { type Found, foundIn, MISSING } from '../render/read-result.ts';
+import { type Found, foundIn, MISSING, type Tree } from '../render/read-result.ts';
 import { compareUtf8 } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
@@ -85,11 +85,11 @@ function* readSelf(
 }
 
 /** Leaves out keys whose targets are missing or forbidden. The groups that contain them are shown nevertheless. */
-function* readGroup(
+export function* readGroup(
   reader: LeafReader,
   { access }: ClientProfile,
   { keys, as }: { readonly keys: readonly MappedKey[]; readonly as: string },
-): Steps<Found> {
+): Steps<Tree> {
   const parts: (readonly Leaf[])[] = [];
   const groups = new Set<string>();
   const filled = new Set<string>();

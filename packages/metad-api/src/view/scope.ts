@@ -88,29 +88,19 @@ export function mappingPart(profile: ClientProfile, requested: string): string {
   return JSON.stringify(findMapped(profile.mapping, belowSelf(path)));
 }
 
-/**
- * Returns the data path that the client sees completely when it requests `path`. Returns null when the answer combines
- * several data paths or hides something. All clients with the same result get the same answer, whatever their rules are.
- * So the thousands of machines of one cluster share the answer for `/self/cluster`.
- */
-export function sharedPath(profile: ClientProfile, path: string): string | null {
-  const last = lastResults.get(profile);
-  if (last?.path === path) return last.shared;
-  const shared = findSharedPath(profile, path);
-  lastResults.set(profile, { path, shared });
-  return shared;
+/** The data that the answer shows under their own names. Null if it combines several keys, or is a file for cloud-init. */
+export function onlySourceOf(profile: ClientProfile, path: string): MappedSource | null {
+  // The root also shows `/self`.
+  if (path === ROOT || seedPath(profile, path) !== path || bootAt(profile, path) !== null) return null;
+  if (!isAtOrBelow(path, SELF)) return { targets: [path], below: ROOT };
+  const mapped = findMapped(profile.mapping, belowSelf(path));
+  return mapped.type === 'key' ? mapped : null;
 }
 
-/** The last result for each profile. Clients request the same path again and again. */
-const lastResults = new WeakMap<ClientProfile, { readonly path: string; readonly shared: string | null }>();
-
-function findSharedPath(profile: ClientProfile, path: string): string | null {
-  const { access, mapping } = profile;
-  // The root also shows `/self`, which is different for each client. Files for cloud-init are not in the data tree.
-  if (access === null || path === ROOT || seedPath(profile, path) !== path) return null;
-  if (bootAt(profile, path) !== null) return null;
-  const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
-  if (mapped !== null && (mapped.type !== 'key' || mapped.targets.length !== 1)) return null;
-  const dataPath = mapped?.targets[0] ?? path;
-  return access.allowsAllBelow(dataPath) === true ? dataPath : null;
+/** The data path that the client sees completely when it requests `path`. Null if the answer merges or hides something. */
+function sharedPath(profile: ClientProfile, path: string): string | null {
+  const [target, layer] = onlySourceOf(profile, path)?.targets ?? [];
+  return target !== undefined && layer === undefined && profile.access?.allowsAllBelow(target)
+    ? target
+    : null;
 }

@@ -49,6 +49,11 @@ export class ChangeFeed {
     this.#listeners.push(listener);
   }
 
+  /** For caches, which must know of a change before any other listener reads from them. */
+  listenFirst(listener: (changes: readonly Change[]) => void): void {
+    this.#listeners.unshift(listener);
+  }
+
   /** Reads in one transaction, and notes its version. */
   read<T>(look: (view: StateView, version: Version) => T): T {
     return this.#replica.state.read((view) => {

@@ -1,0 +1,149 @@
+import type { Version } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Answer, Body } from '../http/answer.ts';
+import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import { type ChangeStamps, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
+import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
+
+/** A whole answer without its version, or some members of a document. */
+export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;
+
+/** It is valid from `readAt` until a change of one of its slots. */
+interface Entry extends Cached {
+  readonly readAt: Version;
+  readonly slots: Slots;
+}
+
+/** Rendered data. It is renewed in place, so one read serves all clients whose recipes contain it. */
+export class Part implements Entry, Content {
+  isUsed = false;
+  weight = 0;
+  readAt: Version;
+  readonly slots: Slots;
+  status = EVICTED;
+  contentType = '';
+  body: Body = '';
+  length = 0;
+
+  constructor(readAt: Version, slots: Slots) {
+    this.readAt = readAt;
+    this.slots = slots;
+  }
+}
+
+/** The status of a part that has no content. */
+const EVICTED = 0;
+
+/** The parts of one client's answer to one question. Its slots are those of the client's profile. */
+export class Recipe implements Entry {
+  isUsed = false;
+  weight = 0;
+  readonly readAt: Version;
+  readonly slots: Slots;
+  /** A list: the members of a document. */
+  readonly parts: Part | readonly Part[];
+
+  constructor(readAt: Version, slots: Slots, parts: Recipe['parts']) {
+    this.readAt = readAt;
+    this.slots = slots;
+    this.parts = parts;
+  }
+}
+
+/** The memory of an entry besides its key and its body, measured on Node.js 26. */
+const OVERHEAD_BYTES = 200;
+
+/**
+ * Rendered answers, which outlive the writes that don't concern them. A read that finds its recipe needs neither the state nor
+ * the client's profile.
+ */
+export class AnswerCache {
+  readonly maxBytes: number;
+  readonly #feed: Pick<ChangeFeed, 'deliveredVersion'>;
+  readonly #stamps: ChangeStamps;
+  /** The keys of parts and recipes must differ. */
+  readonly #entries: SecondChanceCache<Part | Recipe>;
+
+  constructor(feed: Pick<ChangeFeed, 'deliveredVersion'>, stamps: ChangeStamps, maxBytes: number) {
+    this.maxBytes = maxBytes;
+    this.#feed = feed;
+    this.#stamps = stamps;
+    this.#entries = new SecondChanceCache(maxBytes, (entry) => {
+      // Recipes may still refer to it.
+      if (entry instanceof Part) fill(entry, NO_CONTENT);
+    });
+  }
+
+  get bytes(): number {
+    return this.#entries.weight;
+  }
+
+  /** The parts of an answer, if all of them show `version`. This is in the path of every read. */
+  partsOf(key: string, version: Version): Recipe['parts'] | undefined {
+    const recipe = this.#entries.get(key);
+    if (!(recipe instanceof Recipe) || !this.#use(recipe, version)) return undefined;
+    const { parts } = recipe;
+    if (parts instanceof Part) return this.#usePart(parts, version) ? parts : undefined;
+    for (const part of parts) if (!this.#usePart(part, version)) return undefined;
+    return parts;
+  }
+
+  /** The part, if it shows `version`. Its content can change in the next turn. */
+  part(key: string, version: Version): Part | undefined {
+    const part = this.#entries.get(key);
+    return part instanceof Part && this.#usePart(part, version) ? part : undefined;
+  }
+
+  /** `content` was read at `version`, and only changes at or below `interests` can change it. */
+  setPart(key: string, content: Content, version: Version, interests: readonly string[]): Part {
+    const known = this.#entries.get(key);
+    const part = known instanceof Part ? known : new Part(version, slotsOfPaths(interests));
+    // A long read may end after a newer one.
+    if (part.readAt > version) return part;
+    part.readAt = version;
+    fill(part, content);
+    const { body, length } = content;
+    // V8 takes two bytes for each character of a text that is not Latin-1.
+    const bodyBytes = typeof body === 'string' && body.length !== length ? 2 * body.length : length;
+    this.#entries.set(key, part, OVERHEAD_BYTES + key.length + bodyBytes + bytesOf(part.slots));
+    return part;
+  }
+
+  /** The client had `profile` at `version`. */
+  setRecipe(
+    key: string,
+    parts: Recipe['parts'],
+    { host, profile, version }: { host: string; profile: ClientProfile; version: Version },
+  ): void {
+    const own = slotOf('client', host);
+    const slots = followsRanges(profile) ? [own, slotOf('network', networkNameOf(host))] : own;
+    const bytes = OVERHEAD_BYTES + key.length + bytesOf(parts) + bytesOf(slots);
+    this.#entries.set(key, new Recipe(version, slots, parts), bytes);
+  }
+
+  #usePart(part: Part, version: Version): boolean {
+    return part.status !== EVICTED && this.#use(part, version);
+  }
+
+  /** Only delivered changes prove that an entry is still valid. */
+  #use(entry: Entry, version: Version): boolean {
+    entry.isUsed = true;
+    const { readAt } = entry;
+    if (version <= readAt) return version === readAt;
+    return version <= this.#feed.deliveredVersion && !this.#stamps.hasChanged(entry.slots, readAt);
+  }
+}
+
+const NO_CONTENT: Content = { status: EVICTED, contentType: '', body: '', length: 0 };
+
+function fill(part: Part, { status, contentType, body, length }: Content): void {
+  part.status = status;
+  part.contentType = contentType;
+  part.body = body;
+  part.length = length;
+}
+
+function bytesOf(list: unknown): number {
+  return Array.isArray(list) ? 48 + 8 * list.length : 0;
+}

@@ -1,0 +1,83 @@
+import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import type { Form } from '../http/negotiate.ts';
+import { nameOf } from '../render/render.ts';
+import { compareUtf8 } from '../sort.ts';
+import type { Access } from '../view/access.ts';
+import type { ClientProfile } from '../view/client-profiles.ts';
+import { bootAt } from '../view/cloud-init.ts';
+import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from '../view/mapping.ts';
+import { onlySourceOf } from '../view/scope.ts';
+
+/** A read of the metadata API. */
+export interface Question {
+  /** The client's address; null for a client that can't be identified. */
+  readonly host: string | null;
+  readonly path: string;
+  readonly form: Form;
+  /** Whether the answer becomes an event of a stream. It is JSON then, even for a boot file. */
+  readonly isEvent?: boolean;
+}
+
+type Asked = Omit<Question, 'host'>;
+
+/** Differs for different clients and questions, and from the keys of parts, which start with a bracket. */
+export function recipeKey(host: string, { path, form, isEvent }: Asked): string {
+  return `${isEvent ? 'event' : nameOf(form)} ${host}${path}`;
+}
+
+/**
+ * Two reads with equal keys have the same answer at the same version, and depend on the same paths. So the thousands of
+ * machines of one cluster share the answer for `/self/cluster`, whatever their other rules are.
+ */
+export function answerKey(profile: ClientProfile, { path, form, isEvent }: Asked): string {
+  const source = onlySourceOf(profile, path);
+  const content = source && profile.access && describe(source, profile.access);
+  if (content) return JSON.stringify([nameOf(form), ...content]);
+  return JSON.stringify([
+    profile.id,
+    isEvent && bootAt(profile, path) !== null ? 'event' : nameOf(form),
+    path,
+  ]);
+}
+
+/** One name in the top level of `/self`, or of a group in it. */
+export interface Member {
+  /** Like `answerKey`. */
+  readonly key: string;
+  /** One, or those of a group. */
+  readonly keys: readonly MappedKey[];
+}
+
+export const MAX_MEMBERS = 64;
+
+/** The members of the answer, in their order. Null if it must be read whole. */
+export function membersOf({ id, access, mapping }: ClientProfile, { path, form }: Asked): Member[] | null {
+  const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
+  if (mapped?.type !== 'group' || access === null) return null;
+  const byName = Map.groupBy(mapped.keys, ({ key }) => key.slice(0, `${key}/`.indexOf('/', 1)));
+  if (byName.size > MAX_MEMBERS) return null;
+  const names = [...byName.keys()].sort(compareUtf8);
+  if (form.format === 'text' && names.some((name, i) => mayComeFirst(name, names[i - 1]))) return null;
+  return names.map((name) => {
+    const keys = byName.get(name) ?? [];
+    const contents = keys.map(({ key, targets }) => [key, describe({ targets, below: ROOT }, access)]);
+    const isOwn = contents.some(([, content]) => content === null);
+    return { key: JSON.stringify([nameOf(form), isOwn ? [id, path, name] : contents]), keys };
+  });
+}
+
+/** The text format sorts whole paths: `/a-b` comes after the value `/a`, but before `/a/x`. */
+function mayComeFirst(name: string, before: string | undefined): boolean {
+  return before !== undefined && name.startsWith(before) && name.charAt(before.length) < '/';
+}
+
+/** Everything that decides what a source shows. Null if the rules are too many to describe. */
+function describe({ targets, below }: MappedSource, access: Access): string[] | null {
+  const texts = [below];
+  for (const target of targets) {
+    const rules = access.describeBelow(target);
+    if (rules === null) return null;
+    texts.push(target, rules);
+  }
+  return texts;
+}

@@ -1,0 +1,65 @@
+import type { Change, Version } from '@metad/kv-store';
+
+/** With fewer, a thousand writes a second would hit the slots of too many other names. */
+const SLOTS = 2 ** 20;
+
+const SLASH = 0x2f;
+const FNV_PRIME = 16_777_619;
+/** Where the hash of each kind of name starts. */
+const START = { path: 0x811c_9dc5 | 0, client: 0x1b87_3593, network: 0x2545_f491 } as const;
+
+/** The slots of the names on which something depends. Most have one, which saves a list. */
+export type Slots = number | readonly number[];
+
+/**
+ * The version of the last delivered change at or below each path, and of each client and network. Names are hashed into a
+ * fixed table, so nothing is stored for a reader, and a write costs the same however much is cached. Names that share a
+ * slot only cause an unnecessary read.
+ */
+export class ChangeStamps {
+  readonly #versions = new Float64Array(SLOTS);
+
+  /** Must be called for each delivered change. A reset names nothing, so the caller must forget all that it has read. */
+  follow(change: Exclude<Change, { type: 'reset' }>): void {
+    if (change.type === 'data') {
+      for (const path of change.paths) this.#stampPath(path, change.version);
+      return;
+    }
+    const kind = change.type === 'network' ? 'network' : 'client';
+    for (const name of change.hosts) this.#versions[slotOf(kind, name)] = change.version;
+  }
+
+  /** This is in the path of every read. */
+  hasChanged(slots: Slots, since: Version): boolean {
+    if (typeof slots === 'number') return (this.#versions[slots] ?? 0) > since;
+    for (const slot of slots) if ((this.#versions[slot] ?? 0) > since) return true;
+    return false;
+  }
+
+  /** The hash of a path passes through those of its ancestors. */
+  #stampPath(path: string, version: Version): void {
+    let hash: number = START.path;
+    for (let i = 0; i < path.length; i += 1) {
+      const unit = path.charCodeAt(i);
+      if (i === 1 || (unit === SLASH && i > 0)) this.#versions[slotAt(hash)] = version;
+      hash = Math.imul(hash ^ unit, FNV_PRIME);
+    }
+    this.#versions[slotAt(hash)] = version;
+  }
+}
+
+/** A path must be canonical. */
+export function slotOf(kind: keyof typeof START, name: string): number {
+  let hash: number = START[kind];
+  for (let i = 0; i < name.length; i += 1) hash = Math.imul(hash ^ name.charCodeAt(i), FNV_PRIME);
+  return slotAt(hash);
+}
+
+export function slotsOfPaths(paths: readonly string[]): Slots {
+  const slots = paths.map((path) => slotOf('path', path));
+  return slots.length === 1 ? (slots[0] ?? slots) : slots;
+}
+
+function slotAt(hash: number): number {
+  return (hash ^ (hash >>> 20)) & (SLOTS - 1);
+}

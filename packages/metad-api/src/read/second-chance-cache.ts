@@ -1,0 +1,66 @@
+export interface Cached {
+  /** Set by each use. Such an entry is kept for another round. */
+  isUsed: boolean;
+  /** Set by the cache. */
+  weight: number;
+}
+
+/** Bounds the time of one eviction when all entries are in use. */
+const MAX_CHANCES = 1000;
+
+/**
+ * A cache with a maximum weight. Unlike in an LRU list, using an entry is one assignment and needs no look-up. So entries can
+ * refer to each other directly.
+ */
+export class SecondChanceCache<V extends Cached> {
+  readonly #maxWeight: number;
+  readonly #onDrop: (entry: V) => void;
+  readonly #entries = new Map<string, V>();
+  /** Stays at the oldest entry. A new iterator would have to skip all that were deleted. */
+  #oldest: MapIterator<[string, V]> | null = null;
+  #weight = 0;
+
+  /** `onDrop` is called for each entry that is evicted or too heavy. */
+  constructor(maxWeight: number, onDrop: (entry: V) => void) {
+    this.#maxWeight = maxWeight;
+    this.#onDrop = onDrop;
+  }
+
+  get weight(): number {
+    return this.#weight;
+  }
+
+  get(key: string): V | undefined {
+    return this.#entries.get(key);
+  }
+
+  /** Stores `entry`, unless it weighs more than half of the maximum. It may be in the cache already. */
+  set(key: string, entry: V, weight: number): void {
+    this.#weight -= this.#entries.get(key)?.weight ?? 0;
+    if (weight > this.#maxWeight / 2) {
+      this.#entries.delete(key);
+      this.#onDrop(entry);
+      return;
+    }
+    entry.weight = weight;
+    this.#weight += weight;
+    this.#entries.set(key, entry);
+    while (this.#weight > this.#maxWeight) this.#evict();
+  }
+
+  #evict(): void {
+    this.#oldest ??= this.#entries.entries();
+    let chances = MAX_CHANCES;
+    for (const [key, entry] of this.#oldest) {
+      this.#entries.delete(key);
+      chances -= 1;
+      if (!entry.isUsed || chances === 0) {
+        this.#weight -= entry.weight;
+        this.#onDrop(entry);
+        return;
+      }
+      entry.isUsed = false;
+      this.#entries.set(key, entry);
+    }
+  }
+}
