@@ -9,6 +9,7 @@ import { warnOfExpiryDaily } from './base/config/tls.ts';
 import { verifyStart } from './base/config/verify-start.ts';
 import { exitNow } from './base/process/exit.ts';
 import { watchFiles } from './base/process/file-watch.ts';
+import { limitHeapGrowth } from './base/process/heap.ts';
 import { logStandardError, reportDroppedLines } from './base/process/log-output.ts';
 import { createLogger } from './base/process/logger.ts';
 import { PACKAGE_VERSION, saveCompiledCode } from './base/process/program.ts';
@@ -107,6 +108,7 @@ async function run({ args, config, logger }: Run): Promise<void> {
       (warning) => logger.warn(warning),
     );
     announce(config, (await started).ports, logger);
+    limitHeapGrowth();
   } catch (error) {
     dieUnlessAborted(error);
   }

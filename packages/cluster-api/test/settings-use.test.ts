@@ -121,6 +121,10 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   disk_reserve: { words: ['--disk_reserve', '7'] },
   max_state_size: { words: ['--max_state_size', '7'] },
   max_undo_size: { words: ['--max_undo_size', '7MiB'] },
+  cache_size: {
+    words: ['--cache_size', '100MiB'],
+    metad: { maxAnswerCacheBytes: 65 * 1024 * 1024, maxCachedClients: 10_240 },
+  },
   max_waiters: { words: ['--max_waiters', '7'], metad: { maxWaiters: 7 } },
   max_waiters_per_address: { words: ['--max_waiters_per_address', '7'], metad: { maxWaitersPerAddress: 7 } },
 };

@@ -33,6 +33,8 @@ type InstallStep = 'moved' | 'opened' | 'switched' | 'replacedRemoved';
 export interface StoreOptions {
   /** Called right after each step. */
   readonly onStep?: (step: StoreStep) => void;
+  /** Maximum memory for cached pages of the state. Default: 256 MiB. */
+  readonly cacheBytes?: number;
 }
 
 /** The part of a Ready that is written to the disk. */
@@ -44,21 +46,29 @@ export class Store {
   readonly snapshots: SnapshotStore;
   readonly #dataDir: string;
   readonly #onStep: (step: StoreStep) => void;
+  readonly #cacheBytes: number | undefined;
   #state: StateMachine;
   #hasCheckpointThread = false;
 
-  private constructor(dataDir: string, files: OpenFiles, onStep: (step: StoreStep) => void) {
+  private constructor(
+    dataDir: string,
+    files: OpenFiles,
+    onStep: (step: StoreStep) => void,
+    cacheBytes?: number,
+  ) {
     this.#dataDir = dataDir;
     this.log = files.log;
     this.#state = files.state;
     this.snapshots = files.snapshots;
     this.#onStep = onStep;
+    this.#cacheBytes = cacheBytes;
+    this.#state.limitCache(cacheBytes);
   }
 
   /** Opens a data directory, or creates it. Locks it until `close`. Throws a StoreError. */
-  static open(dataDir: string, { onStep = () => undefined }: StoreOptions = {}): Store {
+  static open(dataDir: string, { onStep = () => undefined, cacheBytes }: StoreOptions = {}): Store {
     createDirectory(resolve(dataDir));
-    return new Store(dataDir, openFiles(dataDir, onStep), onStep);
+    return new Store(dataDir, openFiles(dataDir, onStep), onStep, cacheBytes);
   }
 
   /** Replaced when a snapshot is installed. */
@@ -179,6 +189,7 @@ export class Store {
       this.log.restore(batch, { last: applied, stateGeneration });
       this.#state.close();
       this.#state = state;
+      state.limitCache(this.#cacheBytes);
       if (this.#hasCheckpointThread) state.startCheckpoints();
       this.#onStep('switched');
       return { applied, version, changes: [{ type: 'reset', version }], stateFile };

@@ -4,6 +4,7 @@ import type { Logger } from 'pino';
 import { sampleExpiries } from '../api/server/metrics.ts';
 import type { Reloaded } from '../api/worker/messages.ts';
 import { localAddress } from '../base/config/address.ts';
+import { cacheSizes } from '../base/config/cache-sizes.ts';
 import type { NodeConfig } from '../base/config/node-config.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { HeldRoom } from '../node/disk/held-room.ts';
@@ -189,7 +190,7 @@ function createParts(
   bound: BoundPorts,
 ): NodeParts {
   const { config } = options;
-  const store = Store.open(config.dataDir);
+  const store = Store.open(config.dataDir, { cacheBytes: cacheSizes(config.limits).writerBytes });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
     return new NodeParts({ ...options, store, advertise });

@@ -78,6 +78,11 @@ export function openForReading(
   );
 }
 
+/** Limits the pages that a connection keeps in memory. Undefined: the limit stays. */
+export function limitCache(db: Database.Database, bytes: number | undefined): void {
+  if (bytes !== undefined) db.pragma(`cache_size = -${Math.ceil(bytes / 1024)}`);
+}
+
 function createOrCheck(db: Database.Database, file: string, format: FileFormat): void {
   const tables = db.prepare<[], number>('SELECT count(*) FROM sqlite_schema').pluck().get();
   if (tables !== 0) {

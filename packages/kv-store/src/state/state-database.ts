@@ -3,7 +3,7 @@ import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { STATE_FORMAT, STATE_READER_CONNECTION } from '../apply/state-schema.ts';
 import type { Version } from '../commands/version.ts';
-import { openForReading } from '../files/database.ts';
+import { limitCache, openForReading } from '../files/database.ts';
 import { namingFile, StoreError } from '../files/store-error.ts';
 import { type StateReader, StateView } from './state-view.ts';
 
@@ -21,27 +21,35 @@ export interface StateSource extends StateReader {
   openCursor(): StateCursor;
 }
 
+/** A cursor reads most pages once. */
+const CURSOR_CACHE_BYTES = 2 * 1024 * 1024;
+
 /** A read-only connection to state.db, for any thread. Reader and writer never wait for each other. */
 export class StateDatabase implements StateSource {
+  readonly #cacheBytes: number | undefined;
   #connection: Connection;
   #isReading = false;
   /** Whether `readInTurn` has left a transaction open until the end of this turn. */
   #isTurnOpen = false;
 
-  private constructor(connection: Connection) {
-    this.#connection = connection;
+  private constructor(file: string, cacheBytes: number | undefined) {
+    this.#cacheBytes = cacheBytes;
+    this.#connection = connect(file, cacheBytes);
   }
 
-  /** Throws a StoreError if the file does not exist. The consensus thread creates it before it starts other threads. */
-  static open(file: string): StateDatabase {
-    return new StateDatabase(connect(file));
+  /**
+   * Throws a StoreError if the file does not exist. The consensus thread creates it before it starts other threads.
+   * `cacheBytes` limits the cached pages; the default is 32 MiB.
+   */
+  static open(file: string, { cacheBytes }: { readonly cacheBytes?: number } = {}): StateDatabase {
+    return new StateDatabase(file, cacheBytes);
   }
 
   /** Switches to another file, after a snapshot was installed. Open cursors keep the old one. */
   reopen(file: string): void {
     assert(!this.#isReading, 'no read is under way');
     const before = this.#connection;
-    this.#connection = connect(file);
+    this.#connection = connect(file, this.#cacheBytes);
     before.db.close();
   }
 
@@ -85,6 +93,7 @@ export class StateDatabase implements StateSource {
     try {
       return namingFile(file, () => {
         const view = new StateView(db, () => db.inTransaction);
+        limitCache(db, CURSOR_CACHE_BYTES);
         db.exec('BEGIN');
         // The first read determines the version that the transaction sees.
         view.version();
@@ -145,11 +154,12 @@ interface Connection {
   readonly end: Database.Statement<[]>;
 }
 
-function connect(file: string): Connection {
+function connect(file: string, cacheBytes: number | undefined): Connection {
   const db = openConnection(file);
   try {
     return namingFile(file, () => {
       const view = new StateView(db, () => db.inTransaction);
+      limitCache(db, cacheBytes);
       return { file, db, view, begin: db.prepare('BEGIN'), end: db.prepare('COMMIT') };
     });
   } catch (error) {

@@ -25,7 +25,7 @@ import {
 import type { Command, WriteResult } from '../commands/command.ts';
 import { CommandFormatError, decodeCommand } from '../commands/command-codec.ts';
 import type { Version } from '../commands/version.ts';
-import { checkPages, openForWriting } from '../files/database.ts';
+import { checkPages, limitCache, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileRoom } from '../files/database-size.ts';
 import { syncFile, syncFileAsync } from '../files/durable-file.ts';
 import { StickyError } from '../files/sticky-error.ts';
@@ -127,6 +127,11 @@ export class StateMachine {
         throw error;
       }
     });
+  }
+
+  /** @internal */
+  limitCache(bytes: number | undefined): void {
+    limitCache(this.#db, bytes);
   }
 
   /** The last entry applied. */

@@ -16,6 +16,11 @@ export function runInScope(
   connections.run(request.socket, run, listener, request, response);
 }
 
+/** For work that a request only happens to set off. An exception in its timers or promises is not the request's. */
+export function outsideRequest(work: () => void): void {
+  connections.exit(work);
+}
+
 function run(listener: RequestListener, request: IncomingMessage, response: ServerResponse): void {
   try {
     listener(request, response);

@@ -42,6 +42,7 @@ export class ChannelReplica implements Replica {
   #status: ReplicaStatus;
   #isStopping = false;
   #lastId = 0;
+  #batchVersion: Version;
   /** How often this thread has opened a replaced file. */
   #replacements = 0n;
   #isTakingReplacement = false;
@@ -60,6 +61,7 @@ export class ChannelReplica implements Replica {
     this.#status = options.status;
     this.#maxEntryBytes = options.maxEntryBytes;
     this.#appliedVersion = options.appliedVersion;
+    this.#batchVersion = this.version();
     this.#onStop = options.onStop;
     this.#onReload = options.onReload;
   }
@@ -123,6 +125,11 @@ export class ChannelReplica implements Replica {
 
   version(): Version {
     return this.#appliedVersion.get();
+  }
+
+  /** Whether the state has changes that subscribers were not told of. */
+  get isAheadOfBatches(): boolean {
+    return this.version() > this.#batchVersion;
   }
 
   /** All calls of one turn of the event loop share one barrier, which begins after the last of them. */
@@ -198,6 +205,7 @@ export class ChannelReplica implements Replica {
   #takeBatch(packed: PackedBatch): void {
     if (packed.stateFile !== undefined) this.#reopen(packed.stateFile);
     const batch = unpackBatch(packed);
+    this.#batchVersion = batch.version;
     for (const listener of this.#listeners) listener(batch);
   }
 

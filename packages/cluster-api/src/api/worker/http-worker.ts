@@ -1,8 +1,9 @@
 import type { RequestListener } from 'node:http';
-import { type MessagePort, workerData } from 'node:worker_threads';
+import { type MessagePort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
 import { type Claimants, claimantAt, findServingProblem } from '@metad/metad-api';
 import { createMetadApps, type MetadApps } from '@metad/metad-api/internal';
+import { cacheSizes } from '../../base/config/cache-sizes.ts';
 import { metadSettings, type NodeConfig } from '../../base/config/node-config.ts';
 import type { TlsConfig } from '../../base/config/tls.ts';
 import { entryBytesLimit } from '../../base/config/wire-limits.ts';
@@ -15,10 +16,11 @@ import { Connections } from '../server/connections.ts';
 import { listen, type PortOptions } from '../server/listener.ts';
 import { HttpMetrics } from '../server/metrics.ts';
 import { answerStarting, resetWhileStarting } from '../server/refusals.ts';
-import { failRequest } from '../server/request-scope.ts';
+import { failRequest, outsideRequest } from '../server/request-scope.ts';
 import type { ServerPort } from '../server/server-port.ts';
 import { UntrustedProxies } from '../server/untrusted-proxies.ts';
 import { AppliedVersion } from './applied-version.ts';
+import { cacheMetrics } from './cache-metrics.ts';
 import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
@@ -70,10 +72,7 @@ async function run(data: WorkerData): Promise<void> {
   // An exception in the code of a request fails only this request. Any other exception ends the process.
   const handleException = (error: unknown): void => {
     if (failRequest(error)) logger.error({ err: error }, 'a request failed');
-    else {
-      const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      post({ type: 'fault', message });
-    }
+    else post(faultOf(error));
   };
   process.on('uncaughtException', handleException);
   process.on('unhandledRejection', handleException);
@@ -82,6 +81,10 @@ async function run(data: WorkerData): Promise<void> {
   } catch (error) {
     post({ type: 'notListening', message: reasonOf(error) });
   }
+}
+
+function faultOf(error: unknown): ToConsensus {
+  return { type: 'fault', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }
 
 async function openAll(config: NodeConfig, ports: Ports, service: () => Service | null): Promise<HttpPorts> {
@@ -134,7 +137,7 @@ function serveNode(
   { ports, logger }: ServiceOptions,
 ): Service {
   const post = (message: ToConsensus) => channel.postMessage(message);
-  const state = StateDatabase.open(stateFile);
+  const state = StateDatabase.open(stateFile, { cacheBytes: cacheSizes(config.limits).readerBytes });
   const replica = new ChannelReplica({
     channel,
     state,
@@ -167,22 +170,40 @@ function serveNode(
         .accept(isServing)
         .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
   };
+  const receive = (message: ToHttp): void => {
+    if (message.type === 'drain') for (const port of Object.values(ports.open).flat()) port.drain();
+    replica.receive(message);
+    if (message.type === 'status') acceptClients();
+    // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
+    if (replica.status().quarantine) apps.stop();
+  };
+  /** Cached answers count only while all changes are delivered. The event loop would first handle many more requests. */
+  const takeChanges = (): void => {
+    try {
+      while (replica.isAheadOfBatches) {
+        const next: { message: ToHttp } | undefined = receiveMessageOnPort(channel);
+        if (next === undefined) return;
+        receive(next.message);
+      }
+    } catch (error) {
+      post(faultOf(error));
+    }
+  };
+  const reading = (listener: RequestListener): RequestListener =>
+    demand.noting((request, response) => {
+      if (replica.isAheadOfBatches) outsideRequest(takeChanges);
+      listener(request, response);
+    });
   acceptClients();
   post({ type: 'serving' });
   return {
-    metadata: demand.noting(apps.metadataListener),
+    metadata: reading(apps.metadataListener),
     networks: new Map(
-      config.networkListen?.map(({ network }) => [network, demand.noting(apps.networkListener(network))]),
+      config.networkListen?.map(({ network }) => [network, reading(apps.networkListener(network))]),
     ),
     manage: demand.noting(apps.manage.listener),
     claimants: apps.claimants,
-    receive: (message) => {
-      if (message.type === 'drain') for (const port of Object.values(ports.open).flat()) port.drain();
-      replica.receive(message);
-      if (message.type === 'status') acceptClients();
-      // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
-      if (replica.status().quarantine) apps.stop();
-    },
+    receive,
   };
 }
 
@@ -207,7 +228,12 @@ function createApps(
     staleAfterMs: staleAfterMs(config),
     metrics: async () => {
       const own = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
-      const parts = [await replica.consensusMetrics(), own, await stalenessMetrics(apps.staleness)];
+      const parts = [
+        await replica.consensusMetrics(),
+        own,
+        await stalenessMetrics(apps.staleness),
+        await cacheMetrics(apps),
+      ];
       return { contentType: metrics.contentType, body: parts.join('') };
     },
     certificateOf: ({ socket }) => clientNameOf(socket),

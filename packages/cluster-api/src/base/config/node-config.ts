@@ -3,6 +3,7 @@ import type { MetadSettings } from '@metad/metad-api';
 import { DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { DEFAULT_RAFT_LIMITS, type NodeId, type RaftConfig } from '@metad/raft-core';
 import type { ListenAddress, NetworkListener } from './address.ts';
+import { cacheSizes } from './cache-sizes.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import type { Settings } from './settings.ts';
 import type { TlsConfig } from './tls.ts';
@@ -101,6 +102,8 @@ export interface NodeLimits {
   readonly maxUndoBytes: number;
   /** 0: none. */
   readonly diskReserveBytes: number;
+  /** Default: see `defaultCacheBytes`. */
+  readonly cacheBytes?: number;
   readonly maxWaiters: number;
   readonly maxWaitersPerAddress: number;
 }
@@ -115,6 +118,7 @@ export function metadSettings({
   allowedOrigins,
   limits,
 }: NodeConfig): MetadSettings {
+  const caches = cacheSizes(limits);
   return {
     ...DEFAULT_METAD_SETTINGS,
     xff,
@@ -135,6 +139,8 @@ export function metadSettings({
     maxWaitTimeoutSeconds: limits.maxWaitTimeoutMs / 1000,
     waitJitterSeconds: limits.waitJitterMs / 1000,
     catchUpTimeoutMs: limits.catchUpWaitMs,
+    maxAnswerCacheBytes: caches.answerBytes,
+    maxCachedClients: caches.clients,
   };
 }
 

@@ -7,6 +7,7 @@ import {
   type ListenAddress,
   localAddress,
 } from './address.ts';
+import { defaultCacheBytes } from './cache-sizes.ts';
 import {
   type ConnectionLimits,
   connectionLimits,
@@ -331,6 +332,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
       maxStateBytes: settings.max_state_size,
       maxUndoBytes: settings.max_undo_size,
       diskReserveBytes: settings.disk_reserve,
+      cacheBytes: settings.cache_size ?? defaultCacheBytes(),
       maxWaiters: waitersWithin(connections, settings),
       maxWaitersPerAddress: settings.max_waiters_per_address,
     },

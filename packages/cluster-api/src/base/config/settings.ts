@@ -1,5 +1,6 @@
 import { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL } from '@metad/kv-store';
 import { z } from 'zod';
+import { MIN_CACHE_BYTES } from './cache-sizes.ts';
 import {
   addressRanges,
   choice,
@@ -351,6 +352,12 @@ export const SETTINGS = z.object({
     '<size>',
     '64MiB',
     'Disk space to keep free, at most a quarter of the disk. With less, writes are refused (0 = none)',
+  ),
+  cache_size: limits(
+    size({ min: MIN_CACHE_BYTES, max: 2 * GIB }).nullable(),
+    '<size>',
+    null,
+    'Memory for all caches. Default: a quarter of the memory limit of the container or the machine, at most 160MiB',
   ),
   max_waiters: limits(
     integer({ min: 1, max: 1_000_000 }),

@@ -1,0 +1,15 @@
+import type { MetadApps } from '@metad/metad-api/internal';
+import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
+
+/** Tells whether `cache_size` is enough for the fleet. */
+export function cacheMetrics(apps: Pick<MetadApps, 'cache'>): Promise<string> {
+  const { bytes, limitBytes, hits, misses } = apps.cache();
+  const sample = new MetricRegistry();
+  sample.gauge('metad_response_cache_bytes', 'Estimated memory of cached responses.').set(bytes);
+  sample.gauge('metad_response_cache_limit_bytes', 'Limit of metad_response_cache_bytes.').set(limitBytes);
+  const help = 'Metadata reads, by whether the cache had the whole response: hit or miss.';
+  const reads = sample.counter('metad_response_cache_reads_total', help, ['result']);
+  reads.inc({ result: 'hit' }, hits);
+  reads.inc({ result: 'miss' }, misses);
+  return metricsText(sample);
+}

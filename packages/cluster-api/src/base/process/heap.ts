@@ -1,0 +1,14 @@
+import { setFlagsFromString } from 'node:v8';
+
+/** For the HTTP thread. By default V8 lets the young generation of a busy thread grow to 192 MiB. */
+export const MAX_YOUNG_GENERATION_MIB = 24;
+
+/**
+ * Keeps the heaps of all threads close to their live size. On a machine with much memory, V8 by default collects old garbage
+ * only when a heap has grown fourfold. A heap limit would also change that, but would end the node at a peak.
+ *
+ * Call it after the start: with changed flags, V8 rejects the compiled code that it has saved.
+ */
+export function limitHeapGrowth(): void {
+  setFlagsFromString('--heap-growing-percent=30');
+}
