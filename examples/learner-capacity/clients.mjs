@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { HOST } from './cluster.mjs';
+import { addressOf } from './fleet.ts';
 
 /**
  * Clients that send reads continuously, with one request at a time per connection. They implement only a
@@ -8,13 +9,13 @@ import { HOST } from './cluster.mjs';
 export class Clients {
   /** The reason of the first failed request, or null. */
   failure = null;
-  #request;
+  #hosts;
   #answered = new Map();
   #sockets = new Set();
 
-  /** @param {string} path */
-  constructor(path) {
-    this.#request = `GET ${path} HTTP/1.1\r\nHost: ${HOST}\r\nAccept: application/json\r\n\r\n`;
+  /** @param {number} hosts Each request comes from a random one of them. */
+  constructor(hosts) {
+    this.#hosts = hosts;
   }
 
   /** Closes the existing connections, and opens new ones to these metadata ports in turns. */
@@ -34,12 +35,17 @@ export class Clients {
     this.#sockets.clear();
   }
 
+  #request() {
+    const client = addressOf(Math.floor(Math.random() * this.#hosts));
+    return `GET /self HTTP/1.1\r\nHost: ${HOST}\r\nAccept: application/json\r\nX-Forwarded-For: ${client}\r\n\r\n`;
+  }
+
   #connect(port) {
     const socket = connect({ host: HOST, port, noDelay: true });
     this.#sockets.add(socket);
     let pending = '';
     socket.setEncoding('latin1');
-    socket.on('connect', () => socket.write(this.#request));
+    socket.on('connect', () => socket.write(this.#request()));
     socket.on('data', (text) => {
       pending += text;
       const length = answerLength(pending);
@@ -47,7 +53,7 @@ export class Clients {
       if (!pending.startsWith('HTTP/1.1 200 ')) this.failure ??= `node at ${port}: ${pending.slice(0, 200)}`;
       this.#answered.set(port, this.answered(port) + 1);
       pending = pending.slice(length);
-      socket.write(this.#request);
+      socket.write(this.#request());
     });
     socket.on('error', (error) => {
       this.failure ??= `node at ${port}: ${error.message}`;

@@ -6,6 +6,7 @@ export const USAGE = `Measures how many reads one node answers. Then adds a lear
     node examples/learner-capacity/run.mjs
 
     --seconds N       length of each measurement (default: 5)
+    --hosts N         number of registered hosts, each with its own response (default: 10000)
     --connections N   number of clients, with one request at a time each (default: 32)
     --share S         share of a core for each node, if there are too few cores (default: 0.4)
     --port PORT       first of six ports on 127.0.0.1 (default: 18080)
@@ -20,12 +21,13 @@ export class UsageError extends Error {}
 
 /**
  * @param {string[]} args
- * @returns {{ seconds: number, connections: number, share: number, port: number, cores: number, help: boolean }}
+ * @returns {{ seconds: number, hosts: number, connections: number, share: number, port: number, cores: number, help: boolean }}
  */
 export function readOptions(args) {
-  const { seconds, connections, share, port, help } = parse(args);
+  const { seconds, hosts, connections, share, port, help } = parse(args);
   return {
     seconds: positive('seconds', seconds),
+    hosts: positive('hosts', hosts, { multipleOf: 1, max: 1_000_000 }),
     connections: positive('connections', connections, { multipleOf: 2, max: 1000 }),
     share: positive('share', share, { max: 1 }),
     port: positive('port', port, { multipleOf: 1, max: 65_530 }),
@@ -40,6 +42,7 @@ function parse(args) {
       args,
       options: {
         seconds: { type: 'string', default: '5' },
+        hosts: { type: 'string', default: '10000' },
         connections: { type: 'string', default: '32' },
         share: { type: 'string', default: '0.4' },
         port: { type: 'string', default: '18080' },

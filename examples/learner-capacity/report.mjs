@@ -3,8 +3,8 @@ const BUSY_NODES = 0.9;
 /** In cores. Above this, the clients limit the result, not the nodes. */
 const BUSY_CLIENTS = 0.9;
 
-export function describe({ seconds, connections, cores }) {
-  return `${connections} clients read /self/node for ${seconds} s; this machine has ${cores} cores`;
+export function describe({ seconds, hosts, connections, cores }) {
+  return `${hosts} hosts read /self on ${connections} connections for ${seconds} s; this machine has ${cores} cores`;
 }
 
 /**

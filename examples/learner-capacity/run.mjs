@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MetadError, MetadManageClient } from '@metad/metad-api/client';
 import { Clients } from './clients.mjs';
-import { addLearner, CapacityNode, ClusterError, HOST } from './cluster.mjs';
+import { addLearner, CapacityNode, ClusterError } from './cluster.mjs';
 import { cpuBudget } from './cpu-budget.mjs';
+import { register } from './fleet.ts';
 import { readOptions, USAGE, UsageError } from './options.mjs';
 import { describe, printTable, total } from './report.mjs';
 
@@ -22,9 +22,15 @@ async function main(options) {
   const budget = cpuBudget({ nodes: NODES, ...options });
   const dataDir = mkdtempSync(join(tmpdir(), 'metad-learner-capacity-'));
   const nodes = [];
-  const clients = new Clients('/self/node');
+  const clients = new Clients(options.hosts);
   const start = (id, ...flags) => {
-    const node = new CapacityNode({ id, port: options.port + 3 * (id - 1), dataDir, budget, flags });
+    const node = new CapacityNode({
+      id,
+      port: options.port + 3 * (id - 1),
+      dataDir,
+      budget,
+      flags: ['--xff', ...flags],
+    });
     nodes.push(node);
     return node;
   };
@@ -32,7 +38,7 @@ async function main(options) {
     console.log(`${describe(options)}; ${budget.words}.\n`);
     const voter = start(1);
     await voter.answers('manage', '/ready');
-    await writeSample(voter);
+    await register(voter.url('manage'), { from: 0, count: options.hosts });
 
     const askOf = (...asked) => {
       const ports = asked.map((node) => node.ports.metadata);
@@ -59,15 +65,6 @@ async function main(options) {
     budget.release();
     rmSync(dataDir, { recursive: true });
   }
-}
-
-/** Writes the data for the clients, which read this machine's own metadata. */
-async function writeSample(node) {
-  const manage = new MetadManageClient({ endpoints: [node.url('manage')] });
-  const host = { hostname: 'web-1.shop.internal', ip: '10.0.0.11', role: 'web', zone: 'a' };
-  await manage.data.merge('/nodes/web-1', host);
-  await manage.mapping.replace(`/${HOST}`, { node: '/nodes/web-1' });
-  manage.close();
 }
 
 async function measure(clients, nodes, { seconds }) {
@@ -121,9 +118,7 @@ try {
 } catch (error) {
   // Ctrl-C reaches the nodes as well, so they may have ended first.
   const reason = stop.signal.aborted ? stop.signal.reason : error;
-  const isExpected = [UsageError, ClusterError, MetadError, Interruption].some(
-    (kind) => reason instanceof kind,
-  );
+  const isExpected = [UsageError, ClusterError, Interruption].some((kind) => reason instanceof kind);
   if (!isExpected) throw reason;
   console.error(reason.message);
   process.exitCode = reason instanceof UsageError ? 2 : 1;

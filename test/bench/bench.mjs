@@ -9,8 +9,10 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
-import { measureOperator } from './suites/operator.ts';
 import { measureFleet } from './suites/fleet.ts';
+import { measureLearners } from './suites/learners.ts';
+import { measureMemory } from './suites/memory.ts';
+import { measureOperator } from './suites/operator.ts';
 import { measureOverwrites } from './suites/overwrites.mjs';
 import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
@@ -29,6 +31,8 @@ const SUITES = {
   waits: measureWaits,
   tree: measureTree,
   operator: measureOperator,
+  memory: measureMemory,
+  learners: measureLearners,
   overwrites: measureOverwrites,
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
@@ -44,6 +48,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
+  memory      resident memory with 1,000 to a million hosts and 10,000 long polls
+  learners    what 10 and 50 learners cost the leader; needs 8 GiB
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone
 

@@ -13,7 +13,7 @@ import {
   send,
 } from '../../../examples/learner-capacity/fleet.ts';
 import { until } from '../cells.mjs';
-import { startNode, statusOf, untilReady } from '../cluster.mjs';
+import { metricsOf, startNode, statusOf, untilReady } from '../cluster.mjs';
 import { etcdVersion } from '../etcd.mjs';
 import { end, freePorts, start } from '../processes.mjs';
 import type { Question } from './requests.ts';
@@ -41,6 +41,7 @@ export class FleetNode implements Server {
   readonly manage: number;
   readonly cluster: number;
   declare child: ChildProcess;
+  #flags: string[] = [];
 
   private constructor(id: number, dir: string, [metadata = 0, manage = 0, cluster = 0]: number[]) {
     this.id = id;
@@ -50,7 +51,8 @@ export class FleetNode implements Server {
 
   static async start(dir: string, id = 1, flags: string[] = []): Promise<FleetNode> {
     const node = new FleetNode(id, dir, await freePorts(3));
-    await node.#start(flags);
+    node.#flags = flags;
+    await node.#start();
     return node;
   }
 
@@ -62,14 +64,18 @@ export class FleetNode implements Server {
     return register(urlOf(this.manage), hosts, describe);
   }
 
+  async metric(name: string): Promise<number> {
+    return Number(new RegExp(`^${name} (\\S+)`, 'm').exec(await metricsOf(this))?.[1]);
+  }
+
   /** Empties all caches of the process. */
   async restart(): Promise<void> {
     await end(this.child, 'SIGTERM');
-    await this.#start([]);
+    await this.#start();
   }
 
-  async #start(flags: string[]): Promise<void> {
-    startNode(this, ['--trusted_proxies', '127.0.0.1', ...flags]);
+  async #start(): Promise<void> {
+    startNode(this, ['--trusted_proxies', '127.0.0.1', ...this.#flags]);
     await untilReady(this);
   }
 }

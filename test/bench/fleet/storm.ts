@@ -1,16 +1,11 @@
 import { SHARED_PATH } from '../../../examples/learner-capacity/fleet.ts';
 import { median, until } from '../cells.mjs';
-import { metricsOf } from '../cluster.mjs';
 import { Holder } from '../holder.mjs';
 import { end } from '../processes.mjs';
 import { startBare } from './comparison.ts';
 import { type FleetNode, SELF_AS_JSON, urlOf } from './servers.ts';
 
 let changes = 0;
-
-export async function waitersOf(node: FleetNode): Promise<number> {
-  return Number(/^metad_waiters (\d+)/m.exec(await metricsOf(node))?.[1]);
-}
 
 /** Holds one long poll of `/self` for each of the first `count` hosts, while `meanwhile` runs. */
 export async function whileWaiting<T>(
@@ -47,7 +42,7 @@ export async function measureStorm(
     changes += 1;
     const path = `/v1/data${SHARED_PATH}/setting-0`;
     const write = { port: node.manage, method: 'PUT', path, body: `"release-${changes}"` };
-    ownMs.push(await lastMs(node.port, () => waitersOf(node), write));
+    ownMs.push(await lastMs(node.port, () => node.metric('metad_waiters'), write));
   }
   await end(bare.child, 'SIGKILL');
   return { bareMs: median(bareMs), ownMs: median(ownMs) };

@@ -54,7 +54,7 @@ describe('client', () => {
 describe('learner-capacity', LONG_ONLY, () => {
   test('measures the reads of both nodes', async () => {
     const ports = await reserveRow(6);
-    const flags = ['--seconds', '0.3', '--connections', '4', '--port', String(ports[0])];
+    const flags = ['--seconds', '0.3', '--hosts', '100', '--connections', '4', '--port', String(ports[0])];
     const capacity = new ScriptProcess(example('learner-capacity/run.mjs'), flags);
     const exit = await capacity.exited;
     releasePorts(ports);
