@@ -83,8 +83,10 @@ export async function writeRetrying(
       await sleep(Math.random() * longest, undefined, { signal: session.signal });
     }
   } catch (error) {
-    if (!(error instanceof Error) || statusOf(error) !== 409) throw error;
-    throw new CommandError(printable(error.message), EXIT.conflict);
+    if (!(error instanceof Error) || statusOf(error) === undefined) throw error;
+    // The user has not seen the batch, so the position of an operation means nothing.
+    error.message = error.message.replace(/^do\[\d+\]: /, '');
+    throw statusOf(error) === 409 ? new CommandError(printable(error.message), EXIT.conflict) : error;
   }
 }
 

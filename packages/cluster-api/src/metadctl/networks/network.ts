@@ -74,9 +74,12 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
     ...(mode && { session: mode === 'default' ? null : mode }),
     ...(neutron && { neutron: neutron === 'true' }),
   };
+  const record = `network ${name}`;
+  // The record itself is listed if all its members are defaults. That is news only if it is new.
+  const differences = recordDifferences(record, before, after);
   const onlyIf = before === null ? 'absent' : { version };
   return {
-    differences: recordDifferences(`network ${name}`, before, after),
+    differences: differences.filter(({ place }) => before === null || place !== record),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
   };
 }
