@@ -37,6 +37,21 @@ async function start(settings: Partial<MetadSettings> = {}, options: Partial<Met
 }
 
 describe('the metadata API', () => {
+  test('gives a boot file as text, or else in base64, also in a preview', async () => {
+    const { node, client, manage } = await start();
+    node.replica.applyAll([{ type: 'setFeatureLevel', level: 3 }]);
+    const cloudInit = { 'user-data': Buffer.from([0x1f, 0x8b]), 'vendor-data': '{"a": "1"}' };
+    await manage.hosts.put('web', { addresses: [here], cloudInit });
+    for (const [path, value] of [
+      ['/nocloud/user-data', { base64: 'H4s=' }],
+      ['/nocloud/vendor-data', '{"a": "1"}'],
+      ['/nocloud/network-config', ''],
+    ] as const) {
+      expect(await client.get(path)).toMatchObject({ value });
+      expect(await manage.preview({ ip: here, path })).toMatchObject({ value });
+    }
+  });
+
   test('shows this client only the data that it may see', async () => {
     const { client, manage } = await start();
     await manage.data.merge('/', { nodes: { 'a b': { ip: '10.0.0.1', n: 1 } }, secret: 'x' });

@@ -58,7 +58,7 @@ test('a further address gets the rules and the boot files, and later edits reach
   await must('host add web FD00:0::1 10.0.0.1@red');
   expect(await read('fd00::1', '/self/node/key')).toBe(404);
   expect(await read('fd00::1', '/self/node/name')).toBe('web');
-  expect(await read('fd00::1', '/latest/user-data')).toBe('boot');
+  expect(await must('get /latest/user-data --as fd00::1')).toBe('boot\n');
 
   await must('host edit web --forbid /nodes/web/name --tenant shop');
   expect(await read('fd00::1', '/self/node/name')).toBe(404);

@@ -93,6 +93,17 @@ export function documentOf({ text }: Pick<NodeAnswer, 'text'>): unknown {
   }
 }
 
+/** A node sends a boot file as it is, whatever the client accepts. Returns undefined for any other answer. */
+export function bootFileOf({
+  headers,
+  text,
+  bytes = new Uint8Array(),
+}: NodeAnswer): MetadataValue | undefined {
+  const type = headers['content-type'];
+  if (type === 'application/octet-stream') return { base64: Buffer.from(bytes).toString('base64') };
+  return type === 'text/plain; charset=utf-8' ? text : undefined;
+}
+
 function messageOf(answer: NodeAnswer): string | null {
   // Errors of the metadata port are plain text. Other text may be the page of a proxy.
   if (answer.headers['x-metad-error'] !== undefined) return answer.text.trim();
@@ -118,7 +129,7 @@ export function judgeState(
   if (version < minVersion) return tooOld(version, minVersion);
   const mark = answer.headers['x-metad-stale'] === undefined ? {} : ({ isStale: true } as const);
   if (status === 404) return done({ found: false, version, ...mark });
-  const value = documentOf(answer);
+  const value = bootFileOf(answer) ?? documentOf(answer);
   if (!isValue(value)) return unusable('sent a body that is not a tree of strings');
   return done({ found: true, value, version, ...mark });
 }

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import {
+  bootFileOf,
   documentOf,
   done,
   isManagedValue,
@@ -248,7 +249,7 @@ function judgeRead(answer: NodeAnswer, minVersion: number, isBinary: boolean): J
   if (version === null) return unusable('answered without a version');
   if (version < minVersion) return tooOld(version, minVersion);
   if (status === 404) return done({ version, document: null });
-  const document = isBinary ? answer.bytes : documentOf(answer);
+  const document = isBinary ? answer.bytes : (bootFileOf(answer) ?? documentOf(answer));
   return document === undefined ? unusable('sent a body that is not JSON') : done({ version, document });
 }
 
