@@ -84,7 +84,9 @@ describe('a parameter', () => {
     expect((await get(node, '/v1/data?limit=0')).text).toContain(
       'limit: expected a number of entries, at least 1, not \\"0\\"',
     );
-    expect((await get(node, '/v1/explain')).text).toContain('ip: expected an IP address, but it is missing');
+    expect((await get(node, '/v1/explain')).text).toContain(
+      'ip: expected an IP address, or ADDRESS@NETWORK, but it is missing',
+    );
   });
 });
 
