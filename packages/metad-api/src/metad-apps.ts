@@ -36,7 +36,7 @@ export interface MetadApps {
   readonly metadataListener: RequestListener;
   /** Like `metadataListener`, for a server whose clients are all in this network. It trusts no proxy. */
   networkListener(network: string): RequestListener;
-  /** Replaces the setting `neutronSecrets`. */
+  /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
   readonly manage: ManageApp;
   readonly claimants: Claimants;
@@ -167,7 +167,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     metadata: (request, writer) => metadata.handle(request, writer),
     metadataListener: listenerOf(metadata, claimants),
     networkListener: (network) => listenerOf(metadata, claimants, network),
-    setNeutronSecrets: (secrets) => callers.setNeutronSecrets(secrets),
+    setNeutronSecrets(secrets) {
+      callers.setNeutronSecrets(secrets);
+      passes.doubtAll();
+    },
     manage,
     claimants,
     staleness,

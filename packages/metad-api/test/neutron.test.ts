@@ -69,6 +69,16 @@ test('a held request gets nothing of the next owner of its address', async () =>
   expect((await held.response).status).toBe(404);
 });
 
+test('a held request ends when its secret is removed, and outlives the removal of another', async () => {
+  const node = await openNode();
+  const older = await node.hold(`${SECRET_PATH}?wait=true`, viaNeutron('r', {}, 'older'));
+  const newer = await node.hold(`${SECRET_PATH}?wait=true`, viaNeutron('r'));
+  node.apps.setNeutronSecrets([NEUTRON_SECRET]);
+  expect((await older.response).status).toBe(404);
+  await node.write('PUT', '/v1/data/nodes/red/secret', 'changed');
+  expect((await newer.response).status).toBe(200);
+});
+
 test('session tokens cannot be required in a Neutron network, in either order', async () => {
   const node = await openNode();
   const expectRefusal = async (method: string, path: string, body: object, names: string) => {

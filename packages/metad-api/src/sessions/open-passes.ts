@@ -57,6 +57,13 @@ export class OpenPasses {
     this.#doubted.delete(pass);
   }
 
+  /** Judges all passes again, after a change of trust that is not in the state. */
+  doubtAll(): void {
+    this.#parts.sessions.forgetJudgements();
+    for (const client of this.#holders.keys()) this.#doubt(client);
+    if (!this.#isChecking) this.#check();
+  }
+
   stop(): void {
     this.#holders.clear();
     this.#doubted.clear();

@@ -154,6 +154,11 @@ export class Sessions {
     return pass.end;
   }
 
+  /** Makes `findEnd` judge each pass again, as a new state does. */
+  forgetJudgements(): void {
+    this.#epoch += 1;
+  }
+
   /** Answers a request for a token. Null: sessions were never set up, and the client can do without one. */
   issue(request: Sender, caller: Caller): Checked<Answer> | null {
     // Neutron's proxy would drop the token.
