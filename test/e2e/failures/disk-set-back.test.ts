@@ -170,9 +170,11 @@ test('a healthy node survives a majority that has lost committed entries, and it
   await cluster.stop(2);
   const setBack = copyDisk(2);
   await cluster.start(2);
-  await cluster.write(1, 'only/here', 'acknowledged');
-  const { current_term: lastTerm } = (await cluster.metrics(1)).Ok;
+  // The others use the same terms again. If they reached the index of its last entry in one of them, the logs would seem to match.
+  for (let count = 0; count < 20; count += 1) await cluster.write(1, 'only/here', 'acknowledged');
   await cluster.stop(2);
+  // A stopping leader hands over, which begins another term.
+  const { current_term: lastTerm } = (await cluster.metrics(1)).Ok;
   await cluster.stop(1);
   setBack();
   // Neither node can detect the loss: one disk has forgotten the entry, the other never had it.
