@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { Agent, get, type Server } from 'node:http';
+import { Agent, get, type Server, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
@@ -12,6 +12,7 @@ const open: ServerPort[] = [];
 const agent = new Agent({ keepAlive: true, maxSockets: 1 });
 
 afterEach(async () => {
+  vi.useRealTimers();
   await Promise.all(open.splice(0).map((port) => port.close(0)));
 });
 
@@ -67,6 +68,24 @@ test('the server uses header_timeout and request_timeout', async () => {
   expect(server).toMatchObject({ connectionsCheckingInterval: 900 });
 });
 
+test('slow answers before a malformed request are sent, until the connection is silent', async () => {
+  const responses: ServerResponse[] = [];
+  const { server, port } = await start((_, response) => responses.push(response));
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'setTimeout', 'clearTimeout'] });
+  const client = connect(port, '127.0.0.1').resume();
+  client.write(`${'GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(3)}\x01 is not HTTP\r\n\r\n`);
+  const [, socket] = (await once(server, 'clientError')) as [Error, Socket];
+  for (const index of [0, 1]) {
+    await vi.waitUntil(() => responses[index], { timeout: 30_000 });
+    responses[index]?.end('x');
+    await once(client, 'data');
+    vi.advanceTimersByTime(9_000);
+    expect(socket.destroyed).toBe(false);
+  }
+  vi.advanceTimersByTime(20_000);
+  expect(socket.destroyed).toBe(true);
+});
+
 test('an address of another machine is an error', async () => {
   const foreign = listen({
     setting: 'listen',
@@ -92,7 +111,11 @@ test('closing does not wait for a client that keeps its connection busy', async 
 });
 
 test('closing resets no connection, even when clients reconnect after each answer', async () => {
-  const { opened, port } = await start((_, response) => response.end('x'));
+  let answers = 0;
+  const { opened, port } = await start((_, response) => {
+    answers += 1;
+    response.end('x');
+  });
   const reconnect = async (): Promise<string> => {
     for (;;) {
       const code = await new Promise<string | null>((resolve) => {
@@ -105,7 +128,7 @@ test('closing resets no connection, even when clients reconnect after each answe
     }
   };
   const clients = Array.from({ length: 30 }, reconnect);
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await vi.waitUntil(() => answers >= 100, { timeout: 30_000 });
   await opened.close(3_600_000);
   expect(new Set(await Promise.all(clients))).toEqual(new Set(['ECONNREFUSED']));
 });

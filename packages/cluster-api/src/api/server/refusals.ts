@@ -8,7 +8,7 @@ import {
 import type { Socket } from 'node:net';
 import { dropRest, headersOf, type Problem, STATUS_OF, unavailable } from '@metad/metad-api';
 
-/** Maximum time from a malformed request until its connection is closed. */
+/** After a malformed request, a connection is closed when it has sent nothing for this long. */
 const MAX_CLOSING_MS = 10_000;
 
 /** HTTP status by error code of Node.js. All other errors are 400. */
@@ -35,8 +35,7 @@ export function refuseMalformed(server: Server): void {
     // Each further packet of the connection is another error.
     if (refused.has(socket)) return;
     refused.add(socket);
-    const late = setTimeout(() => socket.destroy(), MAX_CLOSING_MS);
-    socket.once('close', () => clearTimeout(late));
+    closeWhenSilent(socket);
     whenInTurn(newest.get(socket), (isAnswered) => {
       const status = STATUS_OF_ERROR.get(error.code) ?? 400;
       const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`;
@@ -44,6 +43,16 @@ export function refuseMalformed(server: Server): void {
       if (socket.writable) socket.end(isAnswered ? '' : head);
     });
   });
+}
+
+/** A busy node can need longer than one period for the answers to the earlier requests. */
+function closeWhenSilent(socket: Socket): void {
+  let written = socket.bytesWritten;
+  const timer = setInterval(() => {
+    if (socket.bytesWritten === written) socket.destroy();
+    written = socket.bytesWritten;
+  }, MAX_CLOSING_MS);
+  socket.once('close', () => clearInterval(timer));
 }
 
 /**
