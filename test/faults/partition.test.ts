@@ -30,6 +30,11 @@ async function nextLeader(old: number): Promise<number> {
   }, `a leader other than ${old}`);
 }
 
+/** Repeats the write, because a busy machine can exceed the short timeouts of these nodes. */
+async function write(id: number, key: string, value: string): Promise<void> {
+  await waitUntil(() => cluster.write(id, key, value).then(() => true), `node ${id} to write ${key}`);
+}
+
 async function heal(load: Load): Promise<void> {
   network.heal();
   for (const id of cluster.ids) await cluster.ready(id);
@@ -42,15 +47,15 @@ describe('under clients of every node', () => {
     const load = await Load.start(cluster, 'alone');
     await load.moreWrites();
     const { leader, others } = await roles();
-    await cluster.write(leader, 'seen', 'before');
+    await write(leader, 'seen', 'before');
     network.part([leader], others);
     const next = await nextLeader(leader);
-    await cluster.write(next, 'seen', 'since');
+    await write(next, 'seen', 'since');
     const answers = await Promise.all([0, 1, 2].map((api) => read(api, cluster.node(leader), 'seen')));
     for (const answer of answers) expect([undefined, 'since'], 'must not be the old value').toContain(answer);
     await load.moreWrites(10);
     await heal(load);
-    expect(await cluster.read(leader, 'seen')).toBe('since');
+    expect(await waitUntil(() => cluster.read(leader, 'seen'), 'a read')).toBe('since');
   });
 
   test('a leader that receives nothing steps down, even if the others receive its messages', async () => {
@@ -76,7 +81,7 @@ describe('under clients of every node', () => {
       return pages.every(({ text }) => /^metad_peer_link\{.*\} 0$/m.test(text));
     }, 'both followers to notice the broken link');
     await load.moreWrites(60);
-    for (const id of others) await cluster.write(id, 'through', `${id}`);
+    for (const id of others) await write(id, 'through', `${id}`);
     expect(await views()).toMatchObject(unchanged);
     await heal(load);
     expect(await views()).toMatchObject(unchanged);

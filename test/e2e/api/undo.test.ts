@@ -1,14 +1,26 @@
 import { beforeAll, expect, test } from 'vitest';
+import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 
-// A large deletion and its undo, on three nodes with an election timeout of one second.
+// A large deletion and its undo, on three nodes.
 
 const LEAVES = 100_000;
+/** A busy machine alone can stall a node for a second, so only the long tests use the default. */
+const ELECTION_TIMEOUT = isLong ? '1s' : '4s';
+const ROUNDS = isLong ? 3 : 1;
 const cluster = useCluster();
 
 beforeAll(() =>
-  cluster.form(3, '--heartbeat_interval', '50ms', '--election_timeout', '1s', '--propose_timeout', '60s'),
+  cluster.form(
+    3,
+    '--heartbeat_interval',
+    '50ms',
+    '--election_timeout',
+    ELECTION_TIMEOUT,
+    '--propose_timeout',
+    '60s',
+  ),
 );
 
 async function leadership(id: number): Promise<unknown> {
@@ -35,7 +47,7 @@ test('a large deletion and its undo cause no election and do not block writes', 
       acknowledged += 1;
     }
   })();
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < ROUNDS; round++) {
     const deleted = await cluster.manage(2, 'DELETE', '/v1/data?subs=site-0,site-1');
     expect([deleted.status, json(deleted)]).toEqual([200, { code: 200, type: 'OK' }]);
     expect(await countLeaves(3)).toBe(1);

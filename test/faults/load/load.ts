@@ -15,7 +15,7 @@ export class Load {
   readonly #keys: readonly string[];
 
   static async start(cluster: Cluster, name: string): Promise<Load> {
-    await allowReader(cluster.node(1));
+    await waitUntil(() => allowReader(cluster.node(1)).then(() => true), 'the rule of the reader');
     return new Load(cluster, name);
   }
 
