@@ -47,6 +47,19 @@ export class Cluster extends NodeSet {
     return ['--endpoints', `127.0.0.1:${this.node(id).ports.manage}`];
   }
 
+  /** Also waits for the feature level, which rises a moment after a new cluster is ready. It skips protected ports. */
+  override async form(size: number, ...flags: string[]): Promise<void> {
+    await super.form(size, ...flags);
+    const ids = this.ids.filter((id) => id <= size);
+    const settings = [...flags, ...ids.flatMap((id) => this.node(id).flags)];
+    if (settings.some((word) => /^--(cluster_token|tls_|config)/.test(word))) return;
+    await waitUntil(async () => {
+      const nodes = await Promise.all(ids.map(async (id) => (await this.metrics(id)).Ok));
+      const highest = Math.min(...nodes.map((node) => node.max_feature_level));
+      return nodes.every((node) => node.feature_level >= highest);
+    }, 'the feature level');
+  }
+
   override close(): Promise<void> {
     for (const client of this.#clients) client.close();
     return super.close();

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
-import { waitUntil } from '../harness/wait-until.ts';
 import { sh } from './shell.ts';
 
 // Two tenants have the same address. The test sends what the HAProxy in each tenant's namespace sends to Neutron's handler.
@@ -23,10 +22,6 @@ beforeAll(async () => {
   await sh('python3 -m venv "$1" && "$1/bin/pip" install --no-compile "$2" eventlet', PYTHON, NEUTRON);
   cluster.setEnvironment(1, { METAD_NEUTRON_SECRET: SECRET });
   await cluster.form(1);
-  await waitUntil(
-    async () => (await cluster.manage(1, 'GET', '/v1/networks')).status === 200,
-    'the feature level',
-  );
   for (const [name, bytes] of Object.entries(USER_DATA)) {
     await cluster.manage(1, 'PUT', `/v1/networks/${name}`, { neutron: true });
     const registered = await cluster.manage(1, 'PUT', `/v1/hosts/${name}`, {

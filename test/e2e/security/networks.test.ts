@@ -35,10 +35,6 @@ test('listeners, proxies and Neutron name the network, also after a reload and a
   const listeners = Object.entries({ red, blue, green }).map(([name, port]) => `${name}=127.0.0.1:${port}`);
   const flags = ['--network_listen', listeners.join(), '--neutron_secret_file', file, '--log_level', 'debug'];
   await cluster.form(1, ...flags);
-  await waitUntil(
-    async () => (await cluster.manage(1, 'GET', '/v1/networks')).status === 200,
-    'the feature level',
-  );
   for (const [path, body] of Object.entries({
     'networks/red': { proxies: ['127.0.0.1'], neutron: true },
     'networks/green': { session: 'required' },
