@@ -3,3 +3,6 @@
  * of tests with fewer repetitions.
  */
 export const isLong = process.env.TEST_LONG !== undefined;
+
+/** The pause between the requests of a background client. It leaves processor time for the nodes and other tests. */
+export const CLIENT_PAUSE_MS = isLong || process.env.FAULTS_ROUNDS !== undefined ? 30 : 75;

@@ -1,5 +1,6 @@
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
 const MEMORY = '/dev/shm';
@@ -47,11 +48,16 @@ export default defineConfig({
     // Generous limits: tests wait for conditions, never for a fixed time.
     testTimeout: 60_000,
     hookTimeout: 120_000,
-    // Otherwise metadctl would read the contexts in the developer's home directory.
-    env: { TMPDIR: dataFolder(), METADCTL_CONFIG: '/dev/null' },
+    env: {
+      TMPDIR: dataFolder(),
+      // Otherwise metadctl would read the contexts in the developer's home directory.
+      METADCTL_CONFIG: '/dev/null',
+      // Otherwise each thread and script that runs from the sources would strip their types again.
+      NODE_COMPILE_CACHE: fileURLToPath(new URL('../node_modules/.cache/compiled', import.meta.url)),
+    },
     pool: 'forks',
     // May exceed the number of processors, because many tests wait for an election or a start.
-    maxWorkers: 3,
+    maxWorkers: 4,
     reporters: ['default', './test/summary-reporter.ts'],
     // The projects run in the order of their names, so that short files fill the gaps at the end.
     projects: [

@@ -9,7 +9,7 @@ import { json, type Reply } from '../harness/http.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
-import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
+import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 import { agreedContent } from './load/agreement.ts';
 import { Load } from './load/load.ts';
 
@@ -33,7 +33,7 @@ afterAll(async () => {
 
 beforeAll(async () => {
   if (missing) return;
-  for (const id of IDS) disks.set(id, new SmallDisk((await cluster.add(id)).dataDir, '64m'));
+  for (const id of IDS) disks.set(id, new SmallDisk((await cluster.add(id, ...FULL_RESERVE)).dataDir, '64m'));
   await cluster.form(3);
 });
 

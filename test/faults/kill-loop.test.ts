@@ -4,7 +4,7 @@ import { LONG_RUN, skipFor } from '../skips.ts';
 import { DISK_FAULTS, NODE_FAULTS } from './causes/faults.ts';
 import { addBehind, PeerNetwork } from './causes/peer-network.ts';
 import { compilePreload } from './causes/preload.ts';
-import { SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
+import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 import { WallClocks } from './causes/wall-clocks.ts';
 import { KillLoop, SHORT_LOG } from './kill-loop.ts';
 
@@ -30,7 +30,7 @@ beforeAll(async () => {
   const preload = compilePreload('jumping-clock');
   if ('missing' in preload) console.warn(`does not change clocks: ${preload.missing}`);
   else clocks = new WallClocks(cluster, [1, 2, 3], preload.library);
-  await addBehind(cluster, network, ...SHORT_LOG);
+  await addBehind(cluster, network, ...SHORT_LOG, ...FULL_RESERVE);
   const missing = whyNoSmallDisk(cluster.scratch('probe'));
   if (missing) console.warn(`does not fill disks: ${missing}`);
   for (const id of cluster.ids) {

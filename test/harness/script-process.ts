@@ -67,13 +67,21 @@ export function spawnMetad(args: readonly string[], env?: NodeJS.ProcessEnv): Sc
   return new ScriptProcess(METAD, args, env);
 }
 
-/** Tests need no time to disconnect from a stopping node, and must not use the developer's contexts. */
-const TEST_SETTINGS = { METAD_DRAIN_TIME: '0', METADCTL_CONFIG: '/dev/null' };
+const TEST_SETTINGS = {
+  // Tests need no time to disconnect from a stopping node.
+  METAD_DRAIN_TIME: '0',
+  // Each new node fills a file of this size.
+  METAD_DISK_RESERVE: '4MiB',
+  // Tests must not use the developer's contexts.
+  METADCTL_CONFIG: '/dev/null',
+};
 
 /** The developer's environment must not configure the nodes. */
 function withoutSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(
-    Object.entries(env).filter(([name]) => !/^(METAD_|METADCTL_|NODE_OPTIONS|VITEST)/.test(name)),
+    Object.entries(env).filter(
+      ([name]) => !/^(METAD_|METADCTL_|NODE_OPTIONS|NODE_EXTRA_CA_CERTS|VITEST)/.test(name),
+    ),
   );
 }
 

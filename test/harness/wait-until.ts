@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const LIMIT_MS = 60_000;
-const PROBE_EVERY_MS = 25;
+/** The pause grows, because probes take processor time from the nodes that they wait for. */
+const FIRST_PAUSE_MS = 20;
+const MAX_PAUSE_MS = 100;
 
 /**
  * Repeats `condition` until it returns something other than `false`, `null` or `undefined`, and resolves to
@@ -13,7 +15,7 @@ export async function waitUntil<T>(
   limitMs = LIMIT_MS,
 ): Promise<NonNullable<Exclude<T, false>>> {
   const deadline = performance.now() + limitMs;
-  for (;;) {
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 1.25, MAX_PAUSE_MS)) {
     const { value, failure } = await attempt(condition);
     if (value !== undefined && value !== null && value !== false) {
       return value as NonNullable<Exclude<T, false>>;
@@ -21,7 +23,7 @@ export async function waitUntil<T>(
     if (performance.now() > deadline) {
       throw new Error(`waited ${limitMs / 1000} s for ${what}; last result: ${failure ?? value}`);
     }
-    await sleep(PROBE_EVERY_MS);
+    await sleep(pauseMs);
   }
 }
 

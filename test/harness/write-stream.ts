@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { CLIENT_PAUSE_MS } from '../effort.ts';
 import type { Cluster } from './cluster.ts';
 import { send } from './http.ts';
 
@@ -11,8 +12,6 @@ export interface Write {
 }
 
 const WRITE_TIMEOUT_MS = 20_000;
-/** Leaves processor time for the nodes and other tests. */
-const PAUSE_MS = 30;
 
 /** Clients that write continuously to all nodes in turn, through the KV API and the manage API. */
 export class WriteStream {
@@ -50,7 +49,7 @@ export class WriteStream {
       const value = `value-${client}-${number}`;
       const outcome = await (number % 2 === 0 ? this.#put(id, key, value) : this.#manage(id, key, value));
       this.writes.push({ key, value, outcome });
-      await sleep(PAUSE_MS);
+      await sleep(CLIENT_PAUSE_MS);
     }
   }
 

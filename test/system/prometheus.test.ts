@@ -5,7 +5,7 @@ import { nodeId } from '@metad/raft-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { issueAuthority, issueNode } from '../../packages/cluster-api/src/base/certificates/issue.ts';
 import type { Credentials } from '../../packages/cluster-api/src/base/certificates/sign.ts';
-import { SmallDisk } from '../faults/causes/small-disk.ts';
+import { FULL_RESERVE, SmallDisk } from '../faults/causes/small-disk.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
@@ -125,7 +125,7 @@ describe('Prometheus', () => {
     await install('prometheus', 'curl');
     const authority = await issueAuthority({ name: 'test', days: 20 });
     write('ca.crt', authority.certificate.toString());
-    for (const id of IDS) await cluster.add(id, ...(await secured(authority, id)));
+    for (const id of IDS) await cluster.add(id, ...FULL_RESERVE, ...(await secured(authority, id)));
     disk = new SmallDisk(cluster.node(LEARNER).dataDir, '64m');
     await cluster.form(3);
     cluster.launch(LEARNER, '--standby');

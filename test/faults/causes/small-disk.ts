@@ -3,6 +3,9 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, write
 import { join } from 'node:path';
 
 const MOUNTS = '/proc/self/mounts';
+/** The flags of a node on a small disk: the default reserve, which other tests make smaller. */
+export const FULL_RESERVE = ['--disk_reserve', '64MiB'] as const;
+
 /** The name contains the process id, so that later tests can find disks of killed processes. */
 const NAME = 'metad-test-';
 const FILLER = 'filler';

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@metad/raft-core/simulation';
+import { CLIENT_PAUSE_MS } from '../../effort.ts';
 import type { Node } from '../../harness/node-set.ts';
 import type { History } from './history.ts';
 import { del, put, read, type Written } from './requests.ts';
@@ -12,10 +13,8 @@ export interface ClientOptions {
   readonly count?: number;
 }
 
-/** Leaves processor time for the nodes and other tests. */
-const PAUSE_MS = 30;
 /** The pause after a refused request. The node is stopping, or has no leader. */
-const REFUSED_PAUSE_MS = 20;
+const REFUSED_PAUSE_MS = (CLIENT_PAUSE_MS * 2) / 3;
 
 /**
  * Clients that continuously write, delete and read the same few keys through random nodes, and record the
@@ -56,7 +55,7 @@ export class Clients {
       const isAnswered = random.chance(0.5)
         ? await this.#read(client, api, node, key)
         : await this.#write(client, number, { api, node, key, isDelete: random.chance(0.2) });
-      await sleep(isAnswered ? PAUSE_MS : REFUSED_PAUSE_MS);
+      await sleep(isAnswered ? CLIENT_PAUSE_MS : REFUSED_PAUSE_MS);
     }
   }
 
