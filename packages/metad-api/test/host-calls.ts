@@ -1,46 +1,34 @@
 import { expect } from 'vitest';
-import { JSON_TYPE, TestNode, versionOf } from './test-node.ts';
+import { ManagePort } from './manage-port.ts';
 
-const TOKEN = 'the-own-token-of-the-port';
+type Request = Parameters<ManagePort['ask']>;
 
-/** A node with a token on its manage port, and short ways to call it. */
+/** A `ManagePort` as single functions, whose responses have a parsed body. */
 export function hostNode({ level = 3 } = {}) {
-  const node = new TestNode({ manageTokens: [TOKEN] });
+  const port = ManagePort.open(level);
+  const { node } = port;
   const raise = (to: number) => node.replica.applyAll([{ type: 'setFeatureLevel', level: to }]);
-  raise(level);
-  const calling =
-    (token: string) =>
-    async (line: string, body?: unknown, more: Record<string, string> = {}) => {
-      const [method = '', path = ''] = line.split(' ');
-      const response = await node.manage(method, path, body, {
-        headers: { ...JSON_TYPE, authorization: `Bearer ${token}`, ...more },
-      });
-      const { status, headers } = response;
-      const bytes = Buffer.from(await response.arrayBuffer());
-      const isJson = headers.get('content-type')?.includes('json');
-      return {
-        status,
-        headers,
-        bytes,
-        version: versionOf(response),
-        body: isJson ? JSON.parse(String(bytes)) : null,
-      };
-    };
-  const call = calling(TOKEN);
-  const must = async (...sent: Parameters<typeof call>) => {
-    const reply = await call(...sent);
-    expect(reply.status, String(reply.bytes)).toBe(200);
-    return reply;
-  };
+  const call = async (...request: Request) => parsed(await port.ask(...request));
+  const must = async (...request: Request) => parsed(await port.must(...request));
   const get = async (path: string) => (await must(`GET ${path}`)).body;
   let credentials = 0;
-  const as = async (scopes: object) =>
-    calling((await must(`PUT /v1/credentials/c${credentials++}`, { scopes })).body.token);
+  const as = async (scopes: object) => {
+    const limited = await port.withScopes(scopes, `c${credentials++}`);
+    return async (...request: Request) => parsed(await limited.ask(...request));
+  };
   /** The call must be refused, and change nothing. */
-  const refused = async (status: number, message: RegExp, ...sent: Parameters<typeof call>) => {
+  const refused = async (status: number, message: RegExp, ...request: Request) => {
     const before = node.replica.version();
-    expect(await call(...sent)).toMatchObject({ status, body: { message: expect.stringMatching(message) } });
+    expect(await call(...request)).toMatchObject({
+      status,
+      body: { message: expect.stringMatching(message) },
+    });
     expect(node.replica.version()).toBe(before);
   };
   return { node, raise, call, must, get, as, refused };
+}
+
+function parsed(reply: Awaited<ReturnType<ManagePort['ask']>>) {
+  const isJson = reply.headers.get('content-type')?.includes('json');
+  return { ...reply, body: isJson ? JSON.parse(reply.text) : null };
 }

@@ -24,8 +24,15 @@ export class ManagePort {
     const [method = '', target = ''] = line.split(' ');
     const sent = { headers: { ...JSON_TYPE, authorization: `Bearer ${this.#token}`, ...headers } };
     const response = await this.node.manage(method, target, body, sent);
-    const [etag, text] = [response.headers.get('etag') ?? '', await response.text()];
-    return { status: response.status, headers: response.headers, version: versionOf(response), etag, text };
+    const [etag, bytes] = [response.headers.get('etag') ?? '', Buffer.from(await response.arrayBuffer())];
+    return {
+      status: response.status,
+      headers: response.headers,
+      version: versionOf(response),
+      etag,
+      bytes,
+      text: String(bytes),
+    };
   }
 
   async status(...request: Parameters<ManagePort['ask']>): Promise<number> {
@@ -52,8 +59,8 @@ export class ManagePort {
     return JSON.parse(text).message;
   }
 
-  async withScopes(scopes: object): Promise<ManagePort> {
-    const { text } = await this.must('PUT /v1/credentials/limited', { scopes });
+  async withScopes(scopes: object, name = 'limited'): Promise<ManagePort> {
+    const { text } = await this.must(`PUT /v1/credentials/${name}`, { scopes });
     return new ManagePort(this.node, JSON.parse(text).token);
   }
 }
