@@ -18,7 +18,9 @@ export const QUESTIONS = [
   ...['/', '/self', '/nodes/web/secret'].map((path) => `${CLIENT} ${path}`),
   `${GUARDED_CLIENT} /self`,
   'fd00::3 /self',
-  ...['hosts', 'clients', 'ranges', 'networks', 'mapping?network=red'].map((name) => `manage /v1/${name}`),
+  ...['hosts', 'clients', 'ranges', 'networks', 'reports', 'mapping?network=red'].map(
+    (name) => `manage /v1/${name}`,
+  ),
   ...['/self', '/latest/user-data', '/openstack/latest/meta_data.json'].map(
     (path) => `${CLIENT}@red ${path}`,
   ),
@@ -64,7 +66,12 @@ export async function writeSample(node: Node): Promise<string | null> {
 /** Each kind of record, and each command on them. */
 async function writeHosts(node: Node): Promise<void> {
   const write = writerOf(node);
-  await write('PUT', '/v1/networks/red', { proxies: ['127.0.0.1'], maxLag: 60, session: 'reported' });
+  await write('PUT', '/v1/networks/red', {
+    proxies: ['127.0.0.1'],
+    maxLag: 60,
+    session: 'reported',
+    reports: true,
+  });
   await write('PUT', `/v1/networks/${CLIENT}`, { neutron: true });
   await write('PUT', '/v1/ranges/10.0.8.0/24@red', {
     mapping: { ports: '/nodes/web/ports' },
@@ -78,6 +85,16 @@ async function writeHosts(node: Node): Promise<void> {
     instanceId: 'i-2',
     tenant: 'shop',
   });
+  const headers = { 'X-Forwarded-For': CLIENT, 'X-Metad-Network': 'red' };
+  const report = async (path: string, body: string) =>
+    done(await send({ port: node.ports.metadata, method: 'POST', path, headers, body }));
+  await report('/openstack/latest/password', 'b2xk');
+  await write('DELETE', '/v1/reports/db');
+  await report('/openstack/latest/password', 'bmV3');
+  await report(
+    '/phone-home',
+    'instance_id=i-2&hostname=db&pub_key_ed25519=ssh-ed25519+AAAAC3NzaC1lZDI1NTE5AAAA',
+  );
   await write('PUT', '/v1/hosts/guarded', { addresses: [], session: 'required' });
   await write('PUT', '/v1/hosts/guarded/addresses/10.0.0.4');
   await write('PUT', '/v1/hosts/parked', { addresses: ['10.0.0.5'], rules: [] });

@@ -79,6 +79,7 @@ export const KNOWN_REQUESTS: Readonly<Record<PortName, readonly [KnownRequest, .
     ask('GET /v1/hosts/none', [404]),
     ask('GET /v1/hosts?address=%00@', [400]),
     ask('GET /v1/clients?limit=1', [200]),
+    ask('GET /v1/reports/%0a', [404]),
     ask('PUT /v1/hosts/none', [400], { body: '{"addresses":["10.0.0.1@@"]}' }),
     ask('PATCH /v1/hosts/none', [400], { body: '{"cloudInit":{"user-data":{"base64":1.0}}}' }),
     ask('PUT /v1/hosts/none/addresses/%0a', [400]),

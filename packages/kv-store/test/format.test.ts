@@ -100,6 +100,20 @@ test('commands on hosts are read as they were written', () => {
   expect(decodeCommand(encodeCommand(hostsWrite))).toEqual(hostsWrite);
 });
 
+test.for([
+  [
+    { type: 'addReport', address: '::1', tenure: 't', instanceId: 'i', part: 'boot', value: 'v' },
+    '94a0a090919627a33a3a31a174a169a4626f6f74a176',
+  ],
+  [{ type: 'deleteReport', name: 'a' }, '94a0a090919228a161'],
+] as const)('%o keeps its bytes, and must be alone in its write', ([command, hex]) => {
+  const write = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations: [command] };
+  const bytes = Buffer.from(encodeCommand(write));
+  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([4, hex]);
+  expect(decodeCommand(bytes)).toEqual(write);
+  expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
+});
+
 const stateAdditions = Object.values(STATE_FORMAT.additions);
 
 const entries = [

@@ -8,7 +8,7 @@
 export { admitWrite } from './credentials/write-admission.ts';
 export { readRange } from './hosts/range.ts';
 export { operatorOf } from './http/api-request.ts';
-export { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './http/client-name.ts';
+export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './http/client-name.ts';
 export { NodeExchange } from './http/node-http.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';

@@ -11,6 +11,7 @@ import { createManageApp, type ManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/node-routes.ts';
 import { type Claimants, createClaimants } from './metadata/claimants.ts';
 import { EventStreams } from './metadata/event-stream.ts';
+import { GuestReports } from './metadata/guest-reports.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
 import { PermittedAnswers } from './metadata/permitted-answers.ts';
 import { StreamOpener } from './metadata/stream-opener.ts';
@@ -142,7 +143,16 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     settings,
   };
   const opener = new StreamOpener({ ...parts, streams });
-  const metadata = new MetadataApi({ ...parts, deliveries, waiters, streams: opener, callers, observer });
+  const reports = new GuestReports({ ...parts, replica, callers, networks, clock });
+  const metadata = new MetadataApi({
+    ...parts,
+    reports,
+    deliveries,
+    waiters,
+    streams: opener,
+    callers,
+    observer,
+  });
   const manage = createManageApp({
     parts: {
       replica,
@@ -201,7 +211,8 @@ function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfil
 function listenerOf(metadata: MetadataApi, { ofRequest }: Claimants, network?: string): RequestListener {
   return (incoming, outgoing) => {
     const exchange = new NodeExchange(incoming, outgoing, ofRequest, network);
-    exchange.dropBody();
+    // The body of a POST may be a report. If not, it is dropped after the answer.
+    if (exchange.method !== 'POST') exchange.dropBody();
     metadata.handle(exchange, exchange);
   };
 }

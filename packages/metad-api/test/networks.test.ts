@@ -21,7 +21,7 @@ describe('/v1/networks', () => {
     const put = () =>
       node.manage('PUT', '/v1/networks/red', { maxLag: 2.5 }, { headers: { 'if-match': etag } });
     expect([(await put()).status, (await put()).status]).toEqual([200, 412]);
-    const red = { name: 'red', proxies: [], maxLag: 2.5, session: null, neutron: false };
+    const red = { name: 'red', proxies: [], maxLag: 2.5, session: null, neutron: false, reports: false };
     expect(await get('?limit=1')).toMatchObject({ networks: [{ name: 'blue' }], cursor: 'blue' });
     expect(await get('?limit=1&cursor=blue')).toEqual({ networks: [red], cursor: null });
     const version = await node.write('DELETE', '/v1/networks/red');

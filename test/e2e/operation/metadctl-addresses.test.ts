@@ -177,3 +177,33 @@ test('network set changes only the settings that it names', async () => {
   });
   expect(await run('network set green --session required')).toMatchObject({ code: 4 });
 });
+
+test('a guest reports its boot, and known-hosts has only its key under the names that the operator chose', async () => {
+  await manage.hosts.put('booting', { addresses: ['10.0.7.1', '10.0.7.2@red'], instanceId: 'i-7' });
+  await manage.networks.put('default', { reports: true });
+  const post = (path: string, body: string) =>
+    send({
+      port: cluster.node(1).ports.metadata,
+      method: 'POST',
+      path,
+      headers: { 'X-Forwarded-For': '10.0.7.1' },
+      body,
+    });
+  const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAA';
+  const form = new URLSearchParams({
+    instance_id: 'i-7',
+    hostname: 'bank\n*',
+    pub_key_ed25519: `${key} a\n* ${key}`,
+  });
+  const waiting = must('host wait booting');
+  expect((await post('/phone-home', String(form))).status).toBe(200);
+  expect(await waiting).toMatch(/^ +hostname: +bank\\n\*$/m);
+  expect(await must('host known-hosts')).toBe(`booting,10.0.7.1 ${key}\n`);
+  expect(await must('host known-hosts booting --network red')).toBe(`booting,10.0.7.2 ${key}\n`);
+
+  expect(await run('host wait booting --password --timeout 1s')).toMatchObject({ code: 1 });
+  await post('/openstack/latest/password', 'b25l');
+  expect(await must('host password booting')).toBe('b25l\n');
+  await must('host reset-report booting');
+  expect(await manage.reports.get('booting')).toMatchObject({ value: { boot: null, password: null } });
+});

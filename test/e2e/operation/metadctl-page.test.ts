@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { buildProgram } from '../../../packages/cluster-api/src/metadctl/program.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { send } from '../../harness/http.ts';
 import { METADCTL } from '../../harness/metadctl.ts';
 import { CHAPTERS, type Chapter, INTRODUCTION } from './metadctl-transcript.ts';
 
@@ -58,6 +59,23 @@ function run(line: string): Promise<string> {
   });
 }
 
+/** Sends what the guest of web-1 would. */
+async function reportBoot(): Promise<void> {
+  const host = await cluster.client([1], { token: TOKEN }).hosts.get('web-1');
+  const boot = new URLSearchParams({
+    instance_id: host.found ? host.value.instanceId : '',
+    hostname: 'web-1',
+    pub_key_ed25519: `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'Example'.repeat(6)}0`,
+  });
+  const guest = {
+    port: cluster.node(1).ports.metadata,
+    method: 'POST',
+    headers: { 'X-Forwarded-For': '10.0.0.11' },
+  };
+  await send({ ...guest, path: '/phone-home', body: String(boot) });
+  await send({ ...guest, path: '/openstack/latest/password', body: btoa('an encrypted password') });
+}
+
 const SHOWN_VERSION = /(\bversion"?:?|\bundo|--before|--from|--to) (\d+)/gi;
 
 /** The addresses of the nodes, and those that the page shows instead. */
@@ -75,6 +93,7 @@ function addresses(): [real: string, shown: string][] {
 async function transcriptOf({ commands }: Chapter): Promise<string> {
   let text = '';
   for (const command of commands) {
+    if (command.startsWith('metadctl host wait')) await reportBoot();
     const newest = Math.max(0, ...[...text.matchAll(SHOWN_VERSION)].map(([, , version]) => Number(version)));
     let line = command.replaceAll('VERSION', String(newest));
     for (const [real, shown] of addresses()) line = line.replaceAll(shown, real);

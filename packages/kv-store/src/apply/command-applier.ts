@@ -11,7 +11,7 @@ import {
   type WriteResult,
 } from '../commands/command.ts';
 import { HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import { type HostConflict, isRegistryCommand, networkAt } from '../commands/registry.ts';
+import { type HostConflict, isRegistryCommand, isReportCommand, networkAt } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
 import { ClientRows, clearsNetwork } from './client-rows.ts';
@@ -116,6 +116,7 @@ export class CommandApplier {
 
   /** An estimate of the rows that an operation writes. */
   #rowsOf(operation: ContentCommand): number {
+    if (isReportCommand(operation)) return 1;
     if (operation.type === 'initSettings' || !isRegistryCommand(operation))
       return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? ROWS_PER_HOST : 1);
     const present = this.#records.stored.host(operation.name)?.addresses ?? [];
@@ -179,7 +180,7 @@ export class CommandApplier {
     const time = Math.max(write.time, before.time);
     const refusal = this.#refuse(write, time, before);
     if (refusal !== null) return { ...withoutChange(refusal), moves: { time } };
-    const effect = this.#carryOut(write, time, before);
+    const effect = this.#applyUnversioned(write, time, before) ?? this.#carryOut(write, time, before);
     // A refused request is not remembered, as it may succeed later.
     const isApplied = effect.result.type === 'applied';
     if (isApplied && write.idempotencyKey !== '')
@@ -199,6 +200,13 @@ export class CommandApplier {
     const failing = this.#preconditions.firstFailing(write.preconditions, before);
     if (failing === null) return null;
     return { type: 'preconditionFailed', version: before.version, precondition: failing };
+  }
+
+  /** Returns null for a write that may make a version. */
+  #applyUnversioned({ operations: [only] }: WriteCommand, time: number, before: Position): Effect | null {
+    if (only === undefined || !isReportCommand(only)) return null;
+    this.#records.reports.apply(only, time);
+    return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
   }
 
   #carryOut(write: WriteCommand, time: number, before: Position): Effect {

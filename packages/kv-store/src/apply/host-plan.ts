@@ -72,6 +72,10 @@ export class HostPlan {
         if (command.settings.every(([name]) => this.#setting(name) === ''))
           for (const [name, value] of command.settings) this.#settings.set(name, value);
         return null;
+      // CommandApplier applies these without a plan.
+      case 'addReport':
+      case 'deleteReport':
+        return null;
       default:
         return unreachable(command);
     }

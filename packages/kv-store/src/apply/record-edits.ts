@@ -1,6 +1,7 @@
 import type Database from 'better-sqlite3';
 import { isRecordKind, type RecordKind } from '../commands/registry.ts';
 import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
+import { ReportTable } from './report-table.ts';
 import type { Recording } from './tree.ts';
 
 /** Null: there is no row. */
@@ -17,6 +18,7 @@ interface Edit {
 export class RecordEdits {
   /** Does not show the collected changes. */
   readonly stored: RegistryView;
+  readonly reports: ReportTable;
   readonly #edits = new Map<string, Edit>();
   readonly #set: Database.Statement<
     [kind: string, name: string, version: number, touched: number, value: string]
@@ -27,6 +29,7 @@ export class RecordEdits {
 
   constructor(db: Database.Database) {
     this.stored = new RegistryView(db);
+    this.reports = new ReportTable(db);
     this.#set = db.prepare(
       `INSERT INTO registry (kind, name, version, touched, value) VALUES (?, ?, ?, ?, ?)
        ON CONFLICT DO UPDATE SET version = excluded.version, touched = excluded.touched, value = excluded.value`,
@@ -82,6 +85,7 @@ export class RecordEdits {
         if (isTouched) this.#touch.run(version, name);
       } else if (value === null) this.#remove.run(kind, name);
       else this.#set.run(kind, name, version, version, value);
+      if (kind === 'host' && stored !== null && value !== stored) this.reports.dropOutdated(name);
     }
     this.discard();
   }

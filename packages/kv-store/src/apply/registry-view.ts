@@ -5,6 +5,7 @@ import {
   type Grant,
   type HostRecord,
   type RecordKind,
+  type Report,
   SESSION_MODES,
   type SessionMode,
   targetsOf,
@@ -16,7 +17,7 @@ import type { Version } from '../commands/version.ts';
  * `member`: the hosts by `indexName`. `unnamed`: the clients that have a mapping or rules, and no host. `empty`: the reverse.
  */
 export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty';
-export type RowKind = RecordKind | IndexKind;
+export type RowKind = RecordKind | IndexKind | 'report';
 
 export interface RecordRow {
   readonly value: string;
@@ -96,6 +97,15 @@ export class RegistryView {
   file(host: string, name: string): Buffer | undefined {
     const row = this.row('file', `${host}/${name}`);
     return row && Buffer.from(row.value, 'base64');
+  }
+
+  /** The report of a host's present life. A write of data can change the instance id, and leave an older one in the table. */
+  report(name: string): Report | undefined {
+    const report = this.#parsed<Report>('report', name);
+    const host = report && this.host(name);
+    return host && host.id === report?.id && this.instanceIdOf(host) === report.instanceId
+      ? report
+      : undefined;
   }
 
   /** The present instance id of a stored host. */

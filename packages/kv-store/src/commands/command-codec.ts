@@ -26,7 +26,7 @@ import {
   readText,
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
-import { isRegistryCommand } from './registry.ts';
+import { isRegistryCommand, isReportCommand } from './registry.ts';
 import { needsHostsLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
@@ -277,7 +277,11 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
 function readOperations(values: readonly unknown[]): Operations {
   const [first] = values;
   const isUndoing = Array.isArray(first) && first[0] === OPCODE.undo;
-  return isUndoing && values.length === 1 ? [readUndo(first)] : values.map(readOperation);
+  if (isUndoing && values.length === 1) return [readUndo(first)];
+  const operations = values.map(readOperation);
+  if (operations.length > 1 && operations.some(isReportCommand))
+    throw new CommandFormatError('a report must be the only operation of its write');
+  return operations;
 }
 
 function readOperation(value: unknown): ContentCommand {

@@ -16,7 +16,9 @@ import {
   type Grant,
   hasLayers,
   isRegistryCommand,
+  REPORT_PARTS,
   type RegistryCommand,
+  type ReportPart,
   SESSION_MODES,
   type SessionMode,
 } from './registry.ts';
@@ -29,6 +31,8 @@ const OPCODE = {
   setRange: 36,
   setNetwork: 37,
   initSettings: 38,
+  addReport: 39,
+  deleteReport: 40,
 } as const;
 
 /** Stands for null. A part that may be undefined is a list of no or one item. */
@@ -69,7 +73,10 @@ export function registryFields(command: RegistryCommand): Plain[] {
         ...parts.map((part) => (part === undefined ? [] : [part ?? NONE])),
       ];
     }
+    case 'addReport':
+      return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
     case 'deleteHost':
+    case 'deleteReport':
       return [code, command.name];
     case 'bindAddress':
       return [code, command.name, command.address, Number(command.takesOver), Number(command.addsNetwork)];
@@ -149,6 +156,17 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
         type: 'initSettings',
         settings: readPairs(next(), (name, value) => [readText(name), readText(value)]),
       };
+    case OPCODE.addReport:
+      return {
+        type: 'addReport',
+        address: readName(next()),
+        tenure: readText(next()),
+        instanceId: readText(next()),
+        part: readReportPart(next()),
+        value: readText(next()),
+      };
+    case OPCODE.deleteReport:
+      return { type: 'deleteReport', name: readName(next()) };
     default:
       return null;
   }
@@ -186,6 +204,12 @@ function readSession(value: unknown): SessionMode | null {
   const mode = value === NONE ? null : SESSION_MODES.find((one) => one === value);
   if (mode === undefined) throw new CommandFormatError('unknown session mode');
   return mode;
+}
+
+function readReportPart(value: unknown): ReportPart {
+  const part = REPORT_PARTS.find((one) => one === value);
+  if (part === undefined) throw new CommandFormatError('unknown part of a report');
+  return part;
 }
 
 /** Whether release 0.2.0 could not read a write, or would give it another meaning. */

@@ -83,8 +83,42 @@ export interface PutHost {
   readonly session?: SessionMode | null | undefined;
 }
 
+/** `boot` is cloud-init's `phone_home`; `password` is the encrypted one of Windows. */
+export const REPORT_PARTS = ['boot', 'password'] as const;
+export type ReportPart = (typeof REPORT_PARTS)[number];
+
+export interface Reported {
+  /** In milliseconds since 1970. */
+  readonly time: number;
+  /** The client that sent it. */
+  readonly address: string;
+  /** The state does not interpret it. */
+  readonly value: string;
+}
+
+/** What a guest has reported. It counts only while its host has these two ids. */
+export type Report = Pick<HostRecord, 'id' | 'instanceId'> & { readonly [part in ReportPart]?: Reported };
+
+/** These make no version. Each is the only operation of its write. */
+export type ReportCommand =
+  /** No effect if the part exists, if the address has another tenure, or if its host has another instance id. */
+  | {
+      readonly type: 'addReport';
+      readonly address: string;
+      readonly tenure: string;
+      readonly instanceId: string;
+      readonly part: ReportPart;
+      readonly value: string;
+    }
+  | { readonly type: 'deleteReport'; readonly name: string };
+
+export function isReportCommand(operation: Operations[number]): operation is ReportCommand {
+  return operation.type === 'addReport' || operation.type === 'deleteReport';
+}
+
 export type RegistryCommand =
   | PutHost
+  | ReportCommand
   | { readonly type: 'deleteHost'; readonly name: string }
   | {
       readonly type: 'bindAddress';
@@ -111,6 +145,8 @@ const REGISTRY_TYPES = new Set<string>([
   'setRange',
   'setNetwork',
   'initSettings',
+  'addReport',
+  'deleteReport',
 ] satisfies RegistryCommand['type'][]);
 
 export function isRegistryCommand(operation: Operations[number]): operation is RegistryCommand {

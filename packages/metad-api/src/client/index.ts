@@ -62,6 +62,7 @@ export type {
   RecordState,
   SessionMode,
 } from './managed-records.ts';
+export type { HostReport, ManagedReports } from './managed-reports.ts';
 export type {
   JsonValue,
   LeavesOptions,

@@ -36,6 +36,7 @@ import {
   type RangeListOptions,
   type RangeSettings,
 } from './managed-records.ts';
+import { type ManagedReports, REPORTS } from './managed-reports.ts';
 import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
 
 type HistoryTree = 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'network';
@@ -72,6 +73,7 @@ export class MetadManageClient {
   readonly mapping: ManagedTree;
   readonly rules: ManagedRules;
   readonly hosts: ManagedHosts;
+  readonly reports: ManagedReports;
   /** The addresses that have a mapping or rules, and no host. */
   readonly clients: ManagedList<UnnamedClient>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
@@ -87,6 +89,7 @@ export class MetadManageClient {
     this.mapping = new ManagedTree(this.#calls, 'mapping');
     this.rules = new ManagedRules(this.#calls);
     this.hosts = new ManagedHosts(this.#calls);
+    this.reports = new ManagedRecords(this.#calls, REPORTS);
     this.clients = new ManagedList(this.#calls, { name: 'clients', isItem: isUnnamedClient });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedRecords(this.#calls, NETWORKS);

@@ -37,6 +37,8 @@ export interface NetworkSettings {
   readonly session?: SessionMode | null | undefined;
   /** Whether the network's requests come through OpenStack's metadata proxy. */
   readonly neutron?: boolean | undefined;
+  /** Whether its hosts may report their boot, SSH host keys and password. */
+  readonly reports?: boolean | undefined;
 }
 
 export interface ManagedNetwork extends NetworkSettings {

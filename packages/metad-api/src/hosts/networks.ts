@@ -41,11 +41,15 @@ export const NETWORK = z.strictObject({
       'Session mode of the clients that have none from /v1/sessions or their host. null: the default',
     ),
   neutron: z.boolean().default(false).describe("Whether OpenStack's metadata proxy may ask for its hosts"),
+  reports: z
+    .boolean()
+    .default(false)
+    .describe('Whether its hosts may report their boot, SSH host keys and password'),
 });
 
 export type Network = Readonly<z.output<typeof NETWORK>>;
 
-const UNSET: Network = { proxies: [], maxLag: null, session: null, neutron: false };
+const UNSET: Network = { proxies: [], maxLag: null, session: null, neutron: false, reports: false };
 
 export function readNetwork(view: StateView, name: string): Network | undefined {
   const row = view.registry().row('network', name);

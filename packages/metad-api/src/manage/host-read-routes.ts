@@ -34,7 +34,7 @@ import { bootPathOf } from './hosts/host-permissions.ts';
 const PAGE = { standard: 100, max: 1000 };
 const BYTES = 'application/octet-stream';
 
-const PAGE_QUERY = z.object({
+export const PAGE_QUERY = z.object({
   limit: LIMIT.optional(),
   cursor: z
     .string()

@@ -18,6 +18,7 @@ import { hostRoutes } from './host-routes.ts';
 import { networkRoutes } from './network-routes.ts';
 import { type MetricsPage, nodeRoutes } from './node-routes.ts';
 import { rangeRoutes } from './range-routes.ts';
+import { reportRoutes } from './report-routes.ts';
 import { ruleRoutes } from './rule-routes.ts';
 import { searchRoutes } from './search-routes.ts';
 import { sessionRoutes } from './session-routes.ts';
@@ -71,6 +72,7 @@ export function createManageApp(options: {
   ruleRoutes(app, parts);
   rangeRoutes(app, parts);
   hostRoutes(app, parts);
+  reportRoutes(app, parts);
   batchRoute(app, kinds, parts);
   clientRoutes(app, parts);
   historyRoutes(app, kinds, parts);

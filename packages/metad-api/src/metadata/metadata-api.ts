@@ -1,4 +1,5 @@
 import type { Version } from '@metad/kv-store';
+import type { ReportPart } from '@metad/kv-store/internal';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
@@ -44,6 +45,7 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitEnd, WaitListener, WaitOptions } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
+import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { PermittedAnswers } from './permitted-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
@@ -66,6 +68,7 @@ interface MetadataParts {
   readonly waits: Budget;
   readonly streams: StreamOpener;
   readonly callers: Callers;
+  readonly reports: GuestReports;
   readonly sessions: Sessions;
   readonly passes: OpenPasses;
   readonly transfers: Transfers;
@@ -152,6 +155,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const form = { format, pretty: isPretty(query) };
     reply.addressTo(caller, form);
     if (caller.refusal) return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
+    const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
+    const reported = part && this.#answerReport(reply, caller, part, form);
+    if (reported) return reported;
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return this.#answerOther(request, caller, target, form);
     if (target.type === 'problem') return this.#problem(target.problem, form);
@@ -169,6 +175,30 @@ export class MetadataApi implements WaitListener<HeldRead> {
     }
     const problem = this.#freshness.findProblem();
     return problem === null ? this.#answers.answer(question, request) : this.#problem(problem, form);
+  }
+
+  /** Null: it is an ordinary request after all. */
+  #answerReport(reply: Reply, caller: Caller, part: ReportPart, form: Form): Answer | Promise<Answer> | null {
+    const { request } = reply;
+    const { reports, sessions } = this.#parts;
+    const isPost = request.method === 'POST';
+    if (!isPost && request.method !== 'GET' && request.method !== 'HEAD') return null;
+    const reporter = reports.findReporter(caller);
+    if (reporter === null)
+      return isPost ? this.#problem(this.#freshness.findProblem() ?? REPORTS_OFF, form) : null;
+    // `phone_home` can't send a token. It must know the instance id instead.
+    if (part === 'password') {
+      reply.pass = sessions.admit(request, caller);
+      if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
+    }
+    const result = isPost
+      ? reports.take(request, { caller, reporter, part })
+      : reports.password(request, reporter);
+    return result.then((done) =>
+      done.type === 'ok'
+        ? answerOf({ form: PLAIN_TEXT, body: done.value, version: null, headers: NO_STORE })
+        : this.#problem(done.problem, form),
+    );
   }
 
   /** Answers a request that reads nothing. */
@@ -321,6 +351,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
 
 const NO_FIELDS: readonly string[] = [];
 const PLAIN_TEXT: Form = { format: 'text', pretty: false };
+const NO_STORE = { 'Cache-Control': 'no-store' };
 const PREFLIGHT = answerOf({
   form: PLAIN_TEXT,
   body: '',

@@ -164,7 +164,7 @@ const PLAIN_TEXT = { format: 'text', pretty: false } as const;
 
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 /** The sender may be the new owner, at a node that was behind. It would take a 404 for an answer about its own data. */
-const REASSIGNED = unavailable('this address got a new owner during the request; try again');
+export const REASSIGNED = unavailable('this address got a new owner during the request; try again');
 
 /** Neutron's proxy raises an exception for the statuses on the left. */
 const NEUTRON_SUBSTITUTES = new Map<number, Problem>([

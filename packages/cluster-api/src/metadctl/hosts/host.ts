@@ -16,6 +16,7 @@ import { editCommand } from './host-edit.ts';
 import { TAKE_OVER } from './host-flags.ts';
 import { listCommand } from './host-list.ts';
 import { removeCommand } from './host-remove.ts';
+import { REPORT_COMMANDS } from './host-reports.ts';
 import { showCommand } from './host-show.ts';
 
 /** `host`: the machines that read metadata. */
@@ -29,6 +30,7 @@ export function hostCommand(options: ProgramOptions): Command {
     removeCommand,
     bindCommand,
     releaseCommand,
+    ...REPORT_COMMANDS,
   ])
     host.addCommand(make(options));
   return host;

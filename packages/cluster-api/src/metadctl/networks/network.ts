@@ -20,7 +20,7 @@ const NETWORK = [
   'Name of the network; "default" is that of bare addresses',
   parseNetwork,
 ] as const;
-const HEADINGS = ['NAME', 'MAX LAG', 'SESSION', 'NEUTRON', 'PROXIES'];
+const HEADINGS = ['NAME', 'MAX LAG', 'SESSION', 'NEUTRON', 'REPORTS', 'PROXIES'];
 const MAX_LAG_SECONDS = 86_400;
 
 interface SetFlags extends WriteFlags {
@@ -28,6 +28,7 @@ interface SetFlags extends WriteFlags {
   readonly max_lag?: number | 'none';
   readonly session?: SessionMode | 'default';
   readonly neutron?: 'true' | 'false';
+  readonly reports?: 'true' | 'false';
 }
 
 /** `network`: the settings of tenants' networks. */
@@ -57,6 +58,12 @@ function setCommand(options: ProgramOptions): Command {
         'false',
       ]),
     )
+    .addOption(
+      new Option('--reports <switch>', 'Whether its hosts may report their boot and password').choices([
+        'true',
+        'false',
+      ]),
+    )
     .action((name: string, flags: SetFlags, command: Command) =>
       withClient(command, options, (session) =>
         writeRetrying(() => planSettings(name, flags, session), flags, session),
@@ -66,13 +73,14 @@ function setCommand(options: ProgramOptions): Command {
 
 async function planSettings(name: string, flags: SetFlags, session: ManageSession): Promise<SingleWrite> {
   const { settings: before, version } = await readNetwork(name, session);
-  const { proxies, max_lag: lag, session: mode, neutron } = flags;
+  const { proxies, max_lag: lag, session: mode, neutron, reports } = flags;
   const after: NetworkSettings = {
     ...before,
     ...(proxies && { proxies }),
     ...(lag !== undefined && { maxLag: lag === 'none' ? null : lag }),
     ...(mode && { session: mode === 'default' ? null : mode }),
     ...(neutron && { neutron: neutron === 'true' }),
+    ...(reports && { reports: reports === 'true' }),
   };
   const record = `network ${name}`;
   // The record itself is listed if all its members are defaults. That is news only if it is new.
@@ -144,9 +152,16 @@ function noSettings(name: string): CommandError {
   return new CommandError(`the network ${name} has no settings`, EXIT.notFound);
 }
 
-function cellsOf({ name, maxLag, session, neutron, proxies = [] }: ManagedNetwork): string[] {
+function cellsOf({ name, maxLag, session, neutron, reports, proxies = [] }: ManagedNetwork): string[] {
   const lag = maxLag === null || maxLag === undefined ? '-' : `${maxLag} s`;
-  return [name, lag, session ?? '-', neutron ? 'yes' : 'no', proxies.join(' ') || '-'].map(printable);
+  return [
+    name,
+    lag,
+    session ?? '-',
+    neutron ? 'yes' : 'no',
+    reports ? 'yes' : 'no',
+    proxies.join(' ') || '-',
+  ].map(printable);
 }
 
 function parseLag(text: string): number | 'none' {

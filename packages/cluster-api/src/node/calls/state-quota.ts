@@ -60,6 +60,7 @@ export function isRemoval(command: Command): boolean {
     case 'deleteValue':
     case 'deleteRules':
     case 'deleteHost':
+    case 'deleteReport':
     case 'releaseAddress':
     case 'setFeatureLevel':
     // Few and small. A credential must be revocable at any time.
@@ -70,6 +71,7 @@ export function isRemoval(command: Command): boolean {
     case 'setRange':
       return command.grant === null;
     case 'putHost':
+    case 'addReport':
     case 'bindAddress':
     case 'merge':
     case 'replace':

@@ -36,8 +36,10 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'releaseAddress':
       return [addressNeed(command.address)];
     case 'deleteHost':
+    case 'deleteReport':
     case 'setRange':
       return [RULES];
+    case 'addReport':
     case 'setNetwork':
     case 'initSettings':
       return [ADMIN];

@@ -1,0 +1,41 @@
+import { isString } from './answer.ts';
+import { isList, isRecord } from './documents.ts';
+import type { ManagedRecords } from './managed-records.ts';
+
+interface Origin {
+  /** ISO 8601. */
+  readonly time: string;
+  /** The address that sent it. */
+  readonly address: string;
+}
+
+/** What the guest of a host has reported in its present life. */
+export interface HostReport {
+  readonly name: string;
+  readonly instanceId: string;
+  readonly addresses: readonly string[];
+  /** Whether one of the host's networks allows reports. */
+  readonly allowed: boolean;
+  /** From cloud-init's `phone_home`. The names are any text that the guest chose. The keys are SSH host keys: `TYPE BASE64`. */
+  readonly boot:
+    | (Origin & { readonly hostname: string; readonly fqdn: string; readonly keys: readonly string[] })
+    | null;
+  /** From cloudbase-init: base64, encrypted with the host's first SSH key. */
+  readonly password: (Origin & { readonly encrypted: string }) | null;
+}
+
+/** Reports by the name of their host: `manage.reports`. `get` finds every host; `delete` lets one report again. */
+export type ManagedReports = Pick<ManagedRecords<HostReport, never>, 'page' | 'list' | 'get' | 'delete'>;
+
+export const REPORTS = { name: 'reports', isItem: isReport };
+
+function isReport(report: unknown): report is HostReport {
+  if (!isRecord(report)) return false;
+  const { name, addresses, boot, password } = report;
+  return (
+    isString(name) &&
+    isList(addresses, isString) &&
+    (boot === null || (isRecord(boot) && isList(boot.keys, isString))) &&
+    (password === null || (isRecord(password) && isString(password.encrypted)))
+  );
+}

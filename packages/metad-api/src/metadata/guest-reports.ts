@@ -1,0 +1,190 @@
+import { type StateView, writeOf } from '@metad/kv-store';
+import { networkNameOf, type ReportPart } from '@metad/kv-store/internal';
+import { BoundedCache } from '../bounded-cache.ts';
+import type { Caller, Callers } from '../hosts/callers.ts';
+import { type Networks, readNetwork } from '../hosts/networks.ts';
+import {
+  MAX_BOOT_BYTES,
+  MAX_PASSWORD_BYTES,
+  readBootReport,
+  readPasswordReport,
+  type SentReport,
+} from '../hosts/report-body.ts';
+import type { ApiRequest } from '../http/api-request.ts';
+import {
+  badRequest,
+  type Checked,
+  methodNotAllowed,
+  NOT_FOUND,
+  ok,
+  type Problem,
+  refuse,
+  tooManyRequests,
+  unavailable,
+} from '../http/problem.ts';
+import { readBody } from '../http/read-body.ts';
+import type { Transfers } from '../http/transfers.ts';
+import type { Freshness } from '../read/freshness.ts';
+import type { Replica } from '../replica.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { Clock } from '../wait/deadlines.ts';
+import { REASSIGNED } from './reply.ts';
+
+const BOOT_PATH = '/phone-home';
+const PASSWORD_PATH = /^\/openstack\/(?:latest|\d{4}-\d\d-\d\d)\/password$/;
+
+/** The part of a report that a request sends or reads; null for all other requests. This is in the path of every read. */
+export function reportPartAt(method: string, path: string): ReportPart | null {
+  if (path.endsWith('/password')) return PASSWORD_PATH.test(path) ? 'password' : null;
+  return method === 'POST' && path === BOOT_PATH ? 'boot' : null;
+}
+
+const BODIES = {
+  boot: { maxBytes: MAX_BOOT_BYTES, read: readBootReport },
+  password: { maxBytes: MAX_PASSWORD_BYTES, read: readPasswordReport },
+} as const;
+
+/** A host may post this often at once, and then once per interval. cloud-init repeats a post every three seconds. */
+const BURST_POSTS = 10;
+const POST_INTERVAL_MS = 3000;
+const MAX_PACED_HOSTS = 10_000;
+
+export const REPORTS_OFF: Problem = {
+  ...methodNotAllowed('GET, HEAD'),
+  message: 'only the hosts of a network with "reports": true can report',
+};
+const RELAYED: Problem = {
+  reason: 'forbidden',
+  message: 'a report must come from the machine itself, not from a web page or through an unknown proxy',
+};
+const OTHER_INSTANCE: Problem = {
+  reason: 'conflict',
+  message: 'instance_id is not that of the host which has this address',
+};
+const REPORTED: Problem = {
+  reason: 'conflict',
+  message: 'this host has already reported; an operator can run metadctl host reset-report',
+};
+const TOO_OFTEN = tooManyRequests(`a host can post a report every ${POST_INTERVAL_MS / 1000} seconds`);
+
+/** The machine that has an address in a network with reports. */
+export interface Reporter {
+  readonly host: string;
+  readonly address: string;
+  readonly tenure: string;
+  readonly instanceId: string;
+}
+
+interface ReportParts {
+  readonly replica: Replica;
+  readonly feed: ChangeFeed;
+  readonly freshness: Freshness;
+  readonly callers: Callers;
+  readonly networks: Networks;
+  readonly transfers: Transfers;
+  readonly clock: Clock;
+}
+
+/** Takes the reports of guests. They have no version, so no cache may hold them. */
+export class GuestReports {
+  readonly #parts: ReportParts;
+  /** By host, the time at which it has its whole burst again. */
+  readonly #restedAt = new BoundedCache<number>({ maxWeight: MAX_PACED_HOSTS });
+
+  constructor(parts: ReportParts) {
+    this.#parts = parts;
+  }
+
+  /** Null if the caller may not report, as far as this node knows. */
+  findReporter({ client }: Caller): Reporter | null {
+    if (client === null || !this.#parts.networks.get(networkNameOf(client))?.reports) return null;
+    return this.#parts.feed.read((view) => readReporter(view, client));
+  }
+
+  /** Returns the stored password, which is empty until one is posted. */
+  async password(request: ApiRequest, reporter: Reporter): Promise<Checked<string>> {
+    const problem = await this.#parts.freshness.passBarrier();
+    if (problem !== null) return refuse(problem);
+    const stored = this.#readStored(request, reporter, 'password');
+    return stored.type === 'ok' ? ok(stored.value ?? '') : stored;
+  }
+
+  /** Stores the body of a request. Sending the stored report again succeeds, as the first response may have been lost. */
+  async take(
+    request: ApiRequest,
+    {
+      caller,
+      reporter,
+      part,
+    }: { readonly caller: Caller; readonly reporter: Reporter; readonly part: ReportPart },
+  ): Promise<Checked<string>> {
+    const { callers, transfers } = this.#parts;
+    const isOwn = caller.via === 'neutron' || callers.isOwnRequest(request, caller);
+    if (!isOwn || request.header('origin') !== undefined) return refuse(RELAYED);
+    if (!this.#mayPost(reporter.host)) return refuse(TOO_OFTEN);
+    const { maxBytes, read } = BODIES[part];
+    const body = await readBody(request, { maxBytes, budget: transfers.received });
+    // Like Nova: Neutron's proxy can't pass on a 413.
+    if (body.type === 'problem')
+      return body.problem.reason === 'clientGone' ? body : refuse(badRequest(body.problem.message));
+    const sent = read(body.value);
+    if (sent.type === 'problem') return sent;
+    const problem = await this.#store(request, reporter, { ...sent.value, part });
+    return problem === null ? ok('') : refuse(problem);
+  }
+
+  async #store(
+    request: ApiRequest,
+    reporter: Reporter,
+    { part, value, instanceId: claimed }: SentReport & { readonly part: ReportPart },
+  ): Promise<Problem | null> {
+    const { freshness, replica } = this.#parts;
+    const stale = await freshness.passBarrier();
+    if (stale !== null) return stale;
+    let stored = this.#readStored(request, reporter, part);
+    if (stored.type === 'problem') return stored.problem;
+    const { address, tenure, instanceId } = reporter;
+    if (claimed !== null && claimed !== instanceId) return OTHER_INSTANCE;
+    if (stored.value === null) {
+      const outcome = await replica.propose(
+        writeOf([{ type: 'addReport', address, tenure, instanceId, part, value }]),
+      );
+      // The reasons describe the cluster, which is none of a guest's business.
+      if (outcome.type !== 'applied') return unavailable('the report may not be stored; send it again');
+      stored = this.#readStored(request, reporter, part);
+    }
+    if (stored.type === 'problem') return stored.problem;
+    if (stored.value === null) return unavailable('the report was reset; send it again');
+    return stored.value === value ? null : REPORTED;
+  }
+
+  /** Refuses if the request would now be another machine's than at its start. */
+  #readStored(request: ApiRequest, first: Reporter, part: ReportPart): Checked<string | null> {
+    const { callers, feed } = this.#parts;
+    const { client } = callers.identify(request);
+    return feed.read((view) => {
+      const now = client === first.address ? readReporter(view, client) : null;
+      if (now === null) return refuse(NOT_FOUND);
+      const isSame =
+        now.host === first.host && now.tenure === first.tenure && now.instanceId === first.instanceId;
+      return isSame ? ok(view.registry().report(now.host)?.[part]?.value ?? null) : refuse(REASSIGNED);
+    });
+  }
+
+  #mayPost(host: string): boolean {
+    const now = this.#parts.clock.now();
+    const restedAt = Math.max(this.#restedAt.get(host) ?? now, now) + POST_INTERVAL_MS;
+    if (restedAt - now > BURST_POSTS * POST_INTERVAL_MS) return false;
+    this.#restedAt.set(host, restedAt);
+    return true;
+  }
+}
+
+function readReporter(view: StateView, address: string): Reporter | null {
+  const registry = view.registry();
+  const binding = registry.binding(address);
+  const host = binding && registry.host(binding.host);
+  if (binding === undefined || host === undefined || !readNetwork(view, networkNameOf(address))?.reports)
+    return null;
+  return { host: binding.host, address, tenure: binding.tenure, instanceId: registry.instanceIdOf(host) };
+}
