@@ -44,9 +44,12 @@ catalog:
   "@types/node": 24.19.5
   better-sqlite3: 13.2.0
   commander: 15.1.0
+  csv-parse: 7.0.3
+  csv-stringify: 6.9.0
   fast-check: 4.11.0
   hono: 5.0.3
   ipaddr.js: 2.5.0
+  js-yaml: 5.6.1
   lru-cache: 11.6.6
   msgpackr: 2.1.4
   pino: 10.4.0

@@ -62,8 +62,18 @@ describe('a configuration file', () => {
     expect(errorsOf('id: 1\nlisten: "open\n')[0]).toMatch(/^m\.yaml:\d: /);
   });
 
+  test('takes IPv6 addresses without quotes, and aliases', () => {
+    const text = 'listen_cluster: &own "a:1"\nlisten: [fd11::1]:80 # all\njoin:\n  - [::1]:21001\n  - *own\n';
+    const { given, errors } = parseConfigFile('m.yaml', text);
+    expect(errors).toEqual([]);
+    expect([given.get('listen')?.value, given.get('join')?.value]).toEqual([
+      '[fd11::1]:80',
+      ['[::1]:21001', 'a:1'],
+    ]);
+  });
+
   test('that cannot be read gives an error with the flag that named it', () => {
     const { errors } = readConfigFile('/nowhere/m.yaml', '--config');
-    expect(errors).toEqual([expect.stringMatching(/^--config: cannot read the file: .*\/nowhere\/m\.yaml/)]);
+    expect(errors).toEqual([expect.stringMatching(/^--config: cannot read \/nowhere\/m\.yaml/)]);
   });
 });

@@ -314,9 +314,9 @@ describe('warnings', () => {
 describe('errors', () => {
   test('an error has the setting, its origin, the allowed values and the given one; all errors are reported', () => {
     const path = file('\nmax_waiters: many\n');
-    expect(errors(['--config', path, '--id', 'zero'], { METAD_XFF: 'yes' })).toEqual([
+    expect(errors(['--config', path, '--id', 'zero'], { METAD_XFF: 'maybe' })).toEqual([
       'id (--id): expected a positive integer, not "zero"',
-      'xff (METAD_XFF): expected true or false, not "yes"',
+      'xff (METAD_XFF): expected true or false, not "maybe"',
       `max_waiters (${path}:2): expected an integer from 1 to 1000000, not "many"`,
     ]);
   });
@@ -352,9 +352,9 @@ describe('errors', () => {
     ['--log_level', 'loud'],
     ['--log_level', 'constructor'],
     ['--heartbeat_interval', '1'],
-    ['--heartbeat_interval', '100 ms'],
+    ['--heartbeat_interval', '100 30s'],
     ['--election_timeout', '1d'],
-    ['--max_body_size', '8MB'],
+    ['--max_body_size', '8Mb'],
     ['--max_body_size', '1TiB'],
     ['--max_path_depth', '0'],
     ['--data_dir', ''],
@@ -699,4 +699,18 @@ test('ports that bypass a token or TLS cause warnings', () => {
     expect.stringMatching(/^the cluster port .* plain HTTP.*; set tls_cert/),
     expect.stringMatching(/^the manage port .* has no token.*; set manage_token_file$/),
   ]);
+});
+
+test.each([
+  ['xff', 'TRUE', 'true'],
+  ['xff', 'off', 'false'],
+  ['log_level', 'WARNING', 'warn'],
+  ['max_state_size', '2GB', '2000000000'],
+  ['max_body_size', '1.5 MiB', '1536KiB'],
+  ['election_timeout', '1.5s', '1500ms'],
+  ['wait_timeout', '1m30s', '90s'],
+])('%s may be written as %s', (name, written, plain) => {
+  const [one, other] = [written, plain].map((value) => loadConfig([`--${name}=${value}`], {}));
+  expect(one).toMatchObject({ type: 'config' });
+  expect(one).toEqual(other);
 });

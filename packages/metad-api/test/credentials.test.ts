@@ -90,13 +90,13 @@ describe('a credential', () => {
     const short = await make('ci', { read: true }, { expires: soon });
     expect(await statusOf(short('GET', '/v1/data'))).toBe(200);
     await expect.poll(() => statusOf(short('GET', '/v1/data'))).toBe(401);
-    await make('ci', { read: true }, { expires: '90d' });
+    await make('ci', { read: true }, { expires: '1y' });
     expect(node.replica.state.read((view) => view.settings('')).length).toBe(1);
     const { credentials } = (await admin('GET', '/v1/credentials')).body as {
       credentials: { expires: string }[];
     };
     expect(Date.parse(credentials[0]?.expires ?? '') / 86_400_000).toBeCloseTo(
-      Date.now() / 86_400_000 + 90,
+      Date.now() / 86_400_000 + 365,
       1,
     );
   });

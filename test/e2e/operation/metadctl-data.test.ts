@@ -173,3 +173,21 @@ test('edit keeps a value that the editor did not change, and survives an editor 
     output: expect.stringMatching(/^metadctl: cannot read .+\n$/),
   });
 });
+
+test('edit leaves the line breaks of other values, and put says when the tail of a list stays', async () => {
+  const script = `  curl -fsS https://repo.example/install/agent.sh ${'--retry 5 '.repeat(8)}\nreboot\n\n`;
+  const { data } = cluster.client();
+  await data.replace(
+    '/files',
+    { keys: ['ann', 'bob', 'eve'], zone: 'old', zz: script },
+    { author: 'Jürgen 李' },
+  );
+  expect((await cluster.client().history('/files')).changes[0]?.author).toMatch(/^Jürgen 李 /);
+  await metadctlWith({ EDITOR: 'sed -i s/old/new/' }, 'edit', '/files', ...cluster.endpoints(1));
+  expect(await data.get('/files')).toMatchObject({ value: { zone: 'new', zz: script } });
+
+  const file = join(cluster.scratch('tail'), 'keys.yaml');
+  writeFileSync(file, 'keys: [ann, bob]\n');
+  const { output } = await metadctlWith({}, 'put', '/files', '-f', file, ...cluster.endpoints(1));
+  expect(output).toContain('/files/keys keeps items that the new list lacks');
+});

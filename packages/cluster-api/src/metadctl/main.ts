@@ -2,7 +2,9 @@ import { StoreError } from '@metad/kv-store';
 import { CommanderError } from 'commander';
 import { exitNow } from '../base/process/exit.ts';
 import { reasonOf } from '../base/process/reason.ts';
+import { FileError } from '../base/process/user-file.ts';
 import { CommandError, EXIT } from './command/command-error.ts';
+import { withoutControls } from './command/output.ts';
 import { buildProgram } from './program.ts';
 
 /** The `metadctl` command. See {@link EXIT} for its exit codes. */
@@ -51,8 +53,8 @@ function report(error: unknown, isInterrupted: boolean): number {
   // Commander has already printed this error.
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
   if (isInterrupted) process.stderr.write('metadctl: interrupted\n');
-  else if (error instanceof CommandError || error instanceof StoreError) {
-    process.stderr.write(`metadctl: ${reasonOf(error)}\n`);
+  else if (error instanceof CommandError || error instanceof FileError || error instanceof StoreError) {
+    process.stderr.write(`metadctl: ${withoutControls(reasonOf(error))}\n`);
   } else throw error;
   return error instanceof CommandError ? error.exitCode : EXIT.failed;
 }

@@ -8,6 +8,7 @@ import { memberCommand } from './cluster/member.ts';
 import { statusCommand } from './cluster/status.ts';
 import { transferLeaderCommand } from './cluster/transfer-leader.ts';
 import type { ProgramOptions } from './command/manage-command.ts';
+import { withoutControls } from './command/output.ts';
 import { dataCommands } from './data/data.ts';
 import { diffCommand } from './data/diff.ts';
 import { historyCommand, undoCommand } from './data/history.ts';
@@ -28,7 +29,9 @@ export function buildProgram(options: ProgramOptions): Command {
     .helpOption('-h, --help', 'Show this help')
     .helpCommand(false)
     .addHelpText('after', '\nFor the options of a command, run metadctl COMMAND --help.')
-    .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, 'metadctl: ')) })
+    .configureOutput({
+      outputError: (text, write) => write(withoutControls(text).replace(/^error: /, 'metadctl: ')),
+    })
     .exitOverride();
 
   const [completion, complete] = completionCommands(options);

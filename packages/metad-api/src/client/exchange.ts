@@ -117,7 +117,8 @@ export function exchange(
         resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasKeptConnection: false });
       });
     });
-    request.end(outgoing.body);
+    // With a string as the body, Node.js would encode the bytes of the headers as UTF-8 once more.
+    request.end(outgoing.body === undefined ? undefined : Buffer.from(outgoing.body));
   }).finally(() => {
     clearTimeout(timer);
     ended.abort();

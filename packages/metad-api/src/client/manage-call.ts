@@ -29,7 +29,7 @@ const WATCH_ATTEMPT_TIMEOUT_MS = 8_000;
 export interface ManageConnectionOptions extends ConnectionOptions {
   /** The manage token of the nodes. */
   readonly token?: string | undefined;
-  /** Name of the author, for the history: at most 128 printable ASCII characters. */
+  /** Name of the author, for the history: at most 128 printable characters. */
   readonly author?: string | undefined;
   /** @internal For metadctl: runs before each call that changes something. If it rejects, the call is not sent. */
   readonly beforeWrite?: (() => Promise<void>) | undefined;
@@ -161,7 +161,7 @@ export class ManageCalls {
     const headers = {
       accept: 'application/json',
       'idempotency-key': idempotencyKey,
-      ...(author === undefined ? {} : { 'x-metad-author': author }),
+      ...(author === undefined ? {} : { 'x-metad-author': Buffer.from(author).toString('latin1') }),
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       ...conditionHeader(condition),
     };

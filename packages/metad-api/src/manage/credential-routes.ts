@@ -232,11 +232,11 @@ function nameProblem(name: string): string {
   return `${JSON.stringify(name)} can't be the name of a credential; expected ${form}`;
 }
 
-const UNIT_MS = { m: 60_000, h: 3_600_000, d: 86_400_000 };
+const UNIT_MS = { m: 60_000, h: 3_600_000, d: 86_400_000, w: 7 * 86_400_000, y: 365 * 86_400_000 };
 
 /** Returns a time in ms since 1970, or NaN. A date stands for its first moment in UTC. */
 function readExpiry(text: string, now: number): number {
-  const [, count, unit] = /^(\d{1,6})([mhd])$/.exec(text) ?? [];
+  const [, count, unit] = /^(\d{1,6}(?=[mhdw])|\d{1,3})([mhdwy])$/.exec(text) ?? [];
   if (count !== undefined) return now + Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
   const at = z.union([z.iso.date(), z.iso.datetime()]).safeParse(text);
   return at.success ? Date.parse(text) : Number.NaN;

@@ -16,7 +16,7 @@ import { dataPathOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
-import { authorOf } from '../credentials/author.ts';
+import { authorOf, decodeAuthor, isAuthor } from '../credentials/author.ts';
 import { allows, type Identity } from '../credentials/credential.ts';
 import { admitWrite } from '../credentials/write-admission.ts';
 import { answerOf } from '../http/answer.ts';
@@ -47,7 +47,8 @@ export const WRITE_HEADERS = z.object({
     .optional(),
   'x-metad-author': z
     .string()
-    .regex(/^[\x21-\x7e](?:[\x20-\x7e]{0,126}[\x21-\x7e])?$/, 'expected 1 to 128 printable ASCII characters')
+    .overwrite(decodeAuthor)
+    .refine(isAuthor, 'expected 1 to 128 printable characters')
     .optional(),
 });
 

@@ -1,20 +1,25 @@
-import { readFileSync } from 'node:fs';
-import { isMap, isScalar, isSeq, LineCounter, type Node, parseDocument } from 'yaml';
-import { reasonOf } from '../process/reason.ts';
+import { isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, Scalar, visit } from 'yaml';
+import { FileError, readUserText } from '../process/user-file.ts';
 import { describeOpenFile } from './secrets.ts';
 import { SECRET_NAMES, SETTING_NAMES } from './settings.ts';
 import { didYouMean, type Given, type Source, settingNamed } from './source.ts';
 import type { RawValue } from './values.ts';
 
+const MAX_CONFIG_BYTES = 1024 * 1024;
+/** YAML reads the brackets of an IPv6 address as a list. */
+const BARE_IPV6 =
+  /^([\w-]+:[ \t]+|[ \t]*- +|[ \t]+\d+:[ \t]+)(\[[\da-f:.]+\]:\d+[^\s#"\\]*)(?=[ \t]*(?:$| #))/gim;
+
 /** Reads a YAML file with settings. `origin` is the flag or variable that named the file. */
 export function readConfigFile(file: string, origin: string): Source {
   let text: string;
   try {
-    text = readFileSync(file, 'utf8');
+    text = readUserText(file === '-' ? './-' : file, MAX_CONFIG_BYTES);
   } catch (error) {
+    if (!(error instanceof FileError)) throw error;
     return {
       given: new Map(),
-      errors: [`${origin}: cannot read the file: ${reasonOf(error)}`],
+      errors: [`${origin}: ${error.message}`],
       warnings: [],
     };
   }
@@ -28,9 +33,16 @@ export function parseConfigFile(file: string, text: string): Source {
   const lines = new LineCounter();
   const at = (offset: number | undefined) => `${file}:${lines.linePos(offset ?? 0).line}`;
   // This schema keeps every scalar as text, such as 0123 and yes. Each setting parses its own value.
-  const document = parseDocument(text, { schema: 'failsafe', lineCounter: lines, prettyErrors: false });
+  const document = parseDocument(text.replace(BARE_IPV6, '$1"$2"'), {
+    schema: 'failsafe',
+    lineCounter: lines,
+    prettyErrors: false,
+  });
   const given = new Map<string, Given>();
   const errors = document.errors.map((error) => `${at(error.pos[0])}: ${error.message}`);
+  for (const { code, pos } of document.warnings)
+    if (code === 'TAG_RESOLVE_FAILED' && !text.includes('!!'))
+      errors.push(`${at(pos[0])}: YAML reads a leading "!" as a tag; put the value in quotes`);
   const { contents } = document;
   if (errors.length > 0 || contents === null || scalarText(contents) === '')
     return { given, errors, warnings: [] };
@@ -41,6 +53,12 @@ export function parseConfigFile(file: string, text: string): Source {
       warnings: [],
     };
   }
+  visit(document, {
+    Alias: (_, alias) => {
+      const anchored = alias.resolve(document);
+      return isScalar(anchored) ? new Scalar(anchored.value) : undefined;
+    },
+  });
   for (const { key, value } of contents.items) {
     const origin = at(key.range?.[0]);
     const written = scalarText(key) ?? String(key);

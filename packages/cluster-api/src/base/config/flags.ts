@@ -89,7 +89,7 @@ the --config file (data_dir). Flags override variables, and variables override
 the file. Hyphens in flags mean the same as underscores.
 
 Units of time are ms, s, m and h (default: ms).
-Units of size are KiB, MiB and GiB (default: bytes).
+Units of size are KiB, MiB, GiB, kB, MB and GB (default: bytes).
 `;
 
 function unknownWords(words: readonly string[]): string[] {

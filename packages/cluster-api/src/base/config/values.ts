@@ -62,15 +62,16 @@ export function identifier() {
 
 export function flag() {
   return text((raw) => {
-    if (raw === 'true') return true;
-    return raw === 'false' ? false : reject('expected true or false');
+    if (/^(?:true|yes|on|[ty1])$/i.test(raw)) return true;
+    return /^(?:false|no|off|[fn0])$/i.test(raw) ? false : reject('expected true or false');
   });
 }
 
 /** One of `values`, or an alias of one. */
 export function choice<T extends string>(values: readonly T[], aliases: ReadonlyMap<string, T> = new Map()) {
   return text((raw): T => {
-    const value = values.find((candidate) => candidate === raw) ?? aliases.get(raw);
+    const value =
+      values.find((candidate) => candidate === raw.toLowerCase()) ?? aliases.get(raw.toLowerCase());
     return value ?? reject(`expected one of ${values.join(', ')}`);
   });
 }
@@ -99,30 +100,33 @@ export function isToken(value: string): boolean {
   return /^[\x21-\x7e]{1,1024}$/.test(value);
 }
 
-const MS_PER: Readonly<Record<string, number>> = { '': 1, ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+const MS_PER: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
-/** A time, written `250`, `250ms`, `2s` or `10m`. Bounds and result are in milliseconds. */
+/** A time, written `250`, `250ms`, `1.5s` or `1m30s`. Bounds and result are in milliseconds. */
 export function duration({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a time from ${formatMs(min)} to ${formatMs(max)}, such as 250ms, 5s or 10m`;
   return text((raw) => {
-    const value = scaled(raw, /^(\d{1,12})(ms|s|m|h|)$/, MS_PER);
+    const value = scaled(raw, MS_PER);
     return value >= min && value <= max ? value : reject(allowed);
   });
 }
 
 const BYTES_PER: Readonly<Record<string, number>> = {
-  '': 1,
   B: 1,
   KiB: 1024,
   MiB: 1024 ** 2,
   GiB: 1024 ** 3,
+  kB: 1000,
+  KB: 1000,
+  MB: 1000 ** 2,
+  GB: 1000 ** 3,
 };
 
-/** A size, written `4096`, `4096B`, `4KiB` or `1MiB`. Bounds and result are in bytes. */
+/** A size, written `4096`, `4096B`, `1.5MiB` or `2GB`. Bounds and result are in bytes. */
 export function size({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, such as 512B, 64KiB or 8MiB`;
   return text((raw) => {
-    const value = scaled(raw, /^(\d{1,12})(B|KiB|MiB|GiB|)$/, BYTES_PER);
+    const value = scaled(raw, BYTES_PER);
     return value >= min && value <= max ? value : reject(allowed);
   });
 }
@@ -224,9 +228,15 @@ function parseNodeAddress(raw: string): string {
   return formatAddress(address);
 }
 
-function scaled(raw: string, form: RegExp, scale: Readonly<Record<string, number>>): number {
-  const [, digits, unit = ''] = form.exec(raw) ?? [];
-  return digits === undefined ? Number.NaN : Number(digits) * (scale[unit] ?? Number.NaN);
+/** Adds up numbers with units. Only a whole number alone may lack its unit. Returns NaN for any other text. */
+function scaled(raw: string, scale: Readonly<Record<string, number>>): number {
+  if (/^\d{1,12}$/.test(raw)) return Number(raw);
+  if (!/^(?:\d{1,12}(?:\.\d{1,6})? ?[a-z]{1,3}){1,4}$/i.test(raw)) return Number.NaN;
+  let sum = 0;
+  for (const [, number, unit = ''] of raw.matchAll(/([\d.]+) ?([a-z]+)/gi))
+    sum += Number(number) * (scale[unit] ?? Number.NaN);
+  // A fraction of the smallest unit must not become 0, which often means "no limit".
+  return sum > 0 && sum < 1 ? Number.NaN : Math.round(sum);
 }
 
 /** Writes a time as in a setting, without rounding. */

@@ -1,10 +1,12 @@
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { Document, parseDocument } from 'yaml';
+import { loadAll } from 'js-yaml';
+import type { Document } from 'yaml';
 import { z } from 'zod';
 import { reasonOf } from '../../base/process/reason.ts';
 import { writeDurably } from '../../base/process/text-file.ts';
+import { readUserText } from '../../base/process/user-file.ts';
 import { CommandError, EXIT } from './command-error.ts';
 
 /** How to reach a cluster. The names are those of the options. Files have absolute paths. */
@@ -29,17 +31,14 @@ export class ContextFile {
   readonly path: string;
   readonly current: string | null;
   readonly contexts: ReadonlyMap<string, Context>;
-  readonly #document: Document;
+  readonly #text: string;
 
   /** Throws a CommandError if the file is invalid. A missing file has no contexts. */
   constructor() {
     this.path = process.env.METADCTL_CONFIG || join(homedir(), '.config', 'metadctl.yaml');
     try {
-      const text = existsSync(this.path) ? readFileSync(this.path, 'utf8') : '';
-      const document = parseDocument(text);
-      if (document.errors[0] !== undefined) throw document.errors[0];
-      const { current, contexts } = CONTENT.parse(document.toJS() ?? {});
-      this.#document = document.contents === null ? new Document({}) : document;
+      this.#text = existsSync(this.path) ? readUserText(this.path) : '';
+      const { current, contexts } = CONTENT.parse(loadAll(this.#text)[0] ?? {});
       this.current = current ?? null;
       this.contexts = new Map(Object.entries(contexts ?? {}));
     } catch (error) {
@@ -59,26 +58,30 @@ export class ContextFile {
     throw new CommandError(`${this.path} has no context ${JSON.stringify(name)}; ${advice}`, EXIT.notFound);
   }
 
-  set(name: string, context: Context): void {
-    this.#document.setIn(['contexts', name], this.#document.createNode(context));
-    this.#save();
+  set(name: string, context: Context): Promise<void> {
+    return this.#change((document) => document.setIn(['contexts', name], document.createNode(context)));
   }
 
-  use(name: string | null): void {
-    this.#document.set('current', name);
-    this.#save();
+  use(name: string | null): Promise<void> {
+    return this.#change((document) => document.set('current', name));
   }
 
-  remove(name: string): void {
-    this.#document.deleteIn(['contexts', name]);
-    if (this.current === name) this.#document.delete('current');
-    this.#save();
+  remove(name: string): Promise<void> {
+    return this.#change((document) => {
+      document.deleteIn(['contexts', name]);
+      if (this.current === name) document.delete('current');
+    });
   }
 
-  #save(): void {
+  async #change(edit: (document: Document) => void): Promise<void> {
+    // This library keeps comments. Only the commands that change the file wait for it to load.
+    const yaml = await import('yaml');
+    const parsed = yaml.parseDocument(this.#text);
+    const document = parsed.contents === null ? new yaml.Document({}) : parsed;
+    edit(document);
     try {
       mkdirSync(dirname(this.path), { recursive: true });
-      writeDurably(this.path, this.#document.toString());
+      writeDurably(this.path, document.toString());
     } catch (error) {
       throw new CommandError(`cannot write ${this.path}: ${reasonOf(error)}`);
     }

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { stringify } from 'yaml';
+import { formatYaml } from '../files/format-yaml.ts';
 import type { ManageSession } from './manage-command.ts';
 
 /** One item in each form of output. */
@@ -44,7 +44,7 @@ export class Listing {
       case 'value':
         return entries.flatMap(({ value }) => value ?? []);
       case 'yaml':
-        return [stringify(documents, { aliasDuplicateObjects: false }).trimEnd()];
+        return [formatYaml(documents).slice(0, -1)];
       case 'json': {
         const items = documents.map((one) => `  ${JSON.stringify(one, null, 2).replaceAll('\n', '\n  ')}`);
         const first = this.#isEmpty ? '[' : `${this.#held},`;

@@ -15,7 +15,7 @@ import {
   type Split,
   STATUS_PROBE_MS,
 } from './one-cluster.ts';
-import { formatDocument, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
+import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 
 export interface ProgramOptions {
   /** Writes one or several lines to standard output. */
@@ -105,7 +105,7 @@ function option(flags: string, help: string): Option {
 /** Runs `act` with a client for the command's options, and closes the client. Throws a CommandError. */
 export async function withClient<T>(
   command: Command,
-  { print, interruption, isOutputClosed = () => false }: ProgramOptions,
+  { print: printText, interruption, isOutputClosed = () => false }: ProgramOptions,
   act: (session: ManageSession) => Promise<T>,
 ): Promise<T> {
   const flags: ManageFlags = command.opts();
@@ -129,6 +129,8 @@ export async function withClient<T>(
   };
   try {
     const { output } = flags;
+    // Tables escape their cells, and may have colours.
+    const print = (text: string) => printText(output === 'table' ? text : forStream(process.stdout, text));
     const show = (document: unknown, text: TextForms): void => {
       const formatted = formatDocument(document, output, text);
       // A script would read an empty line as one result.

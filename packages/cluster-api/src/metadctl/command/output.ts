@@ -1,5 +1,5 @@
 import type { MetadataValue } from '@metad/metad-api/client';
-import { stringify } from 'yaml';
+import { formatYaml } from '../files/format-yaml.ts';
 
 /** `table` is for people. `value` has values without names, for scripts. */
 export const OUTPUT_FORMS = ['table', 'json', 'yaml', 'value'] as const;
@@ -25,7 +25,20 @@ export function formatDocument(document: unknown, form: OutputForm, text: TextFo
 }
 
 function formatData(document: unknown, form: 'json' | 'yaml'): string {
-  return form === 'json' ? JSON.stringify(document, null, 2) : stringify(document).trimEnd();
+  return form === 'json' ? JSON.stringify(document, null, 2) : formatYaml(document).slice(0, -1);
+}
+
+/** Escapes the control characters that a terminal would obey. Pipes and files get the text unchanged. */
+export function forStream(stream: { readonly isTTY?: boolean }, text: string): string {
+  return stream.isTTY ? withoutControls(text) : text;
+}
+
+/** Keeps tabs and line breaks. */
+export function withoutControls(text: string): string {
+  return text.replace(
+    /(?![\t\n]|\r\n)[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu,
+    (character) => `\\u{${character.charCodeAt(0).toString(16)}}`,
+  );
 }
 
 /** The paths and values below a branch. */

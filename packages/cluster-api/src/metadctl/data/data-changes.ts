@@ -1,9 +1,10 @@
-import { joinPath, parentOf } from '@metad/kv-store';
+import { parentOf } from '@metad/kv-store';
 import type { BatchOperation, MetadataValue } from '@metad/metad-api/client';
 import type { Difference } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { leavesOf } from '../command/output.ts';
 import { type PlannedWrite, targetOf } from '../command/write.ts';
+import { Leaves } from '../files/leaves.ts';
+import { branchesAbove, type Parsed } from '../files/tree.ts';
 import type { Content, Values } from './selection.ts';
 
 /** The values at and below a path, before and after a command. */
@@ -16,9 +17,22 @@ export interface PlaceChange {
 /** Maximum number of operations in a batch. */
 const MAX_OPERATIONS = 1000;
 
-/** Returns the values that a document has when it is written to a path. */
-export function valuesAt(path: string, document: MetadataValue): Values {
-  return new Map(leavesOf(document).map(([below, value]) => [joinPath(path, below), value]));
+/** Returns the values that a document has when it is written to a path. Throws a FileError. */
+export function valuesAt(path: string, document: Parsed): Values {
+  return new Leaves().add(path, document).values;
+}
+
+/** Warns of each list whose old items stay behind the new ones. */
+export function describeTails({ lists, values, branches }: Leaves, before: Values): string[] {
+  const tails = new Set<string>();
+  for (const path of lists.size === 0 ? [] : before.keys()) {
+    for (let item = path, up = parentOf(item); up !== null; item = up, up = parentOf(up))
+      if (lists.has(up) && !values.has(item) && !branches.has(item)) tails.add(up);
+  }
+  return [...tails].map(
+    (list) =>
+      `${list} keeps items that the new list lacks; to remove them, put the list at ${list} with --replace`,
+  );
 }
 
 /** Adds values to others. Throws a CommandError if one of them would be hidden. */
@@ -30,14 +44,6 @@ export function merge(before: Values, added: Values): Values {
     `${hidden} has values below it, so it can't have a value itself; add --replace to remove them`,
     EXIT.conflict,
   );
-}
-
-function branchesAbove(paths: Iterable<string>): Set<string> {
-  const branches = new Set<string>();
-  for (const path of paths) {
-    for (let up = parentOf(path); up !== null && !branches.has(up); up = parentOf(up)) branches.add(up);
-  }
-  return branches;
 }
 
 /** The earlier values above new ones. They are kept, but can't be read while there are values below them. */

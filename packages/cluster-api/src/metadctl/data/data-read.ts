@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { contentText, printable } from '../command/changes.ts';
 import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { formatContent, formatTable, leavesOf } from '../command/output.ts';
+import { formatContent, formatTable, forStream, leavesOf } from '../command/output.ts';
 import { addressToAsk } from '../hosts/explain.ts';
 
 /** `get`: shows a value or a branch, as it is stored or as a host sees it. */
@@ -28,7 +28,7 @@ export function getCommand(options: ProgramOptions): Command {
 
 /** A single value is printed as it is, for scripts that need no more. */
 function contentTable(content: MetadataValue): string {
-  if (typeof content === 'string') return content;
+  if (typeof content === 'string') return forStream(process.stdout, content);
   return formatTable(leavesOf(content).map((row) => row.map(printable)));
 }
 

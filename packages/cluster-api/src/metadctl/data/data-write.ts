@@ -1,50 +1,55 @@
-import { canonicalPath, parentOf } from '@metad/kv-store';
-import type { MetadataValue, MetadManageClient } from '@metad/metad-api/client';
+import { canonicalPath } from '@metad/kv-store';
 import { type Command, InvalidArgumentError } from 'commander';
 import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
-import { readDocument } from '../command/document-file.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../command/write.ts';
-import { hiddenBy, merge, planChanges, planUnread, valuesAt } from './data-changes.ts';
-import { collectFilters, type Filter, isForbidden, select, type Values } from './selection.ts';
+import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
+import { Leaves } from '../files/leaves.ts';
+import { asParsed, type Parsed } from '../files/tree.ts';
+import { describeTails, hiddenBy, merge, planChanges, planUnread, valuesAt } from './data-changes.ts';
+import { collectFilters, type Filter, isForbidden, select, valueAbove } from './selection.ts';
 
 interface DataFlags extends WriteFlags {
   readonly where?: readonly Filter[];
 }
 
-interface PutFlags extends DataFlags {
+interface PutFlags extends DataFlags, FormatFlags {
   readonly file?: string;
   readonly replace?: true;
 }
+
+const MAX_WARNINGS = 10;
 
 const PUT_NOTES = `
 The value is stored as text, exactly as typed. If it looks like an option, write
 -- before the path: metadctl put -- /path -x
 
-A file of plain text, such as a certificate, becomes one value.
+A script or a plain text, such as a certificate, becomes one value without its
+last line break. --raw stores any text file whole.
 
 * in a path matches any part of a name. This changes all places together:
   metadctl put '/nodes/*/ntp' 10.0.0.9 --where role=db`;
 
 /** `put`: stores one value, or a document. */
 export function putCommand(options: ProgramOptions): Command {
-  return dataWriteCommand('put', 'Store a value, or the content of a file.')
+  const put = dataWriteCommand('put', 'Store a value, or the content of a file.')
     .alias('set')
     .argument('[value]', 'The new value')
     .option('-f, --file <file>', 'Merge this JSON or YAML file into the path; - is standard input')
     .option('--replace', 'Also remove everything else at the path')
-    .addHelpText('after', PUT_NOTES)
-    .action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
-      const document = documentOf(value, flags.file);
-      await withClient(command, options, async (session) =>
-        write(await planPut(path, document, flags, session), flags, session),
-      );
-    });
+    .addHelpText('after', PUT_NOTES);
+  for (const option of formatOptions()) put.addOption(option);
+  return put.action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
+    const document = documentOf(value, flags);
+    await withClient(command, options, async (session) =>
+      write(await planPut(path, document, flags, session), flags, session),
+    );
+  });
 }
 
 async function planPut(
   path: string,
-  document: MetadataValue,
+  document: Parsed,
   { where, replace }: PutFlags,
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite> {
@@ -56,31 +61,23 @@ async function planPut(
   if (found === null) return planUnread(path, valuesAt(path, document));
   const { content, places, hasWildcard } = found;
   const changes = [...places].map(([place, before]) => {
-    const values = valuesAt(place, document);
-    return { path: place, before, after: replace ? values : merge(before, values) };
+    const leaves = new Leaves().add(place, document);
+    if (replace) return { path: place, before, after: leaves.values, tails: [] };
+    return { path: place, before, after: merge(before, leaves.values), tails: describeTails(leaves, before) };
   });
+  const warnings = changes.flatMap(({ tails }) => tails).slice(0, MAX_WARNINGS);
   const plan = planChanges(changes, content, { isExact: hasWildcard });
   const earlier = content.values.size > 0 ? content.values : await valueAbove(client, path, signal);
   const differences = [...hiddenBy(plan.differences, earlier), ...plan.differences];
-  return { ...plan, differences, needsConsent: hasWildcard };
+  return { ...plan, differences, warnings, needsConsent: hasWildcard };
 }
 
-/** Finds the value that new content at a path will hide. */
-async function valueAbove(client: MetadManageClient, path: string, signal: AbortSignal): Promise<Values> {
-  try {
-    for (let up = parentOf(path); up !== null; up = parentOf(up)) {
-      for await (const leaf of client.data.leaves(up, { pageSize: 1, signal })) return new Map([leaf]);
-    }
-  } catch (error) {
-    // The credential may read only a part of the data.
-    if (!isForbidden(error)) throw error;
-  }
-  return new Map();
-}
-
-function documentOf(value: string | undefined, file: string | undefined): MetadataValue {
-  if (value !== undefined && file === undefined) return value;
-  if (value === undefined && file !== undefined) return readDocument(file);
+function documentOf(value: string | undefined, flags: PutFlags): Parsed {
+  const { file, raw, format } = flags;
+  if (file === undefined && (raw || format))
+    throw new CommandError('--raw and --format need -f FILE', EXIT.usage);
+  if (value !== undefined && file === undefined) return asParsed(value, 'the value');
+  if (value === undefined && file !== undefined) return readDocument(file, flags);
   throw new CommandError('pass either a value or -f FILE', EXIT.usage);
 }
 

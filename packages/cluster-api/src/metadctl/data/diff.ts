@@ -5,7 +5,6 @@ import { type Command, Option } from 'commander';
 import { differencesIn, formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { ContextFile } from '../command/context-file.ts';
-import { readDocument } from '../command/document-file.ts';
 import {
   connectionOf,
   type ManageSession,
@@ -13,6 +12,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
+import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
 import { valuesAt } from './data-changes.ts';
 import { parseVersion, treeOption } from './history.ts';
 import { readContent, type Values } from './selection.ts';
@@ -24,13 +24,13 @@ const NOTES = `
 With --with, "-" marks values that only this cluster has, and "+" values that
 only the other cluster or the file has.`;
 
-type DiffFlags = Partial<Pick<DiffQuery, 'from' | 'to' | 'tree'>> & { readonly with?: string };
+type DiffFlags = Partial<Pick<DiffQuery, 'from' | 'to' | 'tree'>> & FormatFlags & { readonly with?: string };
 
 type Comparison = Omit<Diff, 'from' | 'to'>;
 
 /** `diff`: how the data differ from an earlier version, from another cluster or from a file. */
 export function diffCommand(options: ProgramOptions): Command {
-  return manageCommand('diff', 'Compare two versions, or the data with another cluster or a file.')
+  const diff = manageCommand('diff', 'Compare two versions, or the data with another cluster or a file.')
     .argument('[path]', 'Compare only content at and below this path', '/')
     .option('--from <version>', 'Show the changes after this version', parseVersion)
     .option('--to <version>', 'Ignore changes after this version', parseVersion)
@@ -41,16 +41,17 @@ export function diffCommand(options: ProgramOptions): Command {
         'Compare the data with those of another context, or with a JSON or YAML file',
       ).conflicts(['from', 'to', 'tree']),
     )
-    .addHelpText('after', NOTES)
-    .action((path: string, flags: DiffFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        const comparison = await compare(path, flags, session);
-        session.show(comparison, {
-          table: () => formatComparison(comparison),
-          value: () => pathsOf(comparison, flags).join('\n'),
-        });
-      }),
-    );
+    .addHelpText('after', NOTES);
+  for (const option of formatOptions()) diff.addOption(option);
+  return diff.action((path: string, flags: DiffFlags, command: Command) =>
+    withClient(command, options, async (session) => {
+      const comparison = await compare(path, flags, session);
+      session.show(comparison, {
+        table: () => formatComparison(comparison),
+        value: () => pathsOf(comparison, flags).join('\n'),
+      });
+    }),
+  );
 }
 
 async function compare(
@@ -59,7 +60,7 @@ async function compare(
   { client, signal }: ManageSession,
 ): Promise<Comparison> {
   const { from, to, tree, with: other } = flags;
-  if (other !== undefined) return compareWith(other, { client, path, signal });
+  if (other !== undefined) return compareWith(other, { client, path, signal }, flags);
   if (from === undefined)
     throw new CommandError(
       'use --from VERSION or --with CONTEXT|FILE; metadctl history lists the versions',
@@ -91,9 +92,9 @@ interface Place {
   readonly signal: AbortSignal;
 }
 
-async function compareWith(other: string, here: Place): Promise<Comparison> {
+async function compareWith(other: string, here: Place, flags: FormatFlags): Promise<Comparison> {
   const { values: ours } = await readContent(here.client, here.path, here.signal);
-  const theirs = await readOther(other, here);
+  const theirs = await readOther(other, here, flags);
   if (ours.size === 0 && theirs.size === 0)
     throw new CommandError(`there is nothing at ${here.path}, neither here nor in ${other}`, EXIT.notFound);
   const changes = [...new Set([...ours.keys(), ...theirs.keys()])]
@@ -108,7 +109,7 @@ async function compareWith(other: string, here: Place): Promise<Comparison> {
   return { changes, truncated: false };
 }
 
-async function readOther(name: string, { path, signal }: Place): Promise<Values> {
+async function readOther(name: string, { path, signal }: Place, flags: FormatFlags): Promise<Values> {
   const { contexts } = new ContextFile();
   const context = contexts.get(name);
   if (context === undefined && name !== '-' && !existsSync(name))
@@ -117,7 +118,7 @@ async function readOther(name: string, { path, signal }: Place): Promise<Values>
       EXIT.notFound,
     );
   // The file has the content of `path`, as `metadctl get PATH -o json` prints it.
-  if (context === undefined) return valuesAt(canonicalPath(path), readDocument(name));
+  if (context === undefined) return valuesAt(canonicalPath(path), readDocument(name, flags));
   const { MetadManageClient: Client } = await import('@metad/metad-api/client');
   const client = new Client(connectionOf(context));
   try {

@@ -6,11 +6,13 @@ import { dirname, join } from 'node:path';
 import { canonicalPath } from '@metad/kv-store';
 import type { MetadataValue } from '@metad/metad-api/client';
 import type { Command } from 'commander';
-import { stringify } from 'yaml';
+import { readUserText } from '../../base/process/user-file.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { parseContent, readText, withoutLastBreak } from '../command/document-file.ts';
 import { type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type WriteFlags, write, writeCommand } from '../command/write.ts';
+import { parseDocument, withoutLastBreak } from '../files/document-file.ts';
+import { formatYaml } from '../files/format-yaml.ts';
+import { asParsed, type Parsed } from '../files/tree.ts';
 import { planChanges, valuesAt } from './data-changes.ts';
 
 /** `edit`: changes a value or a branch in the user's editor. */
@@ -26,7 +28,7 @@ export function editCommand(options: ProgramOptions): Command {
             `there is nothing at ${path}; create it with metadctl put ${path} VALUE`,
             EXIT.notFound,
           );
-        const before = valuesAt(path, state.value);
+        const before = valuesAt(path, asParsed(state.value, path));
         const content = { path, values: before, version: state.version };
         await withDraft(path, state.value, async (edited) => {
           const after = valuesAt(path, edited);
@@ -42,23 +44,29 @@ export function editCommand(options: ProgramOptions): Command {
 async function withDraft(
   path: string,
   content: MetadataValue,
-  save: (edited: MetadataValue) => Promise<boolean>,
+  save: (edited: Parsed) => Promise<boolean>,
 ): Promise<void> {
   const isValue = typeof content === 'string';
-  const original = isValue ? `${content}\n` : stringify(content);
+  const original = isValue ? `${content}\n` : formatYaml(content);
   const file = join(mkdtempSync(join(tmpdir(), 'metadctl-')), isValue ? 'value.txt' : 'content.yaml');
   writeFileSync(file, original, { mode: 0o600 });
   let isSaved = false;
   try {
     await openEditor(file);
-    const text = readText(file, 'the text');
-    const parse = isValue ? withoutLastBreak : (edited: string) => parseContent(edited, 'the text');
-    isSaved = await save(text === original ? content : parse(text));
+    const isUnchanged = existsSync(file) && readFileSync(file, 'utf8') === original;
+    isSaved = await save(isUnchanged ? asParsed(content, path) : readDraft(file, isValue));
   } finally {
     const isKept = !isSaved && existsSync(file) && readFileSync(file, 'utf8') !== original;
     if (isKept) process.stderr.write(`Your text is in ${file}. ${adviceFor(path, file, isValue)}\n`);
     else rmSync(dirname(file), { recursive: true });
   }
+}
+
+function readDraft(file: string, isValue: boolean): Parsed {
+  const text = readUserText(file);
+  if (isValue) return asParsed(withoutLastBreak(text), file);
+  const parsed = parseDocument(text, file);
+  return parsed.form === 'words' ? asParsed(withoutLastBreak(text), file) : parsed;
 }
 
 function adviceFor(path: string, file: string, isValue: boolean): string {

@@ -1,4 +1,4 @@
-import { canonicalPath, isAtOrBelow, joinPath, segmentsOf } from '@metad/kv-store';
+import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@metad/kv-store';
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -63,6 +63,23 @@ export async function readContent(
     values.set(leaf, value);
   }
   return { path, values, version };
+}
+
+/** Finds the value that new content at an empty path will hide. */
+export async function valueAbove(
+  client: MetadManageClient,
+  path: string,
+  signal: AbortSignal,
+): Promise<Values> {
+  try {
+    for (let up = parentOf(path); up !== null; up = parentOf(up)) {
+      for await (const leaf of client.data.leaves(up, { pageSize: 1, signal })) return new Map([leaf]);
+    }
+  } catch (error) {
+    // The credential may read only a part of the data.
+    if (!isForbidden(error)) throw error;
+  }
+  return new Map();
 }
 
 /** The names up to the last wildcard choose branches that exist. The names after it may be new. */

@@ -13,6 +13,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatContent, formatDocument, type OutputForm } from '../command/output.ts';
+import { asParsed } from '../files/tree.ts';
 import { differencesOf, valuesAt } from './data-changes.ts';
 
 const NOTES = `
@@ -57,7 +58,7 @@ type Handler = (state: MetadataState) => void | Promise<void>;
 function printer(path: string, { output, print }: ManageSession): Handler {
   let before: ReadonlyMap<string, string> = new Map();
   return (state) => {
-    const after = state.found ? valuesAt(path, state.value) : new Map<string, string>();
+    const after = state.found ? valuesAt(path, asParsed(state.value, path)) : new Map<string, string>();
     const differences = differencesOf({ path, before, after });
     before = after;
     const text = {

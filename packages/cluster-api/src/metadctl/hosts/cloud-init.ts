@@ -7,10 +7,10 @@ import type { BootFile, MetadataTree, MetadataValue } from '@metad/metad-api/cli
 import { reasonOf } from '../../base/process/reason.ts';
 import { differencesBetween } from '../command/changes.ts';
 import { CommandError } from '../command/command-error.ts';
-import { parseContent } from '../command/document-file.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { leavesOf } from '../command/output.ts';
 import { targetOf } from '../command/write.ts';
+import { parseContent } from '../files/document-file.ts';
 import type { Grant } from '../grants/grant.ts';
 import { editGrant } from '../grants/grant-edit.ts';
 import { needsUpgrade } from '../grants/level.ts';

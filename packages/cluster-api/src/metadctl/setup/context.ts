@@ -19,13 +19,13 @@ export function contextCommand({ print }: ProgramOptions): Command {
   addConnectionOptions(context.command('add').description('Save the options for a connection under a name.'))
     .argument('<name>', 'Name of the new context')
     .option('--force', 'Replace the context if it exists')
-    .action((name: string, { force, ...flags }: ConnectionFlags & { force?: true }) => {
+    .action(async (name: string, { force, ...flags }: ConnectionFlags & { force?: true }) => {
       const file = new ContextFile();
       if (file.contexts.has(name) && force !== true)
         throw new CommandError(`there is already a context ${name}; replace it with --force`, EXIT.conflict);
       // Finds missing files and invalid addresses now, not at the first use.
       connectionOf(flags);
-      file.set(name, withAbsolutePaths(flags));
+      await file.set(name, withAbsolutePaths(flags));
       print(`saved the context ${name} in ${file.path}`);
       if (file.current !== name) print(`To use it, run: metadctl context use ${name}`);
     });
@@ -34,10 +34,10 @@ export function contextCommand({ print }: ProgramOptions): Command {
     .command('use')
     .description('Choose the context of later commands.')
     .argument('<context>', 'Name of a context')
-    .action((name: string) => {
+    .action(async (name: string) => {
       const file = new ContextFile();
       const { endpoints } = file.get(name);
-      file.use(name);
+      await file.use(name);
       print(`metadctl now uses ${name}: ${endpoints}`);
     });
 
@@ -59,10 +59,10 @@ export function contextCommand({ print }: ProgramOptions): Command {
     .command('remove')
     .description('Remove a context. The cluster and the files stay.')
     .argument('<context>', 'Name of a context')
-    .action((name: string) => {
+    .action(async (name: string) => {
       const file = new ContextFile();
       file.get(name);
-      file.remove(name);
+      await file.remove(name);
       print(`removed the context ${name}`);
     });
   return context;
