@@ -101,6 +101,13 @@ async function writeHosts(node: Node): Promise<void> {
   await write('DELETE', '/v1/hosts/parked/addresses/10.0.0.5');
   await write('PUT', '/v1/hosts/gone', { addresses: ['10.0.0.6'], cloudInit: { 'user-data': 'gone' } });
   await write('DELETE', '/v1/hosts/gone');
+  await write('PUT', '/v1/hosts/erased', {
+    addresses: [],
+    data: { key: 'a' },
+    cloudInit: { 'user-data': 'a' },
+  });
+  await write('DELETE', '/v1/hosts/erased?data=true');
+  await write('POST', '/v1/erase', { path: '/nodes/erased' });
   // Only a mapping can make a host with this name.
   await write('PUT', '/v1/mapping/10.0.0.7', { node: `/nodes/${CLIENT}` });
   await write('PUT', '/v1/credentials/dhcp', { scopes: { addresses: ['red'] } });

@@ -77,6 +77,7 @@ function app(clusterToken: string | null = null) {
     metrics: () => ({ Ok: { id: 1 } }),
     allowFounding: () => null,
     takeSnapshot: () => store.takeSnapshot(),
+    shrink: async () => ({ before: 2, after: 1 }),
     memberStatuses: async () => [],
     addressOf: () => '127.0.0.1:21002',
     isOwnName: () => false,

@@ -91,6 +91,7 @@ beforeEach(async () => {
     metrics: absent,
     allowFounding: () => null,
     takeSnapshot: absent,
+    shrink: absent,
     memberStatuses: async () => [],
     addressOf: () => null,
     isOwnName: () => false,

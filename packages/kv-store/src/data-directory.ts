@@ -13,6 +13,7 @@ import { LogStore } from './log/log-store.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
 import { type SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
 import { StateMachine } from './state/state-machine.ts';
+import { COPY_PART } from './state-copy.ts';
 
 /** The name of a state file. log.db has the number of the present one. */
 export function stateFileName(generation: number): string {
@@ -59,6 +60,7 @@ export function openFiles(dataDir: string, onStep: (step: SnapshotStep) => void)
       checkTogether(dataDir, log, state);
       checkSnapshot(dataDir, log, snapshots);
       removeStatesExcept(dataDir, log.stateGeneration);
+      removeDatabase(join(dataDir, COPY_PART));
       snapshots.removeOld();
       return { log, state, snapshots };
     } catch (error) {

@@ -10,3 +10,4 @@ export type { ConditionKind } from './commands/command.ts';
 export { HOSTS_LEVEL, KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
 export * from './commands/registry.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
+export type { StateCopy } from './state-copy.ts';

@@ -13,9 +13,15 @@ import {
   type SnapshotMeta,
 } from '@metad/raft-core';
 import type { AppliedBatch } from './apply/change.ts';
-import { type OpenFiles, openFiles, removeStatesExcept, stateFileName } from './data-directory.ts';
-import { createDirectory, removeDatabase } from './files/durable-file.ts';
-import { namingFile } from './files/store-error.ts';
+import {
+  type OpenFiles,
+  openFiles,
+  removeStatesExcept,
+  stateFileName,
+  stateGenerations,
+} from './data-directory.ts';
+import { createDirectory, removeDatabase, syncFileAsync } from './files/durable-file.ts';
+import { namingFile, unlessFull } from './files/store-error.ts';
 import { RESERVED_WAL_BYTES } from './log/log-schema.ts';
 import type { LogStore } from './log/log-store.ts';
 import type { LogBatch } from './log/log-writes.ts';
@@ -24,6 +30,7 @@ import { runSnapshotWorker } from './snapshots/snapshot-jobs.ts';
 import type { SnapshotManifest } from './snapshots/snapshot-manifest.ts';
 import type { SnapshotSource, SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
 import { StateMachine } from './state/state-machine.ts';
+import { COPY_PART, StateCopy } from './state-copy.ts';
 
 /** The steps that change which files exist. Tests crash after each of them. */
 export type StoreStep = SnapshotStep | InstallStep;
@@ -49,6 +56,9 @@ export class Store {
   readonly #cacheBytes: number | undefined;
   #state: StateMachine;
   #hasCheckpointThread = false;
+  #copy: StateCopy | 'building' | null = null;
+  /** No two files get the same name, as a thread may still be closing the first. */
+  #lastGeneration = 0;
 
   private constructor(
     dataDir: string,
@@ -156,9 +166,76 @@ export class Store {
     return runSnapshotWorker({ type: 'build', plan: { ...this.#snapshotSource(), to } }, signal);
   }
 
+  /**
+   * Copies the state into a new file, in a worker thread. Only one at a time: end it with `adoptCopy` or `dropCopy`. Rejects
+   * with a StoreError, or with the reason of `signal`.
+   * @internal
+   */
+  async copyState(signal: AbortSignal): Promise<StateCopy> {
+    assert(this.#copy === null, 'one copy of the state is made at a time');
+    this.#copy = 'building';
+    const [source, part] = [this.#state, join(this.#dataDir, COPY_PART)];
+    try {
+      await this.writeBackup(part, signal);
+      signal.throwIfAborted();
+      const generation = this.#nextGeneration();
+      const state = adoptSnapshot(part, join(this.#dataDir, stateFileName(generation)), this.#onStep);
+      state.limitCache(this.#cacheBytes);
+      if (this.#hasCheckpointThread) state.startCheckpoints();
+      this.#copy = new StateCopy({ state, generation, source, log: this.log, present: () => this.#state });
+      return this.#copy;
+    } catch (error) {
+      this.#copy = null;
+      removeDatabase(part);
+      throw error;
+    }
+  }
+
+  /**
+   * Makes the copy the state, and returns the batch for the readers. Changes nothing if the copy must advance first, or if the
+   * disk is full. No entry may be in the middle of being applied.
+   * @internal
+   */
+  adoptCopy(copy: StateCopy): AppliedBatch | 'behind' | 'full' {
+    const isEqual = unlessFull(() => copy.finish(), null);
+    if (isEqual !== true) return isEqual === null ? 'full' : 'behind';
+    copy.state.makeDurable();
+    if (!this.log.switchState(copy.generation)) return 'full';
+    this.#state.close();
+    this.#state = copy.state;
+    this.#copy = null;
+    this.#onStep('switched');
+    return {
+      applied: copy.state.applied,
+      version: copy.state.version,
+      changes: [],
+      stateFile: this.stateFile,
+    };
+  }
+
+  /**
+   * Closes a copy that was not adopted. `removeReplacedStates` removes its file.
+   * @internal
+   */
+  dropCopy(): void {
+    if (!(this.#copy instanceof StateCopy)) return;
+    this.#copy.state.close();
+    this.#copy = null;
+  }
+
+  /**
+   * Removes the snapshots without the entry `index`. Resolves to true when these and all replaced states are gone for good.
+   * @internal
+   */
+  async removeFilesBefore(index: LogIndex): Promise<boolean> {
+    if (!this.snapshots.removeBefore(index) || stateGenerations(this.#dataDir).length > 1) return false;
+    for (const directory of [this.#dataDir, join(this.#dataDir, 'snapshots')]) await syncFileAsync(directory);
+    return true;
+  }
+
   /** Removes state files that a snapshot has replaced. Call it when all readers use the new file. */
   removeReplacedStates(): void {
-    if (this.snapshots.isBuilding) return;
+    if (this.snapshots.isBuilding || this.#copy !== null) return;
     removeStatesExcept(this.#dataDir, this.log.stateGeneration);
     this.#onStep('replacedRemoved');
   }
@@ -167,6 +244,7 @@ export class Store {
   close(): void {
     this.snapshots.close();
     try {
+      this.dropCopy();
       this.state.close();
     } finally {
       // Must come last, as the log has the lock on the directory.
@@ -180,7 +258,7 @@ export class Store {
    */
   #install(meta: SnapshotMeta, batch: LogBatch): AppliedBatch {
     const received = this.snapshots.takeReceived(meta.last);
-    const stateGeneration = this.log.stateGeneration + 1;
+    const stateGeneration = this.#nextGeneration();
     const stateFile = join(this.#dataDir, stateFileName(stateGeneration));
     const state = adoptSnapshot(received.file, stateFile, (step) => this.#onStep(step));
     try {
@@ -197,6 +275,11 @@ export class Store {
       state.close();
       throw error;
     }
+  }
+
+  #nextGeneration(): number {
+    this.#lastGeneration = Math.max(this.#lastGeneration, this.log.stateGeneration) + 1;
+    return this.#lastGeneration;
   }
 
   #snapshotSource(): SnapshotSource {

@@ -106,6 +106,7 @@ test.for([
     '94a0a090919627a33a3a31a174a169a4626f6f74a176',
   ],
   [{ type: 'deleteReport', name: 'a' }, '94a0a090919228a161'],
+  [{ type: 'erase', path: '/a' }, '94a0a090919229a22f61'],
 ] as const)('%o keeps its bytes, and must be alone in its write', ([command, hex]) => {
   const write = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations: [command] };
   const bytes = Buffer.from(encodeCommand(write));
@@ -114,6 +115,7 @@ test.for([
   expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
 });
 
+const logAdditions = Object.values(LOG_FORMAT.additions);
 const stateAdditions = Object.values(STATE_FORMAT.additions);
 
 const entries = [
@@ -141,7 +143,7 @@ const history: Record<
     3: '96763dad9c822aa0',
   },
   snapshot: { 1: '45000eb86792d628' },
-  additions: { 0: '74b5abef5820d65b', 1: 'df0cf2f4331c5752' },
+  additions: { 0: '74b5abef5820d65b', 1: 'df0cf2f4331c5752', 2: 'd7d6d90d47c80591' },
 };
 
 test.each([
@@ -157,8 +159,9 @@ test.each([
   ['state', STATE_FORMAT.version, [tablesOf(STATE_FORMAT.ddl), STATE_FORMAT.applicationId]],
   ['snapshot', SNAPSHOT_FORMAT, [tablesOf(CREATE_MANIFEST)]],
   // To change one, add another.
-  ['additions', 0, [...Object.values(LOG_FORMAT.additions), ...stateAdditions.slice(0, 2)].map(tablesOf)],
+  ['additions', 0, [...logAdditions.slice(0, 1), ...stateAdditions.slice(0, 2)].map(tablesOf)],
   ['additions', 1, stateAdditions.slice(2).map(tablesOf)],
+  ['additions', 2, logAdditions.slice(1).map(tablesOf)],
   ['write', HOSTS_FORMAT, [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');

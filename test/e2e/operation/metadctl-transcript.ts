@@ -56,6 +56,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl history /nodes --limit 2',
       'metadctl undo VERSION --yes',
       'metadctl diff /nodes --from VERSION',
+      'metadctl erase /nodes/web-2/zone --dry-run',
     ],
   },
   {
@@ -111,6 +112,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl transfer-leader 2',
       'metadctl member move 2=10.0.0.2:21001',
       'metadctl member snapshot',
+      'metadctl member shrink --endpoints 10.0.0.1:9611',
       'metadctl found',
     ],
   },

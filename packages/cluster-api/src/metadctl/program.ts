@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { PACKAGE_VERSION } from '../base/process/program.ts';
 import { addDeprecatedCommands } from '../deprecated.ts';
 import { backupCommands } from './backups/backup-commands.ts';
+import { eraseCommand } from './cluster/erase.ts';
 import { foundCommand } from './cluster/found.ts';
 import { checkCommand } from './cluster/health.ts';
 import { memberCommand } from './cluster/member.ts';
@@ -37,7 +38,7 @@ export function buildProgram(options: ProgramOptions): Command {
   const [completion, complete] = completionCommands(options);
   const groups: Readonly<Record<string, readonly Command[]>> = {
     'Data:': dataCommands(options),
-    'History:': [historyCommand(options), undoCommand(options), diffCommand(options)],
+    'History:': [historyCommand(options), undoCommand(options), diffCommand(options), eraseCommand(options)],
     'Hosts:': [hostCommand(options), explainCommand(options)],
     'Networks:': [rangeCommand(options), networkCommand(options)],
     'Cluster:': [

@@ -11,10 +11,17 @@ import {
   type WriteResult,
 } from '../commands/command.ts';
 import { HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import { type HostConflict, isRegistryCommand, isReportCommand, networkAt } from '../commands/registry.ts';
+import {
+  ERASED_SETTING,
+  type HostConflict,
+  isRegistryCommand,
+  networkAt,
+  standsAlone,
+} from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
 import { ClientRows, clearsNetwork } from './client-rows.ts';
+import { eraseOldValues } from './erase.ts';
 import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history-table.ts';
 import { HostEdits } from './host-edits.ts';
 import { HostPlan } from './host-plan.ts';
@@ -60,6 +67,7 @@ interface ContentChange extends ChangedRows {
  * transaction.
  */
 export class CommandApplier {
+  readonly #db: Database.Database;
   readonly #trees: { readonly [tree in TreeName]: Tree };
   readonly #rules: RuleTable;
   readonly #settings: SettingsTable;
@@ -75,6 +83,7 @@ export class CommandApplier {
   readonly #limits: StateLimits;
 
   constructor(db: Database.Database, limits: StateLimits) {
+    this.#db = db;
     this.#limits = limits;
     const { large } = limits;
     this.#trees = { data: new Tree(db, 'data', large), mapping: new Tree(db, 'mapping', large) };
@@ -102,7 +111,7 @@ export class CommandApplier {
     if (command.type === 'setFeatureLevel') return this.#clients.exceed(rows / ROWS_PER_HOST);
     if (command.type !== 'write') return false;
     const { operations } = command;
-    if (isUndo(operations)) return true;
+    if (isUndo(operations) || operations[0]?.type === 'erase') return true;
     const scans = command.preconditions.some(
       ({ type, tree, path }) => type === 'absent' && tree === 'mapping' && networkAt(path) !== null,
     );
@@ -116,7 +125,7 @@ export class CommandApplier {
 
   /** An estimate of the rows that an operation writes. */
   #rowsOf(operation: ContentCommand): number {
-    if (isReportCommand(operation)) return 1;
+    if (standsAlone(operation)) return 1;
     if (operation.type === 'initSettings' || !isRegistryCommand(operation))
       return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? ROWS_PER_HOST : 1);
     const present = this.#records.stored.host(operation.name)?.addresses ?? [];
@@ -180,7 +189,7 @@ export class CommandApplier {
     const time = Math.max(write.time, before.time);
     const refusal = this.#refuse(write, time, before);
     if (refusal !== null) return { ...withoutChange(refusal), moves: { time } };
-    const effect = this.#applyUnversioned(write, time, before) ?? this.#carryOut(write, time, before);
+    const effect = this.#applyAlone(write, time, before) ?? this.#carryOut(write, time, before);
     // A refused request is not remembered, as it may succeed later.
     const isApplied = effect.result.type === 'applied';
     if (isApplied && write.idempotencyKey !== '')
@@ -202,11 +211,25 @@ export class CommandApplier {
     return { type: 'preconditionFailed', version: before.version, precondition: failing };
   }
 
-  /** Returns null for a write that may make a version. */
-  #applyUnversioned({ operations: [only] }: WriteCommand, time: number, before: Position): Effect | null {
-    if (only === undefined || !isReportCommand(only)) return null;
-    this.#records.reports.apply(only, time);
-    return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
+  /** Applies a report or an erase. Returns null for other writes. */
+  #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
+    const [only] = write.operations;
+    if (only === undefined || !standsAlone(only)) return null;
+    if (only.type !== 'erase') {
+      this.#records.reports.apply(only, time);
+      return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
+    }
+    eraseOldValues(this.#db, only.path, {
+      history: this.#history,
+      kept: this.#kept,
+      requests: this.#requests,
+    });
+    return this.#record(write, { time, before }, (recording) =>
+      this.#execute(
+        [{ type: 'setSettings', settings: [[ERASED_SETTING, String(recording.version)]] }],
+        recording,
+      ),
+    );
   }
 
   #carryOut(write: WriteCommand, time: number, before: Position): Effect {

@@ -41,6 +41,8 @@ export class HistoryTable {
   readonly #insert: Database.Statement<Columns>;
   readonly #oldest: Database.Statement<[], [version: Version, bytes: number]>;
   readonly #removeUpTo: Database.Statement<[version: number]>;
+  readonly #changes: Database.Statement<[version: number], string | null>;
+  readonly #update: Database.Statement<[changes: string, growth: number, version: number]>;
   #versions: number;
   #bytes: number;
 
@@ -53,6 +55,10 @@ export class HistoryTable {
       .prepare<[], [Version, number]>('SELECT version, bytes FROM history ORDER BY version')
       .raw();
     this.#removeUpTo = db.prepare('DELETE FROM history WHERE version <= ?');
+    this.#changes = db
+      .prepare<[number], string | null>('SELECT changes FROM history WHERE version = ?')
+      .pluck();
+    this.#update = db.prepare('UPDATE history SET changes = ?, bytes = bytes + ? WHERE version = ?');
     const sums = 'SELECT count(*), coalesce(sum(bytes), 0) FROM history';
     [this.#versions, this.#bytes] = db.prepare<[], [number, number]>(sums).raw().get() ?? [0, 0];
   }
@@ -73,6 +79,16 @@ export class HistoryTable {
     this.#bytes += bytes;
     const { maxVersions, maxBytes } = this.#limits;
     return this.#versions > maxVersions || this.#bytes > maxBytes ? this.#trim() : null;
+  }
+
+  /** Replaces the changes of a version by what `edit` makes of them. */
+  rewrite(version: Version, edit: (changes: string) => string): void {
+    const before = this.#changes.get(version);
+    assert(before != null, 'only a version with changes is rewritten');
+    const after = edit(before);
+    const growth = Buffer.byteLength(after) - Buffer.byteLength(before);
+    this.#update.run(after, growth, version);
+    this.#bytes += growth;
   }
 
   #trim(): Version {

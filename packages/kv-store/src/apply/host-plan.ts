@@ -75,6 +75,7 @@ export class HostPlan {
       // CommandApplier applies these without a plan.
       case 'addReport':
       case 'deleteReport':
+      case 'erase':
         return null;
       default:
         return unreachable(command);

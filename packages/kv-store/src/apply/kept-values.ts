@@ -1,7 +1,7 @@
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { Version } from '../commands/version.ts';
-import { purgeAside } from './large-edits.ts';
+import { asideTables, purgeAside } from './large-edits.ts';
 import type { PriorValue } from './prior-values.ts';
 
 /** All nodes must have the same limits, or their rows would differ. */
@@ -15,6 +15,10 @@ export const KEPT_LIMITS: KeptLimits = { maxVersions: 50_000, purgedRows: 100 };
 
 /** Size of a row without its texts. */
 const rowBytes = 32;
+
+/** SQL for a row of the table `undo`: whether its version can be undone. */
+export const IS_UNDOABLE = `(expired = 0 AND NOT EXISTS (
+  SELECT 1 FROM main.kept WHERE kept.version = undo.version AND kind = 'erased'))`;
 
 export interface KeptVersion {
   readonly version: Version;
@@ -77,6 +81,25 @@ export class KeptValues {
     this.#versions -= 1;
     this.#bytes -= bytes;
     this.#expiredBytes += bytes;
+  }
+
+  /**
+   * Removes the data and the files of these versions, which then can't be undone. They don't expire: their hosts, ranges and
+   * rules still tell whether the undo of an earlier version is safe.
+   */
+  erase(versions: readonly Version[]): void {
+    const db = this.#db;
+    const steps = [
+      "DELETE FROM main.kept WHERE version = :version AND kind IN ('data', 'file')",
+      "INSERT OR IGNORE INTO main.kept SELECT version, 'erased', '', 0, NULL FROM undo WHERE version = :version",
+      `UPDATE undo SET bytes = (SELECT sum(${rowBytes} + octet_length(name) + coalesce(octet_length(before), 0))
+         FROM main.kept WHERE version = :version) WHERE version = :version`,
+    ].map((sql) => db.prepare<{ version: number }>(sql));
+    for (const version of versions) {
+      for (const { table } of asideTables(db, version)) db.exec(`DROP TABLE ${table}`);
+      for (const step of steps) step.run({ version });
+    }
+    [this.#versions, this.#bytes, this.#expiredBytes] = this.#statements.sums.get() ?? [0, 0, 0];
   }
 
   #expireOldest(): void {

@@ -3,9 +3,16 @@ import type { KeptWriter } from './kept-values.ts';
 
 /**
  * The value of a path, or the rules of a host, before a change; null if there were none. The fourth item is 1 if the
- * change removed it.
+ * change removed it, and `ERASED` if the value is no longer known.
  */
-export type PriorValue = readonly [kind: ChangeKind, name: string, before: string | null, removed?: 1];
+export type PriorValue = readonly [
+  kind: ChangeKind,
+  name: string,
+  before: string | null,
+  removed?: 1 | typeof ERASED,
+];
+
+export const ERASED = 2;
 
 /** `name` is a path or a host. */
 export type ChangedName = readonly [kind: ChangeKind, name: string];
@@ -131,7 +138,7 @@ export function decodeValues(text: string): readonly PriorValue[] | null {
 
 /** Whether the history is enough to undo them. Removed values can be undone only with KeptValues, and expire there. */
 export function areUndoable(values: readonly PriorValue[]): boolean {
-  return values.every(([, , , removed]) => removed !== 1);
+  return values.every(([, , , removed]) => removed === undefined);
 }
 
 /** Reads the names in the column `changes`. */

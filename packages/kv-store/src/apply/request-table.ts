@@ -68,6 +68,11 @@ export class RequestTable {
     if (this.#last % trimInterval === 0) this.#trim(result.time);
   }
 
+  /** Removes the digests of the requests that ended at these versions. A retry of one is then refused, not applied again. */
+  forgetContent(versions: readonly Version[]): void {
+    this.#statements.forget.run(JSON.stringify(versions));
+  }
+
   #rowOf(idempotencyKey: string, time: number): RequestRow | null {
     const row = this.#statements.find.get(idempotencyKey);
     return row === undefined || row.time < time - this.#limits.maxAgeMs ? null : row;
@@ -113,6 +118,9 @@ function prepareStatements(db: Database.Database) {
     firstSince: db
       .prepare<[time: number], number>('SELECT number FROM requests WHERE time >= ? ORDER BY number LIMIT 1')
       .pluck(),
+    forget: db.prepare<[versions: string]>(
+      "UPDATE requests SET digest = x'' WHERE version IN (SELECT value FROM json_each(?))",
+    ),
     removeBefore: db.prepare<[number: number]>('DELETE FROM requests WHERE number < ?'),
   };
 }

@@ -22,7 +22,8 @@ const HISTORY_TABLES = `
       time    INTEGER NOT NULL, -- Unix milliseconds
       author  TEXT NOT NULL,
       bytes   INTEGER NOT NULL, -- size of the row, for the limits
-      -- JSON: [[kind, path or host, value or rules before or null], …], with a fourth item 1 if the name was removed;
+      -- JSON: [[kind, path or host, value or rules before or null], …], with a fourth item 1 if the name was removed,
+      -- or 2 if the value was erased;
       -- [[kind, path or host], …] if the values are too large; NULL: the names are too large as well, or unknown
       changes TEXT
     ) STRICT;

@@ -2,6 +2,7 @@ import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../commands/combine-commands.ts';
 import type { Leaf, TreeName } from '../commands/command.ts';
 import type { Version } from '../commands/version.ts';
+import { IS_UNDOABLE } from './kept-values.ts';
 import type { LargeLimits } from './large-edits.ts';
 import { areUndoable, decodeValues } from './prior-values.ts';
 import { decodeRules, type RuleCommand } from './rule-table.ts';
@@ -68,7 +69,9 @@ export class Undo {
 
 function prepareStatements(db: Database.Database) {
   return {
-    expired: db.prepare<[version: number], 0 | 1>('SELECT expired FROM undo WHERE version = ?').pluck(),
+    expired: db
+      .prepare<[version: number], 0 | 1>(`SELECT NOT ${IS_UNDOABLE} FROM undo WHERE version = ?`)
+      .pluck(),
     changes: db
       .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
       .pluck(),

@@ -26,7 +26,7 @@ import {
   readText,
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
-import { isRegistryCommand, isReportCommand } from './registry.ts';
+import { isRegistryCommand, standsAlone } from './registry.ts';
 import { needsHostsLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
@@ -279,8 +279,8 @@ function readOperations(values: readonly unknown[]): Operations {
   const isUndoing = Array.isArray(first) && first[0] === OPCODE.undo;
   if (isUndoing && values.length === 1) return [readUndo(first)];
   const operations = values.map(readOperation);
-  if (operations.length > 1 && operations.some(isReportCommand))
-    throw new CommandFormatError('a report must be the only operation of its write');
+  if (operations.length > 1 && operations.some(standsAlone))
+    throw new CommandFormatError('a report or an erase must be the only operation of its write');
   return operations;
 }
 

@@ -7,6 +7,7 @@ import {
   readLeaves,
   readList,
   readPairs,
+  readPath,
   readRules,
   readText,
 } from './fields.ts';
@@ -33,6 +34,7 @@ const OPCODE = {
   initSettings: 38,
   addReport: 39,
   deleteReport: 40,
+  erase: 41,
 } as const;
 
 /** Stands for null. A part that may be undefined is a list of no or one item. */
@@ -75,6 +77,8 @@ export function registryFields(command: RegistryCommand): Plain[] {
     }
     case 'addReport':
       return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
+    case 'erase':
+      return [code, command.path];
     case 'deleteHost':
     case 'deleteReport':
       return [code, command.name];
@@ -167,6 +171,8 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
       };
     case OPCODE.deleteReport:
       return { type: 'deleteReport', name: readName(next()) };
+    case OPCODE.erase:
+      return { type: 'erase', path: readPath(next()) };
     default:
       return null;
   }

@@ -99,7 +99,7 @@ export interface Reported {
 /** What a guest has reported. It counts only while its host has these two ids. */
 export type Report = Pick<HostRecord, 'id' | 'instanceId'> & { readonly [part in ReportPart]?: Reported };
 
-/** These make no version. Each is the only operation of its write. */
+/** These make no version. */
 export type ReportCommand =
   /** No effect if the part exists, if the address has another tenure, or if its host has another instance id. */
   | {
@@ -112,13 +112,24 @@ export type ReportCommand =
     }
   | { readonly type: 'deleteReport'; readonly name: string };
 
-export function isReportCommand(operation: Operations[number]): operation is ReportCommand {
-  return operation.type === 'addReport' || operation.type === 'deleteReport';
+/** Removes the old values at and below a path of the data. A boot file counts as `/nodes/HOST/cloud-init/FILE`. */
+export interface EraseCommand {
+  readonly type: 'erase';
+  readonly path: string;
+}
+
+/** The version of the last erase. */
+export const ERASED_SETTING = 'erase/version';
+
+/** Whether this must be the only operation of its write. */
+export function standsAlone(operation: Operations[number]): operation is ReportCommand | EraseCommand {
+  return operation.type === 'addReport' || operation.type === 'deleteReport' || operation.type === 'erase';
 }
 
 export type RegistryCommand =
   | PutHost
   | ReportCommand
+  | EraseCommand
   | { readonly type: 'deleteHost'; readonly name: string }
   | {
       readonly type: 'bindAddress';
@@ -147,6 +158,7 @@ const REGISTRY_TYPES = new Set<string>([
   'initSettings',
   'addReport',
   'deleteReport',
+  'erase',
 ] satisfies RegistryCommand['type'][]);
 
 export function isRegistryCommand(operation: Operations[number]): operation is RegistryCommand {

@@ -27,6 +27,14 @@ const PEER_DISK_TABLE = `
   ) STRICT;
 `;
 
+const CLEARED_TABLE = `
+  CREATE TABLE cleared (
+    id      INTEGER PRIMARY KEY CHECK (id = 1), -- there is one row
+    version INTEGER NOT NULL -- of the last erase whose values are in no file of this node; 0: none
+  ) STRICT;
+  INSERT INTO cleared VALUES (1, 0);
+`;
+
 /** The Raft log and hard state of one node. */
 export const LOG_FORMAT: FileFormat = {
   title: "a metad node's log",
@@ -68,7 +76,7 @@ export const LOG_FORMAT: FileFormat = {
     ${STATE_FILE_TABLE}
   `,
   upgrades: { 1: STATE_FILE_TABLE },
-  additions: { peer_disk: PEER_DISK_TABLE },
+  additions: { peer_disk: PEER_DISK_TABLE, cleared: CLEARED_TABLE },
 };
 
 /**

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import {
   assert,
   type Entry,
@@ -10,6 +11,7 @@ import {
   type StoredMembership,
 } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
+import type { Version } from '../commands/version.ts';
 import { Checkpoints } from '../files/checkpoint.ts';
 import { checkPages, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileRoom } from '../files/database-size.ts';
@@ -35,7 +37,9 @@ import {
   type LogBatch,
   type PurgeLimits,
   purgeFirst,
+  readClearedVersion,
   type SnapshotSwitch,
+  vacuumLog,
   writeBatch,
   writePeerDisks,
 } from './log-writes.ts';
@@ -73,6 +77,7 @@ export class LogStore implements LogReader {
   #compacted: LogId;
   #lastLog: LogId;
   #stateGeneration: number;
+  #cleared: Version | null = null;
   /** Whether there may be rows of compacted entries. */
   #unpurged = true;
 
@@ -234,6 +239,46 @@ export class LogStore implements LogReader {
     const more = unlessFull(() => this.#error.attempt(() => this.#purge.immediate(index, limits)), null);
     this.#unpurged = more ?? true;
     return more ?? false;
+  }
+
+  /**
+   * Names another file as the state, durably. It must have all compacted entries on disk. Returns false if the disk is full.
+   * @internal
+   */
+  switchState(generation: number): boolean {
+    assert(generation > this.#stateGeneration, 'each state file starts a new generation');
+    const save = () => this.#statements.saveStateGeneration.run(generation);
+    if (unlessFull(() => this.#error.attempt(save), null) === null) return false;
+    this.syncNow();
+    this.#stateGeneration = generation;
+    return true;
+  }
+
+  /**
+   * The version of the last erase whose values are in no file of this node.
+   * @internal
+   */
+  get clearedVersion(): Version {
+    this.#cleared ??= this.#error.run(() => readClearedVersion(this.#db));
+    return this.#cleared;
+  }
+
+  /**
+   * Rewrites the file without compacted entries and free pages, and then raises `clearedVersion`. Blocks the thread, so compact
+   * and purge first. No sync may be running. Returns false if the disk is full.
+   * @internal
+   */
+  rewrite(cleared: Version): boolean {
+    assert(!this.#wal.isRunning, 'the write-ahead log is not truncated during a sync');
+    const wal = `${this.#file}-wal`;
+    const reservedBytes = this.#error.run(() => Math.min(statSync(wal).size, RESERVED_WAL_BYTES));
+    const vacuum = () => vacuumLog(this.#db, this.#checkpoints, cleared);
+    if (unlessFull(() => this.#error.attempt(vacuum), null) === null) return false;
+    this.syncNow();
+    this.#cleared = null;
+    // The next write syncs these zeros, off the thread.
+    this.#error.run(() => reserveFile(wal, reservedBytes));
+    return true;
   }
 
   size(): LogSize {

@@ -1,4 +1,7 @@
 import { assert, type Entry, type HardState, type LogId, type LogIndex } from '@metad/raft-core';
+import type Database from 'better-sqlite3';
+import { type Version, version } from '../commands/version.ts';
+import type { Checkpoints } from '../files/checkpoint.ts';
 import { encodeEntry } from './entry-codec.ts';
 import type { LogStatements } from './log-schema.ts';
 import { encodeIdentity, type NodeIdentity, type PeerDisks } from './node-identity.ts';
@@ -117,4 +120,20 @@ export function purgeFirst(statements: LogStatements, upTo: LogIndex, limits: Pu
   if (last === null) return false;
   statements.purge.run(last);
   return last < upTo;
+}
+
+export function readClearedVersion(db: Database.Database): Version {
+  return version(db.prepare<[], number>('SELECT version FROM cleared').pluck().get() ?? 0);
+}
+
+/** Leaves no byte of a removed row in log.db or its write-ahead log, and then notes that. Must run outside a transaction. */
+export function vacuumLog(db: Database.Database, checkpoints: Checkpoints, cleared: Version): void {
+  // A full disk may have stopped the purge.
+  db.exec('DELETE FROM entry WHERE idx <= (SELECT compacted_index FROM hard_state)');
+  // Otherwise SQLite would copy the entries to a file outside the data directory.
+  db.pragma('temp_store = MEMORY');
+  db.exec('VACUUM');
+  const isTruncated = checkpoints.truncate();
+  assert(isTruncated, 'the log has no other connection');
+  db.prepare('UPDATE cleared SET version = max(version, ?)').run(cleared);
 }

@@ -255,6 +255,19 @@ export class SnapshotStore {
     for (const { file } of unread) this.#remove(file);
   }
 
+  /**
+   * Removes the snapshots without the entry `index`. Returns false while one is still sent, or any is built or received.
+   * @internal
+   */
+  removeBefore(index: number): boolean {
+    const old = this.#snapshots.filter(({ last }) => last.index < index);
+    const unread = old.filter(({ file }) => !this.#leases.has(file));
+    this.#snapshots = this.#snapshots.filter((snapshot) => !unread.includes(snapshot));
+    for (const { file } of unread) this.#remove(file);
+    const isReceiving = this.#receiver?.hasEnded === false || this.#received.length > 0;
+    return unread.length === old.length && !this.#building && !isReceiving;
+  }
+
   #dropIfDamaged({ file }: SnapshotFile, error: unknown): void {
     if (!(error instanceof StoreError) || error.code !== 'damaged') throw error;
     this.#snapshots = this.#snapshots.filter((snapshot) => snapshot.file !== file);

@@ -16,6 +16,7 @@ import {
   SAVE_POSITION,
   UPGRADE_ADVICE,
 } from '../apply/position.ts';
+import { SettingsTable } from '../apply/settings-table.ts';
 import {
   DROP_MANIFEST,
   STATE_CONNECTION,
@@ -24,7 +25,8 @@ import {
 } from '../apply/state-schema.ts';
 import type { Command, WriteResult } from '../commands/command.ts';
 import { CommandFormatError, decodeCommand } from '../commands/command-codec.ts';
-import type { Version } from '../commands/version.ts';
+import { ERASED_SETTING } from '../commands/registry.ts';
+import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileRoom } from '../files/database-size.ts';
 import { syncFile, syncFileAsync } from '../files/durable-file.ts';
@@ -62,6 +64,7 @@ export class StateMachine {
   readonly #applyAll: Database.Transaction<
     (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
   >;
+  readonly #settings: SettingsTable;
   readonly #checkpoints: StateCheckpoints;
   readonly #size: DatabaseSize;
   /** The size of the file at an applied index, as it is asked for often. */
@@ -85,6 +88,7 @@ export class StateMachine {
     this.#error = new StickyError(file);
     this.#db = db;
     this.#commands = new CommandApplier(db, limits);
+    this.#settings = new SettingsTable(db);
     this.#checkpoints = new StateCheckpoints(file, db, this.#error);
     this.#size = new DatabaseSize(file, db);
     this.#savePosition = db.prepare(SAVE_POSITION);
@@ -177,6 +181,22 @@ export class StateMachine {
     const { index } = this.applied;
     if (this.#used?.index !== index) this.#used = { index, bytes: this.#size.usedBytes };
     return Math.max(this.#used.bytes - this.#commands.pastBytes, 0);
+  }
+
+  /**
+   * The size of a copy of the state, at most.
+   * @internal
+   */
+  get usedBytes(): number {
+    return this.#size.usedBytes;
+  }
+
+  /**
+   * The version of the last erase; 0 if there was none.
+   * @internal
+   */
+  get erasedVersion(): Version {
+    return version(Number(this.#error.run(() => this.#settings.get(ERASED_SETTING))));
   }
 
   get room(): FileRoom {

@@ -1,6 +1,8 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { areUndoable, decodeValues, type PriorValue } from '../apply/prior-values.ts';
+import { type Erasable, findErasable } from '../apply/erase.ts';
+import { IS_UNDOABLE } from '../apply/kept-values.ts';
+import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/prior-values.ts';
 import { RegistryView } from '../apply/registry-view.ts';
 import { decodeRules } from '../apply/rule-table.ts';
 import type { AccessRule, ChangeKind, Leaf, Setting, TreeName } from '../commands/command.ts';
@@ -35,6 +37,8 @@ export interface HistoryChange {
   readonly path: string;
   /** The value before, or the text of the rules for `decodeRules`; null if there was none. */
   readonly before: string | null;
+  /** Set if there was a value, which was erased. `before` is then null. */
+  readonly isErased?: true;
 }
 
 /** The state at one version. Valid only inside `read`, or until its cursor is closed. */
@@ -161,6 +165,15 @@ export class StateView {
   }
 
   /**
+   * Finds what an erase of the path would remove.
+   * @internal
+   */
+  erasable(path: string): Generator<undefined, Erasable, undefined> {
+    this.#open();
+    return findErasable(this.#db, path);
+  }
+
+  /**
    * Whether each credential has its own idempotency keys.
    * @internal
    */
@@ -254,8 +267,8 @@ type HistoryRow = [
   expired: 0 | 1 | null,
 ];
 
-function changeOf([kind, path, before]: PriorValue): HistoryChange {
-  return { kind, path, before };
+function changeOf([kind, path, before, mark]: PriorValue): HistoryChange {
+  return mark === ERASED ? { kind, path, before, isErased: true } : { kind, path, before };
 }
 
 /** The cast keeps SQLite from planning the statement again on each run, as it does for a plain parameter of LIMIT. */
@@ -286,14 +299,14 @@ function prepareAdditions(db: Database.Database) {
   return {
     history: db
       .prepare<[before: number, limit: number], HistoryRow>(
-        `SELECT version, time, author, changes, (SELECT expired FROM undo WHERE undo.version = history.version)
+        `SELECT version, time, author, changes, (SELECT NOT ${IS_UNDOABLE} FROM undo WHERE undo.version = history.version)
          FROM history WHERE version <= ? ORDER BY version DESC LIMIT ${COUNT}`,
       )
       .raw(),
     undoable: db
       .prepare<[before: number, limit: number], [version: number, time: number, author: string]>(
         `SELECT version, time, author FROM undo
-         WHERE expired = 0 AND version <= min(?, (SELECT history_start FROM state))
+         WHERE ${IS_UNDOABLE} AND version <= min(?, (SELECT history_start FROM state))
          ORDER BY version DESC LIMIT ${COUNT}`,
       )
       .raw(),

@@ -50,6 +50,8 @@ export interface HistoryEntry {
   /** Null when the change was too large to be kept. */
   readonly changed: readonly Change[] | null;
   readonly records?: readonly RecordChange[];
+  /** Further changes, whose old values were erased. The path of a file is `HOST/FILE`. */
+  readonly erased?: readonly { readonly kind: 'data' | 'file'; readonly path: string }[];
   /** The branches that contain the changes, if these were too large to be kept, but can be undone. */
   readonly within?: readonly Pick<Change, 'kind' | 'path'>[];
 }
@@ -203,6 +205,7 @@ function isHistoryEntry(entry: unknown): entry is HistoryEntry {
     typeof entry.undo === 'boolean' &&
     (entry.changed === null || isList(entry.changed, isChange)) &&
     isOptional(entry.records, isRecordChanges) &&
+    isOptional(entry.erased, (erased) => isList(erased, isRecord)) &&
     isOptional(entry.within, (within) => isList(within, isPlace))
   );
 }

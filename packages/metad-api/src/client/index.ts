@@ -26,6 +26,7 @@ export type {
 } from './manage-call.ts';
 export {
   type DiffQuery,
+  type ErasePreview,
   type HistoryOptions,
   type ManagedRules,
   MetadManageClient,

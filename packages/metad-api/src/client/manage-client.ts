@@ -1,4 +1,5 @@
 import type { MetadataState } from './answer.ts';
+import type { CallOptions } from './call.ts';
 import {
   type Batch,
   type BatchOperation,
@@ -9,6 +10,7 @@ import {
   isDiff,
   isExplanation,
   isHistoryPage,
+  isRecord,
   isRuleSets,
   type RuleSets,
 } from './documents.ts';
@@ -50,6 +52,19 @@ export interface HistoryOptions extends ManageReadOptions {
   readonly limit?: number | undefined;
   /** Lists the changes that the credential may read, even if it may not read the whole path. */
   readonly partial?: boolean | undefined;
+}
+
+export interface ErasePreview {
+  /** In its canonical form. */
+  readonly path: string;
+  /** The number of versions with old values at or below the path. */
+  readonly versions: number;
+  /** Whether there are present values, which stay. */
+  readonly present: boolean;
+}
+
+function isErasePreview(document: unknown): document is ErasePreview {
+  return isRecord(document) && typeof document.path === 'string' && typeof document.versions === 'number';
 }
 
 export interface DiffQuery {
@@ -130,6 +145,23 @@ export class MetadManageClient {
   ): Promise<WriteResult> {
     const body = { version, overwrite, expose };
     return this.#calls.write({ method: 'POST', target: '/v1/undo', body }, options);
+  }
+
+  /**
+   * Removes the old values at and below a path for good. A boot file counts as `/nodes/HOST/cloud-init/FILE`. The values have
+   * left the files of a node when its `cleared_version` has reached the version of the result.
+   */
+  erase(path: string, options: WriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.write({ method: 'POST', target: '/v1/erase', body: { path } }, options);
+  }
+
+  /** Counts what `erase` would remove. */
+  async previewErase(path: string, options: CallOptions = {}): Promise<ErasePreview> {
+    const document = await this.#calls.ask(
+      { method: 'POST', target: '/v1/erase-preview', body: { path } },
+      options,
+    );
+    return expectDocument(document, isErasePreview, 'the preview of an erase');
   }
 
   /**

@@ -45,6 +45,11 @@ export interface ClusterStatus {
   readonly cluster: string | null;
   /** Why the node has no cluster yet. */
   readonly waits_for: string | null;
+  /** The version of the last erase in the node's state, and of the last one that has left its files. Since release 0.3.0. */
+  readonly erased_version?: number | null;
+  readonly cleared_version?: number | null;
+  /** What a rewrite of the node's files is doing, or why the last one failed. Since release 0.3.0. */
+  readonly rewrite?: string | null;
   /** Threads of the node that don't respond, such as `http`. Since release 0.3.0. */
   readonly stuck_threads?: readonly string[] | null;
   /** Log lines that the node has dropped since its start. Since release 0.3.0. */
@@ -59,6 +64,12 @@ type ById<T> = Readonly<Record<string, T>>;
 const CHANGE_TIMEOUT_MS = 45_000;
 
 const SNAPSHOT_TIMEOUT_MS = 30 * 60_000;
+const SNAPSHOT_LIMITS = { timeoutMs: SNAPSHOT_TIMEOUT_MS, attemptTimeoutMs: SNAPSHOT_TIMEOUT_MS };
+
+export interface FileSizes {
+  readonly bytes_before: number;
+  readonly bytes: number;
+}
 
 export interface Snapshot {
   readonly log_id: { readonly index: number };
@@ -138,9 +149,17 @@ export class ManagedCluster {
   /** Takes a snapshot of the state on the node that answers, so that its log gets shorter. */
   async takeSnapshot(options: CallOptions = {}): Promise<Snapshot> {
     const request = { method: 'POST', target: '/v1/cluster/snapshot' } as const;
-    const limits = { timeoutMs: SNAPSHOT_TIMEOUT_MS, attemptTimeoutMs: SNAPSHOT_TIMEOUT_MS };
-    const document = await this.#calls.ask(request, { ...limits, ...options });
+    const document = await this.#calls.ask(request, { ...SNAPSHOT_LIMITS, ...options });
     return expectDocument(document, isSnapshot, 'a description of a snapshot').Ok;
+  }
+
+  /** Rewrites the files of the node that answers, to give their free pages back. Returns their size in bytes. */
+  async shrink(options: CallOptions = {}): Promise<FileSizes> {
+    const document = await this.#calls.ask(
+      { method: 'POST', target: '/v1/cluster/shrink' },
+      { ...SNAPSHOT_LIMITS, ...options },
+    );
+    return expectDocument(document, isShrunk, 'the sizes of files').Ok;
   }
 
   async #change(name: string, body: unknown, options: CallOptions): Promise<void> {
@@ -155,6 +174,10 @@ export class ManagedCluster {
 
 function isSnapshot(document: unknown): document is { readonly Ok: Snapshot } {
   return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.version === 'number';
+}
+
+function isShrunk(document: unknown): document is { readonly Ok: FileSizes } {
+  return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.bytes === 'number';
 }
 
 function isAnswer(document: unknown): document is { readonly Ok: ClusterStatus } {

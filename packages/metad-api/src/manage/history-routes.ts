@@ -59,6 +59,10 @@ const VERSION_CHANGES = z
     undo: z.boolean(),
     changed: z.array(CHANGE).nullable(),
     records: RECORDS,
+    erased: z
+      .array(z.object({ kind: z.enum(['data', 'file']), path: z.string() }))
+      .optional()
+      .describe('Further changes, whose old values were erased'),
     within: z.array(z.object({ kind: z.enum(['data', 'mapping']), path: z.string() })).optional(),
   })
   .meta({ id: 'HistoryEntry' });

@@ -13,6 +13,7 @@ import { dataTree } from './commands/data-tree.ts';
 import { MAPPING_DOCUMENTS, mappingTree } from './commands/mapping-tree.ts';
 import { type ManageParts, problemForm } from './common.ts';
 import { credentialRoutes } from './credential-routes.ts';
+import { eraseRoutes } from './erase-route.ts';
 import { historyRoutes } from './history-routes.ts';
 import { hostRoutes } from './host-routes.ts';
 import { networkRoutes } from './network-routes.ts';
@@ -76,6 +77,7 @@ export function createManageApp(options: {
   batchRoute(app, kinds, parts);
   clientRoutes(app, parts);
   historyRoutes(app, kinds, parts);
+  eraseRoutes(app, parts);
   networkRoutes(app, parts);
   sessionRoutes(app, parts);
   credentialRoutes(app, parts, () => tokens.length > 0);

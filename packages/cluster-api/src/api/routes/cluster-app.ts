@@ -107,7 +107,7 @@ export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'sec
   readonly store: Store;
   readonly identity: () => NodeIdentity;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
-  readonly snapshots: Pick<Snapshots, 'take'>;
+  readonly snapshots: Pick<Snapshots, 'take' | 'rewrites'>;
   readonly config: Pick<NodeConfig, 'limits'>;
   /** The settings in effect, after reloads. */
   readonly currentConfig: () => NodeConfig;
@@ -137,7 +137,14 @@ export function nodeTaskDepsOf(parts: TaskParts): NodeTaskDeps {
     metrics: () => metricsOf(parts),
     memberStatuses: (own) => readMemberStatuses(parts, own),
     takeSnapshot: () => parts.snapshots.take(),
+    shrink: () => shrink(parts),
   };
+}
+
+async function shrink({ snapshots, store }: TaskParts): ReturnType<NodeTaskDeps['shrink']> {
+  const fileBytes = () => store.log.size().fileBytes + store.state.usedBytes + store.state.room.reusableBytes;
+  const before = fileBytes();
+  return (await snapshots.rewrites.run()) ?? { before, after: fileBytes() };
 }
 
 function addressOf(node: Node, id: number): string | null {
@@ -156,6 +163,7 @@ type StatusParts = Pick<
   | 'diskReports'
   | 'currentConfig'
   | 'state'
+  | 'snapshots'
 >;
 
 /** The answer to `GET /metrics`. */
@@ -169,6 +177,7 @@ export function metricsOf({
   diskReports,
   currentConfig,
   state: reader,
+  snapshots: { rewrites },
 }: StatusParts): BigJson {
   const { log, state, snapshots } = store;
   const status = node.status();
@@ -189,6 +198,7 @@ export function metricsOf({
     disk: disk.room,
     writableBytes: diskReports.writableBytes,
     version: node.version,
+    erasure: { erased: state.erasedVersion, cleared: log.clearedVersion, progress: rewrites.progress },
     stuckThreads: stuckThreads(),
     droppedLogLines: droppedLogLines(),
     exposures: findExposures(currentConfig(), {

@@ -22,6 +22,8 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly backups: Pick<Backups, 'open'>;
   /** Rejects with a StoreError when none can be taken. */
   readonly takeSnapshot: () => Promise<SnapshotManifest>;
+  /** Rewrites the files. Resolves to their size in bytes, or to the reason why that failed. */
+  readonly shrink: () => Promise<{ readonly before: number; readonly after: number } | StoreError>;
   readonly moved: Pick<MovedMembers, 'accept'>;
   /** Allows this node to found a cluster without some members. Returns null, or why that is not possible. */
   readonly allowFounding: (without: readonly NodeId[]) => string | null;
@@ -53,6 +55,8 @@ export async function runNodeTask(
     }
     case 'snapshot':
       return snapshot(deps);
+    case 'shrink':
+      return shrink(deps);
     case 'backup':
       // A local backup saves what this node has, even if that is old.
       return (
@@ -79,6 +83,15 @@ async function snapshot({ node, takeSnapshot }: NodeTaskDeps): Promise<Result> {
     if (!(error instanceof StoreError)) throw error;
     return { reason: 'noRoom', message: error.message };
   }
+}
+
+async function shrink(deps: NodeTaskDeps): Promise<Result> {
+  const { quarantine } = deps.node.state;
+  if (quarantine !== null) return unavailable(`this node is ${quarantine}`);
+  const outcome = await deps.shrink();
+  if (outcome instanceof StoreError)
+    return { reason: outcome.code === 'full' ? 'noRoom' : 'conflict', message: outcome.message };
+  return jsonAnswer({ Ok: { bytes_before: outcome.before, bytes: outcome.after } });
 }
 
 async function backup({ backups }: NodeTaskDeps, signal: AbortSignal): Promise<Result> {

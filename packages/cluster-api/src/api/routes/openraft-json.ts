@@ -179,6 +179,8 @@ export function metricsAnswer(options: {
   readonly writableBytes: ReadonlyMap<NodeId, number>;
   /** The version of the state. */
   readonly version: number;
+  /** The last erase in the state, the last one that has left the files, and what a rewrite of them does. */
+  readonly erasure?: { readonly erased: number; readonly cleared: number; readonly progress: string | null };
   readonly stuckThreads: readonly string[];
   readonly droppedLogLines: number;
   readonly exposures: readonly Exposure[];
@@ -222,6 +224,9 @@ export function metricsAnswer(options: {
     disk_short: options.disk.isShort,
     writable_bytes: nodesJson(options.writableBytes, (bytes) => bytes),
     version: options.version,
+    erased_version: options.erasure?.erased ?? 0,
+    cleared_version: options.erasure?.cleared ?? 0,
+    rewrite: options.erasure?.progress ?? null,
     release: PACKAGE_VERSION,
     stuck_threads: options.stuckThreads,
     dropped_log_lines: options.droppedLogLines,

@@ -17,6 +17,7 @@ export type NodeTask =
   | { readonly type: 'moved'; readonly addresses: readonly (readonly [NodeId, string])[] }
   | { readonly type: 'found'; readonly without: readonly NodeId[] }
   | { readonly type: 'snapshot' }
+  | { readonly type: 'shrink' }
   | { readonly type: 'backup'; readonly consistency: 'local' | 'linearizable' };
 
 /** Carries out a task. The signal of a long one is aborted when its client has disconnected. */
@@ -143,6 +144,18 @@ function copyRoutes(app: PortApp, run: RunTask): void {
     responses: { 200: response('The position and size of the snapshot', { 'application/json': SNAPSHOT }) },
   });
   app.openapi(snapshot, async (c) => respond(c, await run({ type: 'snapshot' })));
+  const shrink = createRoute({
+    ...snapshot,
+    path: '/shrink',
+    operationId: 'shrink',
+    summary: 'Rewrite the files of this node, to give their free pages back to the disk',
+    responses: {
+      200: response('The size of the state and the log, before and after', {
+        'application/json': z.object({ Ok: z.object({ bytes_before: z.int(), bytes: z.int() }) }),
+      }),
+    },
+  });
+  app.openapi(shrink, async (c) => respond(c, await run({ type: 'shrink' })));
   const backup = createRoute({
     method: 'get',
     path: '/backup',

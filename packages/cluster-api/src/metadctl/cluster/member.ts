@@ -62,8 +62,21 @@ export function memberCommand(options: ProgramOptions): Command {
     }),
   );
 
+  const shrink = manageCommand(
+    'shrink',
+    'Give free space in the files back to the disk, on one endpoint after the other.',
+  ).action((_: unknown, command: Command) =>
+    withClient(command, options, async ({ eachNode, signal, print }) => {
+      for (const { client } of eachNode()) {
+        const { id } = await client.cluster.status({ signal });
+        const { bytes_before, bytes } = await client.cluster.shrink({ signal });
+        print(`node ${id}: from ${formatBytes(bytes_before)} to ${formatBytes(bytes)}`);
+      }
+    }),
+  );
+
   const member = new Command('member').description('Add, remove and replace nodes.');
-  for (const command of [add, promote, demote, remove, replace, moveCommand(options), snapshot])
+  for (const command of [add, promote, demote, remove, replace, moveCommand(options), snapshot, shrink])
     member.addCommand(command);
   return member.addHelpText('after', NOTES);
 }

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { printable } from '../command/changes.ts';
 import { CommandError } from '../command/command-error.ts';
 import { formatBytes } from '../command/describe.ts';
 import {
@@ -88,18 +89,22 @@ const HEADINGS = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL
 
 function formatStatus(view: EndpointsView, { output }: Pick<ManageSession, 'output'>): string {
   const { asked, leader, members, voters, isChanging, faultTolerance } = view;
+  const erased = Math.max(...members.map(({ status }) => status?.erased_version ?? 0));
   const document = {
     cluster: asked.cluster,
     leader: leader?.id ?? asked.current_leader,
     voters,
     changing: isChanging,
     fault_tolerance: faultTolerance,
-    members: members.map(documentOf),
+    members: members.map((member) => documentOf(member, erased)),
   };
   return formatDocument(document, output, {
     table: () =>
       [
-        formatTable([HEADINGS, ...members.map((member) => rowOf(member, asked.id))]).replace(/ +$/gm, ''),
+        formatTable([
+          HEADINGS,
+          ...members.map((member) => rowOf(member, { asked: asked.id, erased })),
+        ]).replace(/ +$/gm, ''),
         ...(isChanging ? ['a change of the voters is in progress'] : []),
         ...(findProblem(view) === null ? [describeTolerance(view)] : []),
       ].join('\n'),
@@ -107,7 +112,8 @@ function formatStatus(view: EndpointsView, { output }: Pick<ManageSession, 'outp
   });
 }
 
-function documentOf({ id, address, role, isVoter, isConnected, status, lag }: Member) {
+/** `erased` is the version of the cluster's last erase. */
+function documentOf({ id, address, role, isVoter, isConnected, status, lag }: Member, erased: number) {
   return {
     id,
     address,
@@ -124,10 +130,14 @@ function documentOf({ id, address, role, isVoter, isConnected, status, lag }: Me
     disk_short: status?.disk_short ?? null,
     stuck_threads: status?.stuck_threads ?? null,
     dropped_log_lines: status?.dropped_log_lines ?? null,
+    erase_finished: status && (status.cleared_version ?? 0) >= erased,
   };
 }
 
-function rowOf({ id, address, role, isConnected, status, lag }: Member, asked: number): string[] {
+function rowOf(
+  { id, address, role, isConnected, status, lag }: Member,
+  { asked, erased }: { readonly asked: number; readonly erased: number },
+): string[] {
   const start = [String(id), address, role];
   if (status === null) {
     const reason = isConnected
@@ -148,6 +158,9 @@ function rowOf({ id, address, role, isConnected, status, lag }: Member, asked: n
       ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
       ...(status.disk_short ? ['disk nearly full'] : []),
+      ...((status.cleared_version ?? 0) < erased
+        ? [`erase not finished${status.rewrite ? `: ${printable(status.rewrite)}` : ''}`]
+        : []),
     ].join(', '),
   ];
 }

@@ -43,7 +43,12 @@ function headOf({ version, time, author, undo }: HistoryEntry): string {
 function bodyOf(entry: HistoryEntry): string {
   const { changed } = entry;
   if (changed === null) return `  too many changes to list${branchesOf(entry)}`;
-  return indent(formatDifferences(differencesIn(changed, entry.records), MAX_SHOWN));
+  const differences = differencesIn(changed, entry.records);
+  const [erased, ...more] = entry.erased ?? [];
+  if (erased === undefined) return indent(formatDifferences(differences, MAX_SHOWN));
+  const others = more.length === 0 ? '' : ` and ${more.length} more`;
+  const line = `erased: the old value of ${printable(erased.path)}${others}`;
+  return indent(differences.length === 0 ? line : `${formatDifferences(differences, MAX_SHOWN)}\n${line}`);
 }
 
 function branchesOf({ within = [] }: HistoryEntry): string {

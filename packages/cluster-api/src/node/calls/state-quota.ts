@@ -61,6 +61,7 @@ export function isRemoval(command: Command): boolean {
     case 'deleteRules':
     case 'deleteHost':
     case 'deleteReport':
+    case 'erase':
     case 'releaseAddress':
     case 'setFeatureLevel':
     // Few and small. A credential must be revocable at any time.

@@ -1,4 +1,5 @@
 import { type AppliedBatch, FIRST_COMMANDS, type Store, type Version } from '@metad/kv-store';
+import type { StateCopy } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   FirstElection,
@@ -252,12 +253,17 @@ export class Node {
    * block the thread.
    */
   compactLog(upTo: LogIndex): Promise<void> {
-    return new Promise((resolve) => {
-      this.#driver.whenIdle(() => {
-        this.#loop.enter(() => this.#raft.compacted(this.#options.store.compact(upTo)));
-        resolve();
-      });
-    });
+    return this.betweenTurns(() => this.#raft.compacted(this.#options.store.compact(upTo)));
+  }
+
+  /** See `Store.adoptCopy`. Resolves to undefined if the node has stopped. */
+  adoptCopy(copy: StateCopy): Promise<ReturnType<Storage['adopt']> | undefined> {
+    return this.betweenTurns(() => (this.#driver.isApplyingLarge ? 'behind' : this.#storage.adopt(copy)));
+  }
+
+  /** Runs `action` while no write to the log is under way. An error stops the node. Resolves to undefined if it has stopped. */
+  betweenTurns<T>(action: () => T): Promise<T | undefined> {
+    return new Promise((resolve) => this.#driver.whenIdle(() => resolve(this.#loop.enter(action))));
   }
 
   #take(message: Message): void {

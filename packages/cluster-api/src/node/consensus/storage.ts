@@ -5,6 +5,7 @@ import {
   StoreError,
   type WriteResult,
 } from '@metad/kv-store';
+import type { StateCopy } from '@metad/kv-store/internal';
 import { type Entry, entryBytes, type Ready } from '@metad/raft-core';
 import type { DiskAccess } from '../disk/disk-watch.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
@@ -45,6 +46,14 @@ export class Storage {
     const installed = this.#store.write(ready);
     if (installed !== null) this.#tell(installed);
     return installed;
+  }
+
+  /** See `Store.adoptCopy`. */
+  adopt(copy: StateCopy): 'done' | 'behind' | 'full' {
+    const batch = this.#store.adoptCopy(copy);
+    if (typeof batch === 'string') return batch;
+    this.#tell(batch);
+    return 'done';
   }
 
   #append(ready: Ready): void {

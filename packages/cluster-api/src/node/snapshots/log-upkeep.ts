@@ -89,9 +89,9 @@ export class LogUpkeep {
   }
 
   /** Compacts the log as far as allowed. Resolves when that is done, or at once if a compaction is in progress. */
-  async compact(): Promise<void> {
+  async compact(findTarget = () => this.#target()): Promise<void> {
     if (this.#isCompacting || this.#stopped) return;
-    const target = this.#target();
+    const target = findTarget();
     if (target === null) return;
     this.#isCompacting = true;
     const { store, compact, logger } = this.#options;
@@ -113,6 +113,18 @@ export class LogUpkeep {
     } finally {
       this.#isCompacting = false;
     }
+  }
+
+  /** Compacts all applied entries. With `sparesPeers`, it keeps those that an active peer or a transfer still needs. */
+  compactAll({ sparesPeers }: { readonly sparesPeers: boolean }): Promise<void> {
+    const { store, neededForSnapshots, status } = this.#options;
+    return this.compact(() => {
+      const { index } = store.state.applied;
+      const target = sparesPeers
+        ? Math.min(index, neededForSnapshots() ?? index, neededByPeers(status()))
+        : index;
+      return target > store.log.compacted.index ? logIndex(target) : null;
+    });
   }
 
   /** Returns the last entry that can be removed, or null if too few can. */

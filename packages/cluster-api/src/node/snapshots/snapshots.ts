@@ -1,5 +1,5 @@
 import type { SnapshotManifest, Store } from '@metad/kv-store';
-import type { InstallSnapshot } from '@metad/raft-core';
+import type { InstallSnapshot, LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SnapshotSettings } from '../../base/config/node-config.ts';
 import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
@@ -8,6 +8,7 @@ import type { Node } from '../consensus/node.ts';
 import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { SnapshotBuilds } from './builds.ts';
+import { FileRewrites } from './file-rewrites.ts';
 import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
 import { LogUpkeep } from './log-upkeep.ts';
 import { SnapshotReceiving } from './receiving.ts';
@@ -27,6 +28,7 @@ export interface SnapshotsOptions {
 
 /** Takes, sends and receives the snapshots of a node, and keeps its log short. */
 export class Snapshots {
+  readonly rewrites: FileRewrites;
   readonly #options: SnapshotsOptions;
   readonly #builds: SnapshotBuilds;
   readonly #sender: SnapshotSender;
@@ -68,17 +70,28 @@ export class Snapshots {
       store,
       settings,
       status,
-      neededForSnapshots: () => this.#sender.needed,
+      neededForSnapshots: () => earlier(this.#sender.needed, this.rewrites.needed),
       compact: (upTo) => node.compactLog(upTo),
       isTight: () => disk.room.isTight,
       onFault,
+      logger,
+    });
+    this.rewrites = new FileRewrites({
+      store,
+      node,
+      upkeep: this.#upkeep,
+      spareBytes,
+      removeReplaced: onEnd,
       logger,
     });
   }
 
   start(): void {
     this.#upkeep.start();
-    this.#ticker = setInterval(() => this.#upkeep.tick(), this.#options.tickMs);
+    this.#ticker = setInterval(() => {
+      this.#upkeep.tick();
+      this.rewrites.tick();
+    }, this.#options.tickMs);
   }
 
   /** Stops all transfers. Resolves once none of them uses the store any more. */
@@ -88,7 +101,7 @@ export class Snapshots {
     this.#sender.stop();
     this.#builds.stop();
     this.#options.store.snapshots.close();
-    await this.#receiving.stop();
+    await Promise.all([this.#receiving.stop(), this.rewrites.stop()]);
   }
 
   /** Sends a snapshot to a peer, as the core demands. */
@@ -122,4 +135,8 @@ export class Snapshots {
     const { store, node } = this.#options;
     if (this.#readersBehind === 0 && !node.isStopped) store.removeReplacedStates();
   }
+}
+
+function earlier(one: LogIndex | null, other: LogIndex | null): LogIndex | null {
+  return one === null || (other !== null && other < one) ? other : one;
 }

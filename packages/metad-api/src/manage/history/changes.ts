@@ -95,6 +95,16 @@ export interface Prior {
   readonly path: string;
   /** The value at the path itself before that change. Null if it had none. */
   readonly value: string | null;
+  /** If true, it had a value that is no longer known. */
+  readonly isErased: boolean;
+}
+
+/** For a read of `version` that needs an erased value. */
+export function erasedFrom(version: Version, { path, changedAt }: Prior): Problem {
+  return {
+    reason: 'noLongerKept',
+    message: `version ${version} is not available here: the value that ${path} had before version ${changedAt} was erased`,
+  };
 }
 
 /**
@@ -109,12 +119,12 @@ export class PastValues {
     this.#version = version;
   }
 
-  add(changedAt: HistoryEntry['version'], { kind, path, before }: HistoryChange): void {
+  add(changedAt: HistoryEntry['version'], { kind, path, before, isErased }: HistoryChange): void {
     if (changedAt <= this.#version) return;
     const key = keyOf(kind, path);
     const known = this.#priors.get(key);
     if (known !== undefined && known.changedAt <= changedAt) return;
-    this.#priors.set(key, { changedAt, kind, path, value: before });
+    this.#priors.set(key, { changedAt, kind, path, value: before, isErased: isErased === true });
   }
 
   /** Returns undefined if the path has not changed since. Then its current value is the past one, too. */
@@ -159,9 +169,10 @@ export function costOf({ kind }: ChangedPath): number {
 export class ChangeList {
   readonly #plain: Document[] = [];
   readonly #records: Document[] = [];
+  readonly #erased: Document[] = [];
 
   get length(): number {
-    return this.#plain.length + this.#records.length;
+    return this.#plain.length + this.#records.length + this.#erased.length;
   }
 
   /** `after` is undefined if it is unknown, and then missing in the document. */
@@ -176,9 +187,18 @@ export class ChangeList {
     (isRecordKind(kind) ? this.#records : this.#plain).push(record(members));
   }
 
+  /** Adds a change whose old value was erased. As an ordinary change it would look like a creation. */
+  addErased({ kind, path }: ChangedPath): void {
+    this.#erased.push(record({ kind, path }));
+  }
+
   /** `name` is the member for data, mappings and rules. */
   members(name: string): Record<string, Document> {
-    return { [name]: this.#plain, ...(this.#records.length === 0 ? {} : { records: this.#records }) };
+    return {
+      [name]: this.#plain,
+      ...(this.#records.length === 0 ? {} : { records: this.#records }),
+      ...(this.#erased.length === 0 ? {} : { erased: this.#erased }),
+    };
   }
 }
 

@@ -6,6 +6,7 @@ import { StepMeter, type Steps } from '../../steps.ts';
 import {
   ChangeList,
   costOf,
+  erasedFrom,
   type HistoryScope,
   isSameDocument,
   lengthOf,
@@ -40,6 +41,13 @@ export function* readDiff(view: StateView, query: DiffQuery): Steps<Checked<Docu
   });
   if (problem !== null) return refuse(problem);
   const to = query.to ?? view.version();
+  for (const prior of atFrom.all()) {
+    const later = atTo?.get(prior.kind, prior.path);
+    // The path did not change between the two versions, so its value does not matter.
+    if (later?.changedAt === prior.changedAt) continue;
+    if (prior.isErased) return refuse(erasedFrom(from, prior));
+    if (later?.isErased) return refuse(erasedFrom(to, later));
+  }
   const { listed, truncated } = yield* differences(view, { from: atFrom, to: atTo }, query.limit);
   return ok(record({ from, to, ...listed.members('changes'), truncated }));
 }

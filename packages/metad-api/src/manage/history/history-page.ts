@@ -119,7 +119,8 @@ class HistoryPage {
   #valueAfterPage(view: StateView, change: HistoryChange): Document | undefined {
     const { kind, path } = change;
     const later = this.#later.get(kind, path);
-    if (later !== undefined && later.changedAt < this.#unknownFrom) return priorDocument(kind, later.value);
+    if (later !== undefined && later.changedAt < this.#unknownFrom)
+      return later.isErased ? undefined : priorDocument(kind, later.value);
     return this.#unknownFrom === Number.POSITIVE_INFINITY ? presentDocument(view, change) : undefined;
   }
 }
@@ -127,7 +128,7 @@ class HistoryPage {
 /** Finds the value after each change. The changes must be visited from the newest to the oldest. */
 class AfterValues {
   readonly #newest: (change: HistoryChange) => Document | undefined;
-  readonly #replaced = new Map<string, Document>();
+  readonly #replaced = new Map<string, Document | undefined>();
   #isCutOff = false;
 
   constructor(newest: (change: HistoryChange) => Document | undefined) {
@@ -135,12 +136,12 @@ class AfterValues {
   }
 
   of(change: HistoryChange): Document | undefined {
-    const known = this.#replaced.get(`${change.kind} ${change.path}`);
-    return known === undefined && !this.#isCutOff ? this.#newest(change) : known;
+    const key = `${change.kind} ${change.path}`;
+    return this.#replaced.has(key) || this.#isCutOff ? this.#replaced.get(key) : this.#newest(change);
   }
 
   /** `before` is the value that this change replaced. It is the value after the previous change of the path. */
-  replace({ kind, path }: HistoryChange, before: Document): void {
+  replace({ kind, path }: HistoryChange, before: Document | undefined): void {
     this.#replaced.set(`${kind} ${path}`, before);
   }
 
@@ -174,6 +175,12 @@ function* entryDocument(
   }
   const changed = new ChangeList();
   for (const change of changes) {
+    if (change.isErased) {
+      values.replace(change, undefined);
+      changed.addErased(change);
+      if (meter.isFullWith(1, charactersIn(change))) yield;
+      continue;
+    }
     const after = values.of(change);
     const before = priorDocument(change.kind, change.before);
     values.replace(change, before);

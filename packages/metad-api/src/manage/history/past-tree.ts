@@ -11,7 +11,7 @@ import { type Checked, ok, type Problem, refuse, tooLarge } from '../../http/pro
 import { compareUtf8, sorted } from '../../sort.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
-import { PastValues, visitChangesAfter } from './changes.ts';
+import { erasedFrom, PastValues, visitChangesAfter } from './changes.ts';
 
 export interface Branch {
   readonly tree: TreeName;
@@ -36,6 +36,7 @@ export function* readPastTree(
       past.add(changedAt, change);
   });
   if (problem !== null) return refuse(problem);
+  for (const prior of past.all()) if (prior.isErased) return refuse(erasedFrom(version, prior));
   const reader = new LeafReader(view, limits);
   const present = yield* reader.read({ tree, path, as: null, takes });
   if (reader.isOver) return refuse(moreThan(limits));

@@ -40,6 +40,7 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'setRange':
       return [RULES];
     case 'addReport':
+    case 'erase':
     case 'setNetwork':
     case 'initSettings':
       return [ADMIN];

@@ -1,0 +1,158 @@
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { type Store, StoreError } from '@metad/kv-store';
+import type { StateCopy } from '@metad/kv-store/internal';
+import type { LogIndex } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { Node } from '../consensus/node.ts';
+import type { LogUpkeep } from './log-upkeep.ts';
+
+export interface FileRewritesOptions {
+  readonly store: Store;
+  readonly node: Pick<Node, 'adoptCopy' | 'betweenTurns' | 'fail' | 'isStopped'>;
+  readonly upkeep: Pick<LogUpkeep, 'compactAll'>;
+  /** Free room on the disk for a copy of the state, in bytes. */
+  readonly spareBytes: () => number;
+  /** Removes the state files that nobody reads any more. */
+  readonly removeReplaced: () => void;
+  readonly logger: Logger;
+}
+
+const PAUSE_MS = 20;
+const RETRY_MS = 10_000;
+/** A peer that is behind for longer needs a snapshot afterwards. */
+const PEER_PATIENCE_MS = 10_000;
+/** The rewrite of the log blocks the thread. So a longer log is compacted again first, for up to `PEER_PATIENCE_MS`. */
+const SHORT_LOG_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Writes the node's state and log anew, and removes its older snapshots, while the node goes on. The new files have neither
+ * erased values nor free pages.
+ */
+export class FileRewrites {
+  /** What the rewrite is doing, or why the last one failed. Null: neither. */
+  progress: string | null = null;
+  /** The copy needs the entries after this one. */
+  needed: LogIndex | null = null;
+  readonly #options: FileRewritesOptions;
+  readonly #stopping = new AbortController();
+  #running: Promise<StoreError | null> | null = null;
+  #retryAt = 0;
+
+  constructor(options: FileRewritesOptions) {
+    this.#options = options;
+  }
+
+  /** Starts a rewrite if the files may have erased values. */
+  tick(): void {
+    const { store, node } = this.#options;
+    if (this.#running !== null || node.isStopped || performance.now() < this.#retryAt) return;
+    try {
+      if (store.state.erasedVersion > store.log.clearedVersion) void this.run();
+    } catch (error) {
+      node.fail(error);
+    }
+  }
+
+  /** Starts a rewrite, or joins the running one. Resolves to null, or to the reason why it failed. Never rejects. */
+  run(): Promise<StoreError | null> {
+    this.#running ??= this.#attempt().finally(() => {
+      this.#running = null;
+    });
+    return this.#running;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    // Ends a thread that replays a large entry.
+    this.#options.store.dropCopy();
+    await this.#running;
+  }
+
+  async #attempt(): Promise<StoreError | null> {
+    const { store, node, logger } = this.#options;
+    try {
+      const { index, erasedVersion } = await this.#replaceState();
+      await this.#removeOldFiles(index);
+      await this.#shortenLog(index);
+      if (!(await node.betweenTurns(() => store.log.rewrite(erasedVersion)))) throw DISK_FULL;
+      this.progress = null;
+      logger.info({ index, erasedVersion }, 'rewrote the state and the log');
+      return null;
+    } catch (error) {
+      if (this.#stopping.signal.aborted || node.isStopped) return STOPPED;
+      if (!(error instanceof StoreError)) {
+        node.fail(error);
+        return STOPPED;
+      }
+      if (this.progress !== error.message)
+        logger.error({ reason: error.message }, 'could not rewrite the files');
+      this.progress = error.message;
+      this.#retryAt = performance.now() + RETRY_MS;
+      return error;
+    }
+  }
+
+  async #replaceState(): Promise<StateCopy> {
+    const { store, node, spareBytes, removeReplaced } = this.#options;
+    const { signal } = this.#stopping;
+    signal.throwIfAborted();
+    const { usedBytes, applied } = store.state;
+    if (applied.index === 0) throw new StoreError('io', 'this node has no state yet');
+    if (spareBytes() < usedBytes) {
+      const mebibytes = Math.ceil(usedBytes / 1024 ** 2);
+      throw new StoreError(
+        'full',
+        `a copy of the state needs ${mebibytes} MiB beyond the disk's reserve; make room`,
+      );
+    }
+    this.progress = 'copying the state';
+    this.needed = applied.index;
+    try {
+      const copy = await store.copyState(signal);
+      for (;;) {
+        while (!(await copy.advance())) await setImmediate(undefined, { signal });
+        await copy.state.makeDurableAsync();
+        signal.throwIfAborted();
+        const outcome = await node.adoptCopy(copy);
+        if (outcome === 'done') return copy;
+        if (outcome !== 'behind') throw outcome === 'full' ? DISK_FULL : STOPPED;
+        await this.#pause();
+      }
+    } finally {
+      this.needed = null;
+      store.dropCopy();
+      removeReplaced();
+    }
+  }
+
+  async #removeOldFiles(index: LogIndex): Promise<void> {
+    const { store, removeReplaced } = this.#options;
+    this.progress = 'waiting for the transfer of a snapshot, or for readers of the old state';
+    while (!(await store.removeFilesBefore(index))) {
+      await this.#pause();
+      removeReplaced();
+    }
+  }
+
+  async #shortenLog(index: LogIndex): Promise<void> {
+    const { store, upkeep } = this.#options;
+    const patientUntil = performance.now() + PEER_PATIENCE_MS;
+    this.progress = 'shortening the log';
+    for (;;) {
+      const sparesPeers = performance.now() < patientUntil;
+      await upkeep.compactAll({ sparesPeers });
+      this.#stopping.signal.throwIfAborted();
+      while (store.log.purge()) await this.#pause();
+      const isShort = !sparesPeers || store.log.size().bytes <= SHORT_LOG_BYTES;
+      if (store.log.compacted.index >= index && isShort) return;
+      await this.#pause();
+    }
+  }
+
+  #pause(): Promise<void> {
+    return setTimeout(PAUSE_MS, undefined, { signal: this.#stopping.signal });
+  }
+}
+
+const DISK_FULL = new StoreError('full', 'the disk is full; make room');
+const STOPPED = new StoreError('io', 'this node is stopping');

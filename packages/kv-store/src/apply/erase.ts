@@ -1,0 +1,120 @@
+import type Database from 'better-sqlite3';
+import { isAtOrBelow, rangeBelow, segmentsOf } from '../commands/path.ts';
+import { type Version, version as versionOf } from '../commands/version.ts';
+import type { HistoryTable } from './history-table.ts';
+import type { KeptValues } from './kept-values.ts';
+import { type ChangedName, decodeNames, ERASED, type PriorValue } from './prior-values.ts';
+import type { RequestTable } from './request-table.ts';
+
+/** What the state has at and below a path. */
+export interface Erasable {
+  /** The versions with old values in the history. */
+  readonly inHistory: readonly Version[];
+  /** The versions with old values that are kept for an undo. */
+  readonly inKept: readonly Version[];
+  /** The versions that changed something there, or may have. */
+  readonly changing: readonly Version[];
+  /** Whether there are present values, which an erase leaves alone. */
+  readonly isPresent: boolean;
+}
+
+/** Rows that are read between two pauses. */
+const PAGE_ROWS = 64;
+
+/** Must run inside a transaction. */
+export function eraseOldValues(
+  db: Database.Database,
+  path: string,
+  tables: { readonly history: HistoryTable; readonly kept: KeptValues; readonly requests: RequestTable },
+): void {
+  const search = findErasable(db, path);
+  let step = search.next();
+  while (!step.done) step = search.next();
+  const { inHistory, inKept, changing } = step.value;
+  const covers = coverOf(path);
+  const erased = (change: ChangedName | PriorValue) =>
+    covers(change) && change[2] != null ? [change[0], change[1], null, ERASED] : change;
+  for (const version of inHistory)
+    tables.history.rewrite(version, (text) => JSON.stringify(decodeNames(text).map(erased)));
+  tables.kept.erase(inKept);
+  tables.requests.forgetContent([...changing, ...inKept]);
+}
+
+/** Reads the whole history, so it yields often. Must run inside one transaction. */
+export function* findErasable(
+  db: Database.Database,
+  path: string,
+): Generator<undefined, Erasable, undefined> {
+  const { inHistory, changing } = yield* searchHistory(db, path);
+  const has = (rows: string, column: string) => {
+    const [at, below] = [`${column} = :path`, `${column} >= :from AND ${column} < :to`];
+    return `EXISTS (SELECT 1 FROM ${rows} ${at}) OR EXISTS (SELECT 1 FROM ${rows} ${below})`;
+  };
+  const ask = (sql: string) =>
+    db.prepare<Names & { version?: number; kind?: string }, 0 | 1>(`SELECT ${sql}`).pluck();
+  const [data, files] = [{ path, ...rangeBelow(path) }, fileNamesAt(path)];
+  const kept = ask(has('kept WHERE version = :version AND kind = :kind AND before IS NOT NULL AND', 'name'));
+  const inKept = new Set<Version>();
+  for (const [i, version] of db.prepare<[], Version>('SELECT version FROM undo').pluck().all().entries()) {
+    if (
+      kept.get({ ...data, version, kind: 'data' }) ||
+      (files && kept.get({ ...files, version, kind: 'file' }))
+    )
+      inKept.add(version);
+    if (i % PAGE_ROWS === 0) yield;
+  }
+  const aside = db.prepare<[], string>("SELECT name FROM sqlite_schema WHERE name GLOB 'kept_data_[0-9]*'");
+  for (const table of aside.pluck().all()) {
+    if (ask(has(`${table} WHERE`, 'path')).get(data)) inKept.add(versionOf(Number(table.split('_')[2])));
+    yield;
+  }
+  const isPresent =
+    ask(has('data WHERE', 'path')).get(data) === 1 ||
+    (files !== null && ask(has("registry WHERE kind = 'file' AND", 'name')).get(files) === 1);
+  return { inHistory, inKept: [...inKept], changing, isPresent };
+}
+
+function* searchHistory(db: Database.Database, path: string) {
+  const page = db
+    .prepare<[after: number], [version: Version, changes: string | null]>(
+      `SELECT version, changes FROM history WHERE version > ? ORDER BY version LIMIT ${PAGE_ROWS}`,
+    )
+    .raw();
+  const covers = coverOf(path);
+  const [inHistory, changing]: [Version[], Version[]] = [[], []];
+  for (let after: number | undefined = 0; after !== undefined; ) {
+    const rows = page.all(after);
+    for (const [version, text] of rows) {
+      const changes = text === null ? null : decodeNames(text).filter(covers);
+      if (changes?.length !== 0) changing.push(version);
+      if (changes?.some((change) => change[2] != null)) inHistory.push(version);
+    }
+    after = rows[PAGE_ROWS - 1]?.[0];
+    yield;
+  }
+  return { inHistory, changing };
+}
+
+/** One name, and a range of names: `from` is inclusive, `to` is exclusive. */
+interface Names {
+  readonly path: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+function coverOf(path: string): (change: ChangedName | PriorValue) => boolean {
+  const files = fileNamesAt(path);
+  return ([kind, name]) => {
+    if (kind === 'data') return isAtOrBelow(name, path);
+    return kind === 'file' && files !== null && (name === files.path || name.startsWith(files.from));
+  };
+}
+
+/** The records `HOST/FILE` that count as being at or below a path; null for none. */
+function fileNamesAt(path: string): Names | null {
+  const [top = 'nodes', host, folder = 'cloud-init', file, deeper] = segmentsOf(path);
+  if (top !== 'nodes' || folder !== 'cloud-init' || deeper !== undefined) return null;
+  if (host === undefined) return { path: '', from: '', to: '\u{10ffff}' };
+  const name = file === undefined ? host : `${host}/${file}`;
+  return { path: name, from: `${name}/`, to: `${name}0` };
+}

@@ -1,0 +1,70 @@
+import { type Entry, type LogIndex, logIndex } from '@metad/raft-core';
+import type { Version } from './commands/version.ts';
+import { StoreError } from './files/store-error.ts';
+import type { LogStore } from './log/log-store.ts';
+import type { StateMachine } from './state/state-machine.ts';
+
+/** The name of a copy while its rows are written. */
+export const COPY_PART = 'state-copy.part';
+
+/** Bytes of entries that are replayed at once: a few milliseconds of work, and the most that may delay a switch. */
+const STEP_BYTES = 64 * 1024;
+const LAST_STEP_BYTES = 1024 * 1024;
+
+interface CopyParts {
+  readonly state: StateMachine;
+  readonly generation: number;
+  readonly log: LogStore;
+  /** The state that was copied. */
+  readonly source: StateMachine;
+  /** The present state of the store. */
+  readonly present: () => StateMachine;
+}
+
+/** A new state file with only the rows of the present one. It follows the log until it can take that one's place. */
+export class StateCopy {
+  readonly state: StateMachine;
+  readonly generation: number;
+  /** The file has no trace of what entries up to this one have removed. */
+  readonly index: LogIndex;
+  /** The last erase among these entries. */
+  readonly erasedVersion: Version;
+  readonly #parts: CopyParts;
+
+  constructor(parts: CopyParts) {
+    this.#parts = parts;
+    this.state = parts.state;
+    this.generation = parts.generation;
+    this.index = parts.state.applied.index;
+    this.erasedVersion = parts.state.erasedVersion;
+  }
+
+  /** Replays some entries. Resolves to true if none were left at the call. Rejects with a StoreError if the copy is of no use. */
+  async advance(): Promise<boolean> {
+    if (this.#isLost) throw new StoreError('io', 'the log has moved on while the state was copied');
+    const target = this.#parts.source.applied.index;
+    const entries = this.#nextEntries(STEP_BYTES);
+    const large = entries[this.state.applyUpToLarge(entries).results.length];
+    if (large !== undefined) await this.state.applyLarge(large);
+    return this.state.applied.index >= target;
+  }
+
+  /** Replays the last entries, if they are few. Returns whether the copy equals the state now. */
+  finish(): boolean {
+    if (this.#isLost) return false;
+    this.state.applyUpToLarge(this.#nextEntries(LAST_STEP_BYTES));
+    return this.state.applied.index === this.#parts.source.applied.index;
+  }
+
+  /** Whether a snapshot has replaced the state, or entries that the copy needs were compacted. */
+  get #isLost(): boolean {
+    const { present, source, log } = this.#parts;
+    return present() !== source || this.state.applied.index < log.compacted.index;
+  }
+
+  #nextEntries(maxBytes: number): Entry[] {
+    const { source, log } = this.#parts;
+    const [from, to] = [logIndex(this.state.applied.index + 1), logIndex(source.applied.index + 1)];
+    return from < to ? log.entries({ from, to, maxBytes }) : [];
+  }
+}

@@ -1,0 +1,83 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { type Checked, ok, type Problem } from '../http/problem.ts';
+import { readPath } from '../http/target.ts';
+import { type Document, record } from '../render/document.ts';
+import type { PortApp } from '../routes/context.ts';
+import { FEW_VALUES } from '../routes/json-shape.ts';
+import { respond } from '../routes/respond.ts';
+import { jsonBody, needs, response } from '../routes/schemas.ts';
+import type { Steps } from '../steps.ts';
+import { answerDocument, documentContent, type ManageParts, WRITE_QUERY } from './common.ts';
+import { findLevelProblem } from './hosts/level.ts';
+import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
+
+// An empty path would be the root, and an unset shell variable would erase everything.
+const BODY = z.strictObject({
+  path: z
+    .string('expected a path, such as "/nodes/web-1"')
+    .startsWith('/', 'expected a path that starts with "/"')
+    .describe('Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE'),
+});
+
+const ERASE = createRoute({
+  method: 'post',
+  path: '/v1/erase',
+  operationId: 'erase',
+  tags: ['history'],
+  summary: 'Remove the old values at and below a path, for good. Each node then rewrites its files',
+  ...needs(['admin']),
+  middleware: refuseConditions,
+  request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(BODY) },
+  'x-max-body-values': FEW_VALUES,
+  responses: WRITE_RESPONSES,
+});
+const PREVIEW = createRoute({
+  ...ERASE,
+  path: '/v1/erase-preview',
+  operationId: 'previewErase',
+  summary: 'Count what an erase would remove',
+  request: { query: WRITE_QUERY, body: jsonBody(BODY) },
+  responses: {
+    200: response(
+      'What the state has at and below the path',
+      documentContent(
+        z
+          .object({
+            path: z.string(),
+            versions: z.int().describe('The number of versions with old values there'),
+            present: z.boolean().describe('Whether there are present values, which stay'),
+          })
+          .meta({ id: 'ErasePreview' }),
+      ),
+    ),
+  },
+});
+
+const TOO_LOW: Problem = {
+  reason: 'conflict',
+  message: `an erase needs feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
+};
+
+/** `/v1/erase`: removes old values from the history and from what is kept for undo. */
+export function eraseRoutes(app: PortApp, parts: ManageParts): void {
+  for (const route of [ERASE, PREVIEW]) {
+    app.openapi(route, async (c) => {
+      const read = readPath(c.req.valid('json').path, parts.settings);
+      if (read.type === 'problem') return respond(c, read.problem);
+      const problem = (await parts.freshness.passBarrier()) ?? (parts.feed.read(findLevelProblem) && TOO_LOW);
+      if (problem !== null) return respond(c, problem);
+      const path = read.value;
+      return route === ERASE
+        ? write(c, { operations: [{ type: 'erase', path }] }, parts)
+        : answerDocument(c, parts.trees, `erasable ${path}`, (view) => readPreview(view, path));
+    });
+  }
+}
+
+function* readPreview(view: StateView, path: string): Steps<Checked<Document>> {
+  const { inHistory, inKept, isPresent } = yield* view.erasable(path);
+  return ok(record({ path, versions: new Set([...inHistory, ...inKept]).size, present: isPresent }));
+}
