@@ -1,40 +1,10 @@
-/**
- * Two web servers and a database of a small shop. This machine, 127.0.0.1, acts as web-1, so that a plain
- * curl shows the view of a host.
- */
-const DATA = {
-  nodes: {
-    'web-1': { hostname: 'web-1.shop.internal', ip: '10.0.0.11', role: 'web', zone: 'a' },
-    'web-2': { hostname: 'web-2.shop.internal', ip: '10.0.0.12', role: 'web', zone: 'b' },
-    'db-1': { hostname: 'db-1.shop.internal', ip: '10.0.0.21', role: 'db', zone: 'a' },
-  },
-  roles: {
-    web: { port: '8080', workers: '4', database: 'db-1.shop.internal:5432' },
-    db: { port: '5432', max_connections: '200', secret: { password: 'correct-horse' } },
-  },
-  clusters: {
-    shop: { name: 'shop', dns: '10.0.0.2', ntp: '10.0.0.3', release: '2.4.1' },
-  },
-};
+import { execFile } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 
-const WEB_1 = { node: '/nodes/web-1', role: '/roles/web', cluster: '/clusters/shop' };
-
-const MAPPING = {
-  '127.0.0.1': WEB_1,
-  '10.0.0.11': WEB_1,
-  '10.0.0.12': { ...WEB_1, node: '/nodes/web-2' },
-  '10.0.0.21': { node: '/nodes/db-1', role: '/roles/db', cluster: '/clusters/shop' },
-};
-
-/**
- * Web servers may read everything except secrets. db-1 has no rules, so it sees only the data in its mapping.
- */
-const WEB_RULES = [
-  { path: '/', mode: 1 },
-  { path: '/roles/*/secret', mode: 0 },
-];
-
-const RULES = { '127.0.0.1': WEB_RULES, '10.0.0.11': WEB_RULES, '10.0.0.12': WEB_RULES };
+const SAMPLE = fileURLToPath(new URL('sample', import.meta.url));
+const METADCTL = fileURLToPath(new URL('../../packages/cluster-api/bin/metadctl.js', import.meta.url));
 
 /** The sample data could not be loaded. The message contains the reason. */
 export class SampleError extends Error {}
@@ -52,14 +22,26 @@ export async function loadSampleIfEmpty(manageUrl) {
     const shown = await request(`${manageUrl}/v1/${kind}`, { headers: { accept: 'application/json' } });
     if (Object.keys(JSON.parse(shown)).length > 0) return false;
   }
-  await put(`${manageUrl}/v1/data`, DATA);
-  await put(`${manageUrl}/v1/mapping`, MAPPING);
-  await put(`${manageUrl}/v1/rule`, RULES);
+  await untilHostsWork(manageUrl);
+  // The user's contexts and variables belong to other clusters.
+  const env = { METADCTL_CONFIG: '/dev/null', METADCTL_ENDPOINTS: manageUrl };
+  try {
+    await promisify(execFile)(process.execPath, [METADCTL, 'apply', SAMPLE, '--yes'], { env });
+  } catch (error) {
+    throw new SampleError(`The sample data could not be loaded: ${error.stderr?.trim() || error.message}`);
+  }
   return true;
 }
 
-function put(url, body) {
-  return request(url, { method: 'PUT', body: JSON.stringify(body) });
+/** A new cluster gets the feature level of hosts a moment after its first leader. */
+async function untilHostsWork(manageUrl) {
+  for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(50)) {
+    try {
+      return await request(`${manageUrl}/v1/hosts`, {});
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+    }
+  }
 }
 
 async function request(url, init) {

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
+import { measureApply } from './suites/apply.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureLearners } from './suites/learners.ts';
 import { measureMemory } from './suites/memory.ts';
@@ -31,6 +32,7 @@ const SUITES = {
   waits: measureWaits,
   tree: measureTree,
   operator: measureOperator,
+  apply: measureApply,
   memory: measureMemory,
   learners: measureLearners,
   overwrites: measureOverwrites,
@@ -47,6 +49,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
+  apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
   learners    what 10 and 50 learners cost the leader; needs 8 GiB

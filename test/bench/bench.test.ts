@@ -25,6 +25,7 @@ const TABLES = {
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'goal'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'goal'],
+  apply: ['apply of a table', 'goal'],
   overwrites: ['overwrites; MB', 'the most of each'],
 };
 

@@ -33,8 +33,8 @@ interface Task {
   readonly isFlat?: true;
 }
 
-const nameOf = (host: number): string => `host-${String(host).padStart(6, '0')}`;
-const addressOf = (host: number): string => `10.${host >> 16}.${(host >> 8) & 255}.${host & 255}`;
+export const nameOf = (host: number): string => `host-${String(host).padStart(6, '0')}`;
+export const addressOf = (host: number): string => `10.${host >> 16}.${(host >> 8) & 255}.${host & 255}`;
 
 /** Measures the commands of an operator on two single nodes, one with a hundred times the hosts of the other. */
 export async function measureOperator(options: {
@@ -173,7 +173,7 @@ async function measureGuest(fleet: Fleet): Promise<void> {
   );
 }
 
-async function startFleet(dir: string, hosts: number): Promise<Fleet> {
+export async function startFleet(dir: string, hosts: number): Promise<Fleet> {
   const [metadata = 0, manage, cluster] = await freePorts(3);
   const node = { id: 1, metadata, manage, cluster, dir, child: null };
   startNode(node, ['--initial_cluster', `1=127.0.0.1:${cluster}`]);

@@ -2,11 +2,12 @@ import { execFile } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { buildProgram } from '../../../packages/cluster-api/src/metadctl/program.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { METADCTL } from '../../harness/metadctl.ts';
+import { serveOtherStores } from '../../harness/other-stores.ts';
 import { CHAPTERS, type Chapter, INTRODUCTION } from './metadctl-transcript.ts';
 
 // docs/metadctl.md shows the commands of the program, and what they print on three nodes.
@@ -20,6 +21,8 @@ const SPARE = [4, 5];
 const cluster = useCluster();
 const program = buildProgram({ print: () => undefined, interruption: () => new AbortController().signal });
 let home = '';
+const stores = await serveOtherStores();
+afterAll(() => stores.close());
 
 beforeAll(async () => {
   await cluster.form(3, ...TOKENS);
@@ -97,7 +100,8 @@ async function transcriptOf({ commands }: Chapter): Promise<string> {
     const newest = Math.max(0, ...[...text.matchAll(SHOWN_VERSION)].map(([, , version]) => Number(version)));
     let line = command.replaceAll('VERSION', String(newest));
     for (const [real, shown] of addresses()) line = line.replaceAll(shown, real);
-    text += `${text === '' ? '' : '\n'}$ ${line}\n${await run(line)}`;
+    const output = await run(line.replace(/10\.0\.0\.99:\d+/, stores.address));
+    text += `${text === '' ? '' : '\n'}$ ${line}\n${output}`;
   }
   return text;
 }

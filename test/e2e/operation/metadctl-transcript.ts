@@ -17,7 +17,7 @@ export const INTRODUCTION = `# metadctl
 their output.
 
 \`metadctl COMMAND --help\` shows the options of a command. Exit codes: 0 done, 1 failed, 2 invalid arguments, 3 not found, 4 conflict,
-5 unavailable.
+5 unavailable, 6 the cluster differs from the files.
 
 ## Connect
 
@@ -96,6 +96,21 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl network list',
       'metadctl network show red -o yaml',
       'metadctl network remove red',
+    ],
+  },
+  {
+    group: 'Files',
+    about:
+      'Keep the content [in Git or a spreadsheet](operations/metadata-as-code.md), and [move in](operations/moving-in.md) from other stores.',
+    commands: [
+      "printf 'name,address,zone\\nweb-4,10.0.0.14,b\\n' > hosts.csv",
+      'metadctl apply hosts.csv --yes',
+      "metadctl export fleet --exclude '/roles/*/password'",
+      'sed -i s/8081/8082/ fleet/data/roles/web.yaml',
+      'metadctl apply fleet --dry-run --exit-code',
+      `echo '[{"key": "apps/port", "flags": 0, "value": "ODA="}]' | metadctl import consul - --yes`,
+      'metadctl import metad 10.0.0.99:9611 --yes',
+      'metadctl import etcd 10.0.0.99:2379 --prefix /prod --yes',
     ],
   },
   {

@@ -13,8 +13,10 @@ import { withoutControls } from './command/output.ts';
 import { dataCommands } from './data/data.ts';
 import { diffCommand } from './data/diff.ts';
 import { historyCommand, undoCommand } from './data/history.ts';
+import { applyCommand, exportCommand } from './fleet/fleet-commands.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host.ts';
+import { importCommand } from './imports/import-command.ts';
 import { networkCommand } from './networks/network.ts';
 import { rangeCommand } from './networks/range.ts';
 import { certCommand } from './setup/cert.ts';
@@ -41,6 +43,7 @@ export function buildProgram(options: ProgramOptions): Command {
     'History:': [historyCommand(options), undoCommand(options), diffCommand(options), eraseCommand(options)],
     'Hosts:': [hostCommand(options), explainCommand(options)],
     'Networks:': [rangeCommand(options), networkCommand(options)],
+    'Files:': [exportCommand(options), applyCommand(options), importCommand(options)],
     'Cluster:': [
       statusCommand(options),
       transferLeaderCommand(options),

@@ -1,5 +1,13 @@
 /** What metadctl ends with. */
-export const EXIT = { done: 0, failed: 1, usage: 2, notFound: 3, conflict: 4, unavailable: 5 } as const;
+export const EXIT = {
+  done: 0,
+  failed: 1,
+  usage: 2,
+  notFound: 3,
+  conflict: 4,
+  unavailable: 5,
+  differs: 6,
+} as const;
 
 /** A command failed. The message is for the operator, who sees nothing else. */
 export class CommandError extends Error {

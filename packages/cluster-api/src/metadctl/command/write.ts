@@ -130,7 +130,7 @@ function resultText(differences: readonly Difference[], result: WriteResult | nu
   return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result.version, result.isFinal)}`;
 }
 
-function undoAdvice(version: number, isFinal = false): string {
+export function undoAdvice(version: number, isFinal = false): string {
   return isFinal
     ? "This can't be undone, because there was no room to keep the removed content."
     : `To reverse this, run metadctl undo ${version}.`;

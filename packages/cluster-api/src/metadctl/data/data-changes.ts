@@ -94,7 +94,7 @@ export function differencesOf({ before, after }: PlaceChange): Difference[] {
 }
 
 /** A merge has no limit for the number of places. */
-function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
+export function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
   const values = new Map(differences.map(({ place, to }) => [place, String(to)]));
   return { put: targetOf('/v1/data', path), value: documentOf(path, values) };
 }

@@ -106,6 +106,18 @@ function match(values: Values, names: readonly string[], where: readonly Filter[
   return places;
 }
 
+/** Returns a test for being at or below one of these paths with wildcards. Ignores texts that are no path. */
+export function matcherOf(paths: readonly string[]): (path: string) => boolean {
+  const patterns = paths
+    .filter((path) => path.startsWith('/'))
+    .map((path) => segmentsOf(canonicalPath(path)).map(patternOf));
+  return (path) =>
+    patterns.some((names) => {
+      const found = segmentsOf(path);
+      return found.length >= names.length && names.every((pattern, at) => pattern.test(found[at] ?? ''));
+    });
+}
+
 function patternOf(name: string): RegExp {
   const literals = name.split('*').map((text) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'));
   return new RegExp(`^${literals.join('.*')}$`, 's');

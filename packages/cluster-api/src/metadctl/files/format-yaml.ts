@@ -4,7 +4,10 @@ import { dump } from 'js-yaml';
  * Writes YAML that reads back the same, in YAML 1.1 too: `NO` and `52:54:00:12:34:56` get quotes. It never folds a line, so
  * scripts and keys keep their line breaks. The text ends with a line break.
  */
-export function formatYaml(document: unknown): string {
+export function formatYaml(document: unknown, { isQuoted = false } = {}): string {
   // Without the end marker, the pages of a list can be joined.
-  return dump(document, { lineWidth: -1, noRefs: true, quoteStyle: 'double' }).replace(/\n\.\.\.\n$/, '\n');
+  return dump(document, { lineWidth: -1, noRefs: true, quoteStyle: 'double', forceQuotes: isQuoted }).replace(
+    /\n\.\.\.\n$/,
+    '\n',
+  );
 }

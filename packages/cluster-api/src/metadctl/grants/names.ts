@@ -5,8 +5,12 @@ import { printable } from '../command/changes.ts';
 
 // Parsers for arguments. They return the spelling that the cluster stores.
 
+export function isHostName(text: string): boolean {
+  return /^(?=.*\w)[\w.-]{1,253}$/.test(text) && isIP(text) === 0;
+}
+
 export function parseHostName(text: string): string {
-  if (isIP(text) === 0 && /^(?=.*\w)[\w.-]{1,253}$/.test(text)) return text;
+  if (isHostName(text)) return text;
   throw new InvalidArgumentError(
     'A name has up to 253 letters, digits, dots and hyphens, and comes before the address.',
   );

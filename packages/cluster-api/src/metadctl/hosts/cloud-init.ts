@@ -128,7 +128,7 @@ async function readSummaries(
   return summaries;
 }
 
-function summaryOf(bytes: Uint8Array): string {
+export function summaryOf(bytes: Uint8Array): string {
   return `${bytes.length} bytes, sha256 ${hash('sha256', bytes).slice(0, 16)}`;
 }
 

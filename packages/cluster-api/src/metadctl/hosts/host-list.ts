@@ -1,6 +1,8 @@
+import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { printable } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing, parseLimit } from '../command/listing.ts';
 import {
   type ManageSession,
@@ -10,7 +12,7 @@ import {
 } from '../command/manage-command.ts';
 import { GRANT_HEADINGS, grantCells, grantOf } from '../grants/grant.ts';
 import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
-import { parseNetwork } from '../grants/names.ts';
+import { collect, parseNetwork } from '../grants/names.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn, readMappings } from './host-record.ts';
 import { documentsOf } from './host-show.ts';
 
@@ -26,6 +28,8 @@ interface ListFlags {
   readonly instance_id?: string;
   readonly limit?: number;
   readonly cursor?: Position;
+  readonly format?: 'csv' | 'ansible';
+  readonly column?: readonly string[];
 }
 
 interface HostPage {
@@ -43,27 +47,55 @@ export function listCommand(options: ProgramOptions): Command {
     .option('--instance_id <id>', 'Only hosts with this instance-id')
     .option('--limit <number>', 'Maximum number of hosts', parseLimit)
     .option('--cursor <cursor>', 'Continue a list that --limit has ended', parsePosition)
+    .addOption(
+      new Option('--format <format>', 'Print a table for spreadsheets and apply, or an inventory').choices([
+        'csv',
+        'ansible',
+      ]),
+    )
+    .option(
+      '--column <key>',
+      'With --format: add the value at /nodes/NAME/KEY (repeatable)',
+      collect((key) => canonicalPath(key).slice(1)),
+    )
     .action((flags: ListFlags, command: Command) =>
       withClient(command, options, (session) => listHosts(flags, session)),
     );
 }
 
 async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {
-  const listing = new Listing(session, ['NAME', 'ADDRESS', ...GRANT_HEADINGS]);
+  const printer = await printerFor(flags, session);
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
   let position: Position | null = flags.cursor ?? { list: 'hosts', cursor: null };
   while (position !== null && left > 0 && !session.isOutputClosed()) {
     const page: HostPage = await readPage(position, Math.min(left, MAX_PAGE_HOSTS), flags, session);
-    listing.add(page.hosts.flatMap((host) => entriesOf(host, flags)));
+    printer.add(page.hosts);
     left -= page.hosts.length;
     position = page.next;
   }
-  const isFiltered = (flags.prefix ?? flags.network ?? flags.instance_id ?? flags.cursor) !== undefined;
-  listing.end(
-    isFiltered ? 'No host matches.' : 'There are no hosts. Add one with metadctl host add NAME ADDRESS.',
-  );
+  printer.end();
   if (position !== null && left <= 0)
     process.stderr.write(`For more, add --cursor ${position.list}.${printable(position.cursor ?? '')}\n`);
+}
+
+async function printerFor(flags: ListFlags, session: ManageSession) {
+  const { format, column, network } = flags;
+  if (format !== undefined) {
+    const printer = await (await import('./host-printers.ts')).hostPrinter(format, column ?? [], session);
+    const listed = ({ name, clients }: Host) =>
+      name === null ? [] : [{ name, addresses: inNetwork(clients, network).map(({ address }) => address) }];
+    return { add: (hosts: readonly Host[]) => printer.add(hosts.flatMap(listed)), end: printer.end };
+  }
+  if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
+  const listing = new Listing(session, ['NAME', 'ADDRESS', ...GRANT_HEADINGS]);
+  const isFiltered = (flags.prefix ?? network ?? flags.instance_id ?? flags.cursor) !== undefined;
+  return {
+    add: (hosts: readonly Host[]) => listing.add(hosts.flatMap((host) => entriesOf(host, flags))),
+    end: () =>
+      listing.end(
+        isFiltered ? 'No host matches.' : 'There are no hosts. Add one with metadctl host add NAME ADDRESS.',
+      ),
+  };
 }
 
 async function readPage(

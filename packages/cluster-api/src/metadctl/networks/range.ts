@@ -49,7 +49,7 @@ export function rangeCommand(options: ProgramOptions): Command {
       withClient(command, options, (session) => {
         const plan = async () => {
           const before = await readRange(range, session);
-          return planOf(before, change(before, flags));
+          return planRange(before, change(before, flags));
         };
         return writeRetrying(plan, flags, session);
       }),
@@ -82,7 +82,7 @@ function expectGrant({ range, grant }: Range): Grant {
   throw new CommandError(`there is no range ${range}; metadctl range list shows all ranges`, EXIT.notFound);
 }
 
-function planOf({ range, grant, version }: Range, after: Grant | null): PlannedWrite {
+export function planRange({ range, grant, version }: Range, after: Grant | null): PlannedWrite {
   const path = `/${range}`;
   const target = targetOf('/v1/ranges', path);
   const differences = grantDifferences(`range ${range}`, grant ?? NO_GRANT, after ?? NO_GRANT);

@@ -1,0 +1,4 @@
+port: 5432
+max_connections: 200
+secret:
+  password: correct-horse

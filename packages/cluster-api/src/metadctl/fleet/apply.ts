@@ -1,0 +1,177 @@
+import { statSync } from 'node:fs';
+import type { WriteResult } from '@metad/metad-api/client';
+import { FileError, nameOfFile, readUserText } from '../../base/process/user-file.ts';
+import { type Difference, formatDifferences, printable } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { confirm } from '../command/confirm.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { hideProgress, showProgress } from '../command/progress.ts';
+import { statusOf, undoAdvice, type WriteFlags } from '../command/write.ts';
+import { parseTree } from '../files/parse-tree.ts';
+import { Definition } from './definition.ts';
+import { readFolder } from './folder.ts';
+import { makePlan, type Plan } from './plan.ts';
+import { addSections } from './read-sections.ts';
+import { addTable } from './read-table.ts';
+
+export interface ApplyFlags extends WriteFlags {
+  readonly prune?: readonly string[];
+  readonly take_over?: true;
+  readonly exit_code?: true;
+}
+
+export type SourceFormat = 'json' | 'yaml' | 'csv';
+
+const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
+/** How often a plan is made again without a part getting through. */
+const MAX_ATTEMPTS = 5;
+
+/** Reads a folder, a document or a table. `-` is standard input. Throws a FileError. */
+export function readDefinition(source: string, format?: SourceFormat): Definition {
+  const name = nameOfFile(source);
+  const isFolder = source !== '-' && isDirectory(source);
+  const definition = isFolder ? readFolder(source) : new Definition();
+  if (!isFolder) {
+    const text = readUserText(source);
+    definition.isTable = format === undefined ? /\.(?:csv|tsv|txt)$/i.test(source) : format === 'csv';
+    if (definition.isTable) addTable(definition, text, name);
+    else addSections(definition, parseTree(text, name, { isJson: format === 'json' }));
+  }
+  // With --prune, a wrong folder or a truncated file would remove everything.
+  if (definition.isEmpty) throw new FileError(`${name} defines no data, host, address, range or network`);
+  return definition;
+}
+
+function isDirectory(path: string): boolean {
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    return false; // Reading it gives the reason.
+  }
+}
+
+/** Shows the plan, asks, and writes. Returns whether the cluster now has the definition. */
+export async function apply(
+  definition: Definition,
+  flags: ApplyFlags,
+  session: ManageSession,
+): Promise<boolean> {
+  const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
+  definition.warnings.forEach(session.warn);
+  const plan = await makePlan(definition, options, session);
+  const changes = plan.parts.flatMap((part) => part.differences);
+  if (session.output === 'table' && changes.length > 0) session.print(describePlan(plan, changes, flags));
+  const writes = changes.length > 0 && !flags.dry_run;
+  if (writes && !flags.yes) await confirm(`Make ${plural(changes.length, 'change')}?`, session.signal);
+  const results = writes ? await writeParts(plan, () => makePlan(definition, options, session), session) : [];
+  const versions = results.map(({ version }) => version);
+  const warnings = [...new Set(results.flatMap((result) => result.warnings ?? []))];
+  warnings.slice(0, MAX_SHOWN.beforeWrite).forEach(session.warn);
+  session.show(
+    { version: versions.at(-1) ?? null, versions, changes, warnings: [...definition.warnings, ...warnings] },
+    {
+      table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results)),
+      value: () => versions.join('\n'),
+    },
+  );
+  if (flags.exit_code && changes.length > 0)
+    throw new CommandError(
+      `the cluster differs from the files in ${plural(changes.length, 'place')}`,
+      EXIT.differs,
+    );
+  return writes || changes.length === 0;
+}
+
+function describePlan({ parts }: Plan, changes: readonly Difference[], flags: ApplyFlags): string {
+  const shown = changes.slice(0, flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite);
+  const lines = [formatDifferences(shown)];
+  if (shown.length < changes.length)
+    lines.push(
+      `  … and ${(changes.length - shown.length).toLocaleString('en')} more; --dry-run -o json lists all`,
+    );
+  const countOf = (test: (one: Difference) => boolean) =>
+    changes.reduce((sum, one) => sum + Number(test(one)), 0);
+  const [added, removed] = [countOf(({ from }) => from === null), countOf(({ to }) => to === null)];
+  const [a, c, r] = [added, changes.length - added - removed, removed].map((count) =>
+    count.toLocaleString('en'),
+  );
+  lines.push(`Plan: ${a} to add, ${c} to change, ${r} to remove.`);
+  if (parts.length > 1)
+    lines.push(
+      `This takes ${plural(parts.length, 'write')}, restrictions first. After an interruption, run the command again.`,
+    );
+  return lines.join('\n');
+}
+
+function describeResults(results: readonly WriteResult[]): string {
+  const [first, last] = [results[0], results.at(-1)];
+  if (first === undefined || last === undefined) return '';
+  if (first === last) return `Done. ${undoAdvice(first.version, first.isFinal)}`;
+  return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. metadctl undo reverses one at a time, newest first.`;
+}
+
+/**
+ * A condition also fails for a change beside the planned ones, or if the history is too short to tell. So the plan is made
+ * again, and continues if it has only changes that the user has seen.
+ */
+async function writeParts(
+  approved: Plan,
+  replan: () => Promise<Plan>,
+  { signal }: ManageSession,
+): Promise<WriteResult[]> {
+  const results: WriteResult[] = [];
+  let { version, parts } = approved;
+  try {
+    for (let at = 0, attempts = 0; at < parts.length; ) {
+      showProgress(`writing part ${results.length + 1} of ${results.length + parts.length - at}`);
+      const result = await parts[at]?.send(version).catch((error: unknown) => {
+        if (statusOf(error) !== 412) throw error;
+      });
+      if (result === undefined) {
+        const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
+        if (plan === null || !isWithin(plan, approved))
+          throw new CommandError('somebody else has changed a part of the plan meanwhile', EXIT.conflict);
+        [version, parts, at] = [plan.version, plan.parts, 0];
+        continue;
+      }
+      results.push(result);
+      // Nobody else has written in between, so the rest of the plan is also true for this version.
+      if (result.version === version + 1) version = result.version;
+      [at, attempts] = [at + 1, 0];
+    }
+    return results;
+  } catch (error) {
+    throw explain(error, results, signal.aborted);
+  } finally {
+    hideProgress();
+  }
+}
+
+function isWithin(plan: Plan, approved: Plan): boolean {
+  const seen = Map.groupBy(
+    approved.parts.flatMap((part) => part.differences),
+    ({ place }) => place,
+  );
+  const textOf = ({ from, to }: Difference) => JSON.stringify([from, to]);
+  return plan.parts.every(({ differences }) =>
+    differences.every((one) => seen.get(one.place)?.some((other) => textOf(other) === textOf(one))),
+  );
+}
+
+/** Adds to an error how far the plan got. */
+function explain(error: unknown, results: readonly WriteResult[], isInterrupted: boolean): unknown {
+  if (!(error instanceof Error)) return error;
+  const done = `${plural(results.length, 'write')} got through, up to version ${results.at(-1)?.version}; run the command again for the rest`;
+  if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: ${done}\n`);
+  if (isInterrupted) return error;
+  const isRefused = error instanceof CommandError || Number(statusOf(error)) < 500;
+  const none = isRefused ? 'nothing was written' : 'run the command again';
+  const message = `${error.message.replace(/^do\[\d+\]: /, '')}; ${results.length > 0 ? done : none}`;
+  if (statusOf(error) === 409) return new CommandError(printable(message), EXIT.conflict);
+  error.message = message;
+  return error;
+}
+
+export function plural(count: number, noun: string, nouns = `${noun}s`): string {
+  return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
+}

@@ -1,0 +1,41 @@
+import type { BootFile } from '@metad/metad-api/client';
+import { Leaves } from '../files/leaves.ts';
+import type { Grant } from '../grants/grant.ts';
+import type { HostSettings, NetworkSettings } from './settings.ts';
+
+/** An omitted part stays as it is in the cluster. */
+export type PartialGrant = { readonly [Part in keyof Grant]?: Grant[Part] | undefined };
+
+export interface HostDefinition extends PartialGrant {
+  readonly addresses?: readonly string[] | undefined;
+  readonly settings?: HostSettings | undefined;
+  readonly cloudInit?: ReadonlyMap<BootFile, Buffer> | undefined;
+}
+
+/** In `exclude`, this word stands for all boot files. */
+export const CLOUD_INIT = 'cloud-init';
+
+/** The state that files, a table or another store ask for. Names and addresses are canonical. */
+export class Definition {
+  readonly data = new Leaves();
+  readonly hosts = new Map<string, HostDefinition>();
+  /** The grants of addresses that have no host, or that differ from their host. */
+  readonly addresses = new Map<string, PartialGrant>();
+  readonly ranges = new Map<string, PartialGrant>();
+  readonly networks = new Map<string, NetworkSettings>();
+  /** Paths with wildcards, and `cloud-init`. The files say nothing about them, so they are never removed. */
+  readonly exclude: string[] = [];
+  /** A table can't list ranges, networks or addresses without a host, so their absence means nothing. */
+  isTable = false;
+  readonly warnings: string[] = [];
+
+  get isEmpty(): boolean {
+    const { data, hosts, addresses, ranges, networks } = this;
+    return [data.values, data.lists, hosts, addresses, ranges, networks].every(({ size }) => size === 0);
+  }
+}
+
+/** Returns the grant that a definition makes of the present one. */
+export function withParts(present: Grant, { mapping, rules }: PartialGrant = {}): Grant {
+  return { mapping: mapping ?? present.mapping, rules: rules === undefined ? present.rules : rules };
+}

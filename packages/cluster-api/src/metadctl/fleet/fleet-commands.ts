@@ -1,0 +1,91 @@
+import { canonicalPath } from '@metad/kv-store';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { collect, parseNetwork } from '../grants/names.ts';
+import { TAKE_OVER } from '../hosts/host-flags.ts';
+import type { ApplyFlags, SourceFormat } from './apply.ts';
+import type { ExportFlags } from './export.ts';
+
+// The work is loaded on demand, so that other commands start no slower.
+
+const APPLY_NOTES = `
+Apply changes what the files state, and leaves the rest. Lists are replaced whole.
+A table needs the columns name and address; other columns become the host's data.
+
+  metadctl apply fleet/ --prune /nodes --prune default
+  metadctl apply fleet/ --dry-run --exit-code
+  metadctl apply hosts.csv`;
+
+/** A command that makes a plan, and asks before it writes. */
+export function planCommand(name: string, description: string): Command {
+  return manageCommand(name, description)
+    .option('--dry_run', 'Show the plan, and change nothing')
+    .option('--yes', 'Write without a question');
+}
+
+/** `export`: writes the cluster's content as files. */
+export function exportCommand(options: ProgramOptions): Command {
+  return manageCommand('export', 'Write data, hosts, ranges, networks and boot files to a folder.')
+    .argument('<folder>', 'Folder for the files', parseFile)
+    .option(
+      '--exclude <path>',
+      'Leave out a path, which may have *, or "cloud-init" (repeatable)',
+      collect(parseExclusion),
+    )
+    .option('--force', 'Replace the files of an earlier export')
+    .action(async (folder: string, flags: ExportFlags, command: Command) => {
+      const { exportTo } = await import('./export.ts');
+      await withClient(command, options, (session) => exportTo(folder, flags, session));
+    });
+}
+
+/** `apply`: makes the cluster match files. */
+export function applyCommand(options: ProgramOptions): Command {
+  return planCommand(
+    'apply',
+    'Make the cluster match a folder, a YAML or JSON file, or a CSV table of hosts.',
+  )
+    .argument('<folder|file>', 'The files; - is standard input', parseFile)
+    .option(
+      '--prune <path|network>',
+      'Here, also remove what the files omit (repeatable)',
+      collect(parseScope),
+    )
+    .option('--exit_code', `With --dry-run: exit with ${EXIT.differs} if the plan has changes`)
+    .option(...TAKE_OVER)
+    .addOption(
+      new Option('--format <format>', 'Format of the file, if its name does not tell').choices([
+        'json',
+        'yaml',
+        'csv',
+      ]),
+    )
+    .addHelpText('after', APPLY_NOTES)
+    .action(
+      async (source: string, flags: ApplyFlags & { readonly format?: SourceFormat }, command: Command) => {
+        if (flags.exit_code && !flags.dry_run)
+          throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
+        const { apply, readDefinition } = await import('./apply.ts');
+        const definition = readDefinition(source, flags.format);
+        await withClient(command, options, (session) => apply(definition, flags, session));
+      },
+    );
+}
+
+/** An unset variable in a script must not mean the working directory. */
+function parseFile(text: string): string {
+  if (text !== '') return text;
+  throw new InvalidArgumentError('Expected a name, or . for this folder.');
+}
+
+function parseScope(text: string): string {
+  if (text.includes('*')) throw new InvalidArgumentError('Expected a path without *.');
+  return text.startsWith('/') ? canonicalPath(text) : parseNetwork(text);
+}
+
+function parseExclusion(text: string): string {
+  if (text.startsWith('/')) return canonicalPath(text);
+  if (text === 'cloud-init') return text;
+  throw new InvalidArgumentError("Expected a path such as '/roles/*/secret', or cloud-init.");
+}

@@ -1,0 +1,151 @@
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import type { BatchOperation } from '@metad/metad-api/client';
+import type { Difference } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { targetOf } from '../command/write.ts';
+import { mergeOf } from '../data/data-changes.ts';
+import { matcherOf } from '../data/selection.ts';
+import { branchesAbove } from '../files/tree.ts';
+import type { Definition } from './definition.ts';
+import type { Present } from './present.ts';
+import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
+
+/** The changes at and below one path, such as the data of one host. */
+interface Group {
+  /** Removals that `--prune` asks for. They can go first. */
+  readonly pruned: Difference[];
+  /** Removals that make room for new values, and the tails of lists. */
+  readonly replaced: Difference[];
+  readonly written: Difference[];
+  /** The paths of the present values that are not removed. */
+  readonly kept: string[];
+}
+
+const MAX_STEP_DELETIONS = 500;
+
+/** Returns the steps by the path that they change. These paths have `depth` names, if the data and the roots allow that. */
+export function planData(
+  definition: Definition,
+  present: Present,
+  { prune, depth }: { readonly prune: readonly string[]; readonly depth: number },
+): Map<string, Step[]> {
+  const { values, lists, branches } = definition.data;
+  const isWhole = (path: string) => values.has(path) || lists.has(path) || present.values.has(path);
+  const anchorOf = (path: string): string => {
+    let isRead = present.roots.has(ROOT);
+    for (let end = path.indexOf('/', 1), names = 1; end > 0; end = path.indexOf('/', end + 1), names += 1) {
+      const above = path.slice(0, end);
+      isRead ||= present.roots.has(above);
+      if (isRead && (names >= depth || isWhole(above))) return above;
+    }
+    return path;
+  };
+  const groups = new Map<string, Group>();
+  const groupOf = (path: string): Group => {
+    const anchor = anchorOf(path);
+    const group = groups.get(anchor) ?? { pruned: [], replaced: [], written: [], kept: [] };
+    groups.set(anchor, group);
+    return group;
+  };
+  for (const [place, to] of values) {
+    const from = present.values.get(place) ?? null;
+    if (from !== to) groupOf(place).written.push({ place, from, to });
+  }
+  const isExcluded = matcherOf(definition.exclude);
+  const stays: string[] = [];
+  for (const [place, from] of present.values) {
+    const { value, list } = values.has(place) ? NOTHING_ABOVE : findAbove(place, definition);
+    const mayGo = !values.has(place) && !isExcluded(place);
+    const isPruned = mayGo && prune.some((path) => isAtOrBelow(place, path));
+    const isReplaced =
+      branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
+    if (isReplaced || isPruned)
+      groupOf(place)[isReplaced ? 'replaced' : 'pruned'].push({ place, from, to: null });
+    else if (value !== null) throw branchInTheWay(value, mayGo);
+    else stays.push(place);
+  }
+  for (const path of groups.size === 0 ? [] : stays) groups.get(anchorOf(path))?.kept.push(path);
+  return new Map([...groups].map(([anchor, group]) => [anchor, stepsOf(anchor, group)]));
+}
+
+const NOTHING_ABOVE = { value: null, list: false };
+
+/** Looks for a value and a list that the files have above a path. */
+function findAbove(
+  path: string,
+  { data }: Definition,
+): { readonly value: string | null; readonly list: boolean } {
+  let [value, list]: [string | null, boolean] = [null, false];
+  for (let up = parentOf(path); up !== null; up = parentOf(up)) {
+    if (data.values.has(up)) value = up;
+    list ||= data.lists.has(up);
+  }
+  return { value, list };
+}
+
+function branchInTheWay(path: string, mayGo: boolean): CommandError {
+  const advice = mayGo ? `add --prune ${path} to remove them` : 'some of them are excluded';
+  return new CommandError(
+    `${path} has values below it, so it can't have a value itself; ${advice}`,
+    EXIT.conflict,
+  );
+}
+
+function stepsOf(anchor: string, { pruned, replaced, written, kept }: Group): Step[] {
+  const steps: Step[] = [];
+  const add = (phase: Step['phase'], exists: boolean, { differences, operations }: Piece) =>
+    steps.push({ phase, differences, operations, conditions: [unchanged('data', anchor, exists)] });
+  const afterPruning = [...kept, ...replaced.map(({ place }) => place)];
+  for (const piece of deletions(anchor, pruned, afterPruning)) add(PHASE.removal, true, piece);
+  const removals = deletions(anchor, replaced, kept);
+  const merges = chunksOf(written).map((differences) => ({
+    differences,
+    operations: [mergeOf(anchor, differences)],
+  }));
+  // The last removal goes with the first write, so that a list is never seen half replaced.
+  const [last, first] = [removals.pop(), merges.shift()];
+  for (const piece of removals) add(PHASE.data, true, piece);
+  if (last !== undefined || first !== undefined)
+    add(PHASE.data, afterPruning.length > 0, {
+      differences: [...(last?.differences ?? []), ...(first?.differences ?? [])],
+      operations: [...(last?.operations ?? []), ...(first?.operations ?? [])],
+    });
+  for (const piece of merges) add(PHASE.data, true, piece);
+  return steps;
+}
+
+type Piece = Pick<Step, 'differences' | 'operations'>;
+
+/** Deletes the highest branches in which nothing stays. That also removes the values that these branches hide. */
+function deletions(anchor: string, removed: readonly Difference[], staying: readonly string[]): Piece[] {
+  if (removed.length === 0) return [];
+  const needed = branchesAbove(staying);
+  const topOf = ({ place }: Difference): string => {
+    let top = place;
+    while (top !== anchor && !needed.has(parentOf(top) ?? ROOT)) top = parentOf(top) ?? anchor;
+    return top;
+  };
+  const tops = [...Map.groupBy(removed, topOf)];
+  const pieces: Piece[] = [];
+  for (let at = 0; at < tops.length; at += MAX_STEP_DELETIONS) {
+    const some = tops.slice(at, at + MAX_STEP_DELETIONS);
+    const operations = some.map(([top]): BatchOperation => ({ delete: targetOf('/v1/data', top) }));
+    pieces.push({ differences: some.flatMap(([, differences]) => differences), operations });
+  }
+  return pieces;
+}
+
+function chunksOf(written: readonly Difference[]): Difference[][] {
+  const chunks: Difference[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const difference of written) {
+    const size = Buffer.byteLength(difference.place) + Buffer.byteLength(JSON.stringify(difference.to));
+    if (bytes + size > ONE_PART.bytes || chunks.at(-1)?.length === ONE_PART.values) {
+      chunks.push([]);
+      bytes = 0;
+    }
+    bytes += size;
+    chunks.at(-1)?.push(difference);
+  }
+  return chunks;
+}

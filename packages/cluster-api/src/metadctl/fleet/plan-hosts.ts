@@ -1,0 +1,213 @@
+import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
+import type { BootFile, ManagedHost } from '@metad/metad-api/client';
+import { differencesBetween } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { type PlannedWrite, targetOf } from '../command/write.ts';
+import { type Grant, grantOf, isEmpty, NO_GRANT } from '../grants/grant.ts';
+import { summaryOf } from '../hosts/cloud-init.ts';
+import { type BootChange, planChange, planRemoval } from '../hosts/host-changes.ts';
+import { firstGrant, type Host, hostOf, nameIn } from '../hosts/host-record.ts';
+import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from './definition.ts';
+import type { Present } from './present.ts';
+import { type HostSettings, settingsOfHost } from './settings.ts';
+import { PHASE, type Step, unchanged } from './steps.ts';
+
+export interface HostOptions {
+  /** The networks whose hosts and addresses are removed if the files omit them. */
+  readonly prune: ReadonlySet<string>;
+  readonly takesOver: boolean;
+}
+
+/** A step, with the name of the host that it creates. */
+export type HostStep = Step & { readonly creates?: string };
+
+/** Plans hosts, and the addresses without one. */
+export class HostPlanner {
+  readonly #definition: Definition;
+  readonly #present: Present;
+  readonly #options: HostOptions;
+  /** By address: the host that has it now, and the name of the host that the files give it to. */
+  readonly #owners = new Map<string, ManagedHost>();
+  readonly #claims = new Map<string, string>();
+
+  constructor(definition: Definition, present: Present, options: HostOptions) {
+    this.#definition = definition;
+    this.#present = present;
+    this.#options = options;
+    for (const host of present.hosts.values())
+      for (const address of host.addresses) this.#owners.set(address, host);
+    for (const [name, { addresses = [] }] of definition.hosts)
+      for (const address of addresses) {
+        const other = this.#claims.get(address);
+        if (other !== undefined)
+          throw new CommandError(`the files give ${address} to ${other} and to ${name}; keep one`);
+        this.#claims.set(address, name);
+      }
+  }
+
+  plan(): HostStep[] {
+    const { hosts, addresses } = this.#definition;
+    const steps: HostStep[] = [];
+    for (const host of this.#present.hosts.values())
+      if (this.#isPruned(host)) steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, 0))));
+    for (const address of this.#present.unnamed.keys())
+      if (this.#isPrunedAddress(address))
+        steps.push(stepOf(PHASE.removal, planChange({ before: this.#alone(address), clients: [] })));
+    for (const [name, host] of hosts) {
+      const step = this.#planHost(name, host);
+      if (step.differences.length > 0) steps.push(step);
+    }
+    for (const address of addresses.keys()) {
+      const step = this.#planAddress(address);
+      if (step !== null && step.differences.length > 0) steps.push(step);
+    }
+    return steps;
+  }
+
+  #isPruned({ name, networks, addresses }: ManagedHost): boolean {
+    // A mapping whose key `node` leads to /nodes/NAME makes a host, which the files need not list.
+    const isImplied = (address: string): boolean => {
+      const wanted = this.#claims.has(address) ? undefined : this.#definition.addresses.get(address);
+      return wanted !== undefined && (wanted.mapping === undefined || nameIn(wanted.mapping) === name);
+    };
+    return !this.#definition.hosts.has(name) && this.#isInPruned(networks) && !addresses.some(isImplied);
+  }
+
+  #isInPruned(networks: readonly string[]): boolean {
+    return networks.length > 0 && networks.every((network) => this.#options.prune.has(network));
+  }
+
+  #isPrunedAddress(address: string): boolean {
+    const { addresses, isTable } = this.#definition;
+    return !isTable && !addresses.has(address) && this.#isInPruned([networkNameOf(address)]);
+  }
+
+  /** Whether the plan takes the address from its present host anyway. */
+  #isReleased(address: string, owner: ManagedHost): boolean {
+    return (
+      this.#isPruned(owner) || this.#definition.hosts.get(owner.name)?.addresses?.includes(address) === false
+    );
+  }
+
+  #alone(address: string): Host {
+    const owner = this.#owners.get(address);
+    const found =
+      owner === undefined ? this.#present.unnamed.get(address) : (owner.differs[address] ?? owner);
+    const grant = found === undefined ? NO_GRANT : grantOf(found);
+    const conditions = [
+      unchanged('mapping', `/${address}`, grant.mapping.size > 0),
+      unchanged('rule', `/${address}`, grant.rules !== null),
+    ];
+    return { name: null, clients: [{ address, ...grant }], record: null, isEarlier: false, conditions };
+  }
+
+  /** Returns null if the step of a host covers the address. */
+  #planAddress(address: string): Step | null {
+    const owner = this.#owners.get(address);
+    const isReleased = owner !== undefined && this.#isReleased(address, owner);
+    if (this.#claims.has(address) || (owner && !isReleased && this.#definition.hosts.has(owner.name)))
+      return null;
+    const found = this.#alone(address);
+    const before = isReleased ? { ...found, clients: [{ address, ...NO_GRANT }], conditions: [] } : found;
+    const grant = withParts(firstGrant(before), this.#definition.addresses.get(address));
+    const phase = isEmpty(firstGrant(before)) ? PHASE.addition : PHASE.access;
+    return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
+  }
+
+  #planHost(name: string, wanted: HostDefinition): HostStep {
+    const record = this.#present.hosts.get(name) ?? null;
+    const before: Host = record
+      ? hostOf(record, 0)
+      : { name, clients: [], record, isEarlier: false, conditions: [unchanged('host', `/${name}`, false)] };
+    const first: Grant = record
+      ? firstGrant(before)
+      : { mapping: new Map([['/node', dataPathOf(name)]]), rules: null };
+    const addresses = wanted.addresses ?? record?.addresses.filter((one) => !this.#claims.has(one)) ?? [];
+    const clients = addresses.map((address) => {
+      const present =
+        before.clients.find((one) => one.address === address) ??
+        before.clients.find((one) => networkNameOf(one.address) === networkNameOf(address));
+      return {
+        address,
+        ...withParts(withParts(present ?? first, wanted), this.#definition.addresses.get(address)),
+      };
+    });
+    const { owners, releases } = this.#takeAddresses(name, addresses);
+    const boot = this.#planBoot(name, wanted, record);
+    const { instanceId, ...settings } = changedSettings(wanted.settings ?? {}, { record, addresses });
+    // The API refuses an instance id beside a meta-data file with another one, but a host that was edited can have both.
+    const isLate = instanceId !== undefined && boot !== null && record === null;
+    const id = boot === null ? instanceId : wanted.settings?.instanceId;
+    const parked = withParts(first, wanted);
+    const plan = planChange({
+      before,
+      clients,
+      parked,
+      owners,
+      boot,
+      settings: { ...settings, ...(!isLate && { instanceId: id }) },
+    });
+    const late = isLate ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }] : [];
+    const isFresh = record === null && owners.size === 0 && releases.length === 0;
+    return {
+      phase: isFresh ? PHASE.addition : PHASE.access,
+      differences: record
+        ? plan.differences
+        : [{ place: `host ${name}`, from: null, to: addresses.join(' ') }, ...plan.differences],
+      conditions: plan.batch.if ?? [],
+      operations: [...releases, ...plan.batch.do, ...late],
+      ...(isFresh && { creates: name }),
+    };
+  }
+
+  /** Throws a CommandError for an address that belongs to somebody else, unless the user allows taking it. */
+  #takeAddresses(name: string, addresses: readonly string[]) {
+    const owners = new Map<string, Host>();
+    const releases: Step['operations'][number][] = [];
+    for (const address of addresses) {
+      const owner = this.#owners.get(address);
+      if (owner?.name === name) continue;
+      if (owner === undefined && (!this.#present.unnamed.has(address) || this.#isPrunedAddress(address)))
+        continue;
+      // A release has no effect if an earlier part has freed the address.
+      if (owner !== undefined && this.#isReleased(address, owner))
+        releases.push({ delete: targetOf('/v1/hosts', `/${owner.name}/addresses/${address}`) });
+      else if (this.#options.takesOver) owners.set(address, owner ? hostOf(owner, 0) : this.#alone(address));
+      else {
+        const holder = owner === undefined ? 'has a mapping or rules already' : `belongs to ${owner.name}`;
+        throw new CommandError(`${address} ${holder}; to give it to ${name}, add --take-over`, EXIT.conflict);
+      }
+    }
+    return { owners, releases };
+  }
+
+  #planBoot(name: string, { cloudInit }: HostDefinition, record: ManagedHost | null): BootChange | null {
+    const { isTable, exclude } = this.#definition;
+    const isPruned = !isTable && !exclude.includes(CLOUD_INIT) && this.#isInPruned(record?.networks ?? []);
+    if (cloudInit === undefined && !isPruned) return null;
+    const files = [...(cloudInit ?? [])];
+    const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
+      new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
+    const present = summaries(this.#present.bootFiles.get(name) ?? []);
+    const differences = differencesBetween(present, summaries(files), `file ${name}/`);
+    if (differences.length === 0) return null;
+    const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
+    return { differences, cloudInit: Object.fromEntries(encoded), operations: [] };
+  }
+}
+
+/** Leaves out unchanged settings, as some need more rights. `networks` stays, or a new address would reset it. */
+function changedSettings(
+  { networks, ...others }: HostSettings,
+  { record, addresses }: { readonly record: ManagedHost | null; readonly addresses: readonly string[] },
+): HostSettings {
+  const present = new Map(Object.entries(settingsOfHost(record)));
+  return {
+    ...Object.fromEntries(Object.entries(others).filter(([member, value]) => value !== present.get(member))),
+    ...(networks && { networks: [...new Set([...networks, ...addresses.map(networkNameOf)])].sort() }),
+  };
+}
+
+export function stepOf(phase: Step['phase'], { differences, batch }: PlannedWrite): Step {
+  return { phase, differences, conditions: batch.if ?? [], operations: batch.do };
+}

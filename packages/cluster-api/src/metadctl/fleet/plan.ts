@@ -1,0 +1,129 @@
+import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
+import type { WriteResult } from '@metad/metad-api/client';
+import { type Difference, recordDifferences } from '../command/changes.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { grantOf, NO_GRANT } from '../grants/grant.ts';
+import { planRange } from '../networks/range.ts';
+import { type Definition, withParts } from './definition.ts';
+import { planData } from './plan-data.ts';
+import { HostPlanner, type HostStep, stepOf } from './plan-hosts.ts';
+import { type Present, readPresent, rootsOf } from './present.ts';
+import { batchOf, fitsOneWrite, joined, PHASE, partsOf, type Step } from './steps.ts';
+
+export interface PlanOptions {
+  /** Paths of the data and names of networks, in which everything is removed that the files omit. */
+  readonly prune: readonly string[];
+  readonly takesOver: boolean;
+}
+
+/** One write. It fails if its places have changed after `version`. */
+export interface Part {
+  readonly differences: readonly Difference[];
+  readonly send: (version: number) => Promise<WriteResult>;
+}
+
+export interface Plan {
+  readonly version: number;
+  readonly parts: readonly Part[];
+}
+
+/** Compares a definition with the cluster. Throws a CommandError if they conflict. */
+export async function makePlan(
+  definition: Definition,
+  options: PlanOptions,
+  session: ManageSession,
+): Promise<Plan> {
+  const { data, hosts, addresses, ranges, networks, isTable } = definition;
+  const paths = options.prune.filter((one) => one.startsWith('/'));
+  const pruned = new Set(options.prune.filter((one) => !one.startsWith('/')));
+  const prunedRecords = isTable ? new Set<string>() : pruned;
+  const interest = {
+    roots: rootsOf(function* () {
+      yield* data.values.keys();
+      yield* data.lists;
+      yield* paths;
+    }),
+    hosts: hosts.size + addresses.size + pruned.size > 0,
+    ranges: ranges.size + prunedRecords.size > 0,
+    networks: networks.size + prunedRecords.size > 0,
+    wantsBootFiles: (name: string) =>
+      hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && prunedRecords.size > 0),
+  };
+  const present = await readPresent(interest, session);
+  const records = [
+    ...new HostPlanner(definition, present, { prune: pruned, takesOver: options.takesOver }).plan(),
+    ...planRanges(definition, present, prunedRecords),
+  ];
+  const stepsAt = (depth: number) =>
+    withData(records, planData(definition, present, { prune: paths, depth }));
+  let steps = stepsAt(2);
+  // Whole top branches need fewer operations and conditions, which may let the plan fit one write.
+  if (!fitsOneWrite(steps) && fitsOneWrite(records)) {
+    const coarse = stepsAt(1);
+    if (fitsOneWrite(coarse)) steps = coarse;
+  }
+  const { client, signal } = session;
+  const batches = partsOf(steps).map((part) => ({
+    differences: part.flatMap((step) => step.differences),
+    send: (version: number) => client.batch(batchOf(part, version), { signal }),
+  }));
+  const { written, removed } = planNetworks(definition, present, prunedRecords, session);
+  return { version: present.version, parts: [...written, ...batches, ...removed] };
+}
+
+/** A new host comes with its data, so that it never reads an empty `/self`. */
+function withData(records: readonly HostStep[], data: Map<string, Step[]>): Step[] {
+  const steps = records.map((step) => {
+    const path = step.creates === undefined ? '' : dataPathOf(step.creates);
+    const own = data.get(path);
+    const last = own?.at(-1)?.phase === PHASE.data ? own.pop() : undefined;
+    return last === undefined ? step : joined(step, last);
+  });
+  return [...[...data.values()].flat(), ...steps];
+}
+
+function planRanges({ ranges }: Definition, present: Present, prune: ReadonlySet<string>): Step[] {
+  const names = new Set([
+    ...ranges.keys(),
+    ...[...present.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
+  ]);
+  return [...names].flatMap((range) => {
+    const [found, wanted] = [present.ranges.get(range), ranges.get(range)];
+    const grant = found === undefined ? null : grantOf(found);
+    const plan = planRange(
+      { range, grant, version: 0 },
+      wanted ? withParts(grant ?? NO_GRANT, wanted) : null,
+    );
+    // Even a new or a removed range can restrict: it decides which other range serves its addresses.
+    const step = stepOf(wanted ? PHASE.access : PHASE.removal, plan);
+    if (plan.differences.length > 0) return [step];
+    return grant === null
+      ? [{ ...step, differences: [{ place: `range ${range}`, from: null, to: '(empty)' }] }]
+      : [];
+  });
+}
+
+/** A batch can't contain the settings of networks, so each is a write of its own. */
+function planNetworks(
+  { networks }: Definition,
+  present: Present,
+  prune: ReadonlySet<string>,
+  { client, signal }: ManageSession,
+) {
+  const [written, removed]: [Part[], Part[]] = [[], []];
+  for (const name of new Set([...networks.keys(), ...prune])) {
+    const [found, wanted] = [present.networks.get(name), networks.get(name)];
+    const { name: _, ...before } = found ?? { name };
+    const after = { ...before, ...wanted };
+    const place = `network ${name}`;
+    const differences = recordDifferences(place, found ? before : null, wanted ? after : null).filter(
+      (one) => one.place !== place || !found || !wanted,
+    );
+    if (differences.length === 0) continue;
+    const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
+    if (wanted)
+      written.push({ differences, send: (version) => client.networks.put(name, after, options(version)) });
+    else removed.push({ differences, send: (version) => client.networks.delete(name, options(version)) });
+  }
+  return { written, removed };
+}

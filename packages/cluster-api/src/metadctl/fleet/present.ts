@@ -1,0 +1,122 @@
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import type {
+  BootFile,
+  ManagedHost,
+  ManagedNetwork,
+  ManagedRange,
+  UnnamedClient,
+} from '@metad/metad-api/client';
+import type { ManageSession } from '../command/manage-command.ts';
+import { hideProgress, showProgress } from '../command/progress.ts';
+import { valueAbove } from '../data/selection.ts';
+import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+
+/** The parts of the cluster's state to read. A credential then needs no more rights than its files ask for. */
+export interface Interest {
+  /** Paths of the data, none of which is below another. */
+  readonly roots: readonly string[];
+  readonly hosts: boolean;
+  readonly ranges: boolean;
+  readonly networks: boolean;
+  readonly wantsBootFiles: (host: string) => boolean;
+}
+
+/** The state of the cluster, as far as it was read. */
+export interface Present {
+  /** That of the first response. A condition with it notices all changes during the reading, too. */
+  readonly version: number;
+  /** Those of the interest, or the values above them. */
+  readonly roots: ReadonlySet<string>;
+  readonly values: ReadonlyMap<string, string>;
+  readonly hosts: ReadonlyMap<string, ManagedHost>;
+  readonly unnamed: ReadonlyMap<string, UnnamedClient>;
+  readonly ranges: ReadonlyMap<string, ManagedRange>;
+  readonly networks: ReadonlyMap<string, ManagedNetwork>;
+  readonly bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Uint8Array>>;
+}
+
+const PARALLEL_READS = 8;
+/** Beyond this, reading whole top branches is quicker. */
+const MAX_ROOTS = 200;
+
+export async function readPresent(interest: Interest, session: ManageSession): Promise<Present> {
+  const { client, signal } = session;
+  let version = 0;
+  let count = 0;
+  const each = async <Item>(items: AsyncIterable<Item>, take: (item: Item) => void): Promise<void> => {
+    for await (const item of items) {
+      version ||= client.version;
+      take(item);
+      if (++count % 10_000 === 0) showProgress(`read ${count.toLocaleString('en')} items of the cluster`);
+    }
+    version ||= client.version;
+  };
+  const byName = async <Item>(
+    isWanted: boolean,
+    items: AsyncIterable<Item>,
+    nameOf: (item: Item) => string,
+  ) => {
+    const found = new Map<string, Item>();
+    if (isWanted && (await unlessEarlier(each(items, (item) => found.set(nameOf(item), item)))) === null)
+      throw needsUpgrade('reading hosts, ranges and networks');
+    return found;
+  };
+  try {
+    const values = new Map<string, string>();
+    const roots = new Set(interest.roots);
+    for (const root of interest.roots) {
+      const { size } = values;
+      await each(client.data.leaves(root, { signal }), ([path, value]) => values.set(path, value));
+      for (const [path, value] of values.size === size ? await valueAbove(client, root, signal) : [])
+        if (isAtOrBelow(root, path)) {
+          values.set(path, value);
+          roots.add(path);
+        }
+    }
+    const hosts = await byName(interest.hosts, client.hosts.list({ signal }), ({ name }) => name);
+    const unnamed = await byName(interest.hosts, client.clients.list({ signal }), ({ address }) => address);
+    const ranges = await byName(interest.ranges, client.ranges.list({ signal }), ({ range }) => range);
+    const networks = await byName(interest.networks, client.networks.list({ signal }), ({ name }) => name);
+    const bootFiles = await readBootFiles(
+      [...hosts.values()].filter(({ name }) => interest.wantsBootFiles(name)),
+      session,
+    );
+    return { version, roots, values, hosts, unnamed, ranges, networks, bootFiles };
+  } finally {
+    hideProgress();
+  }
+}
+
+async function readBootFiles(
+  hosts: ManagedHost[],
+  { client, signal }: ManageSession,
+): Promise<Present['bootFiles']> {
+  const found = new Map<string, Map<BootFile, Uint8Array>>();
+  const work = async (): Promise<void> => {
+    for (let host = hosts.pop(); host !== undefined; host = hosts.pop())
+      for (const file of host.files) {
+        const state = await client.hosts.file(host.name, file, { signal });
+        if (state.found) found.set(host.name, (found.get(host.name) ?? new Map()).set(file, state.value));
+      }
+  };
+  await Promise.all(Array.from({ length: PARALLEL_READS }, work));
+  return found;
+}
+
+/** Returns few and small branches that contain all these paths. */
+export function rootsOf(paths: () => Iterable<string>): string[] {
+  const roots = commonBranches(paths(), 2) ?? commonBranches(paths(), 1) ?? [ROOT];
+  return roots.filter((root) => !roots.some((other) => other !== root && isAtOrBelow(root, other)));
+}
+
+/** Groups the paths by their first names. Returns null if there are too many groups. */
+function commonBranches(paths: Iterable<string>, depth: number): string[] | null {
+  const groups = new Map<string, string>();
+  for (const path of paths) {
+    const group = path.split('/', depth + 1).join('/');
+    let common = groups.get(group) ?? path;
+    while (!isAtOrBelow(path, common)) common = parentOf(common) ?? ROOT;
+    if (groups.set(group, common).size > MAX_ROOTS) return null;
+  }
+  return [...groups.values()];
+}

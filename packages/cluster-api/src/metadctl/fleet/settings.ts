@@ -1,0 +1,79 @@
+import { SESSION_MODES } from '@metad/kv-store/internal';
+import type { ManagedHost, ManagedNetwork, ManagedRange } from '@metad/metad-api/client';
+import { NETWORK_NAME } from '@metad/metad-api/internal';
+import { z } from 'zod';
+
+// The settings that export and apply carry. A new member of a host, a range or a network fails to compile until it is here.
+
+/** Members that the cluster makes, or that have their own code. */
+export const OTHER_MEMBERS = {
+  host: ['name', 'id', 'addresses', 'mapping', 'rules', 'differs', 'files'],
+  range: ['range', 'mapping', 'rules'],
+  network: ['name'],
+} as const;
+
+type Schemas<Item, Kind extends keyof typeof OTHER_MEMBERS> = {
+  readonly [Member in Exclude<keyof Item, (typeof OTHER_MEMBERS)[Kind][number]>]: z.ZodType<
+    Item[Member] | null
+  >;
+};
+
+/** The reader turns `null` into an empty text. */
+function orNull<Value>(schema: z.ZodType<Value>): z.ZodType<Value | null> {
+  return z.preprocess((text) => (text === '' ? null : text), schema.nullable());
+}
+
+/** One item needs no brackets. */
+export function listOf<Item>(item: z.ZodType<Item>, max: number): z.ZodType<Item[]> {
+  const asList = (tree: unknown) => (typeof tree !== 'string' ? tree : tree === '' ? [] : [tree]);
+  const list = z.array(z.unknown(), 'expected a list').max(max, `expected at most ${max} items`);
+  return z.preprocess(asList, list.pipe(z.array(item)));
+}
+
+const SESSION = orNull(z.enum(SESSION_MODES, `expected ${SESSION_MODES.join(', ')} or null`));
+const SWITCH = z.stringbool('expected true or false');
+const SECONDS = z
+  .string()
+  .regex(/^\d{1,5}(?:\.\d+)?(?:e-\d+)?s?$/, 'expected seconds, or null')
+  .transform(Number.parseFloat);
+
+export const HOST_SETTINGS = {
+  networks: listOf(z.string().regex(NETWORK_NAME, 'expected the name of a network'), 256),
+  instanceId: z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters'),
+  tenant: z.string().regex(/^\P{C}{0,255}$/u, 'expected up to 255 printable characters'),
+  session: SESSION,
+} satisfies Schemas<ManagedHost, 'host'>;
+
+export const RANGE_SETTINGS = {} satisfies Schemas<ManagedRange, 'range'>;
+
+export const NETWORK_SETTINGS = {
+  proxies: listOf(z.string(), 32),
+  maxLag: orNull(SECONDS),
+  session: SESSION,
+  neutron: SWITCH,
+  reports: SWITCH,
+} satisfies Schemas<ManagedNetwork, 'network'>;
+
+type Given<Shape extends Record<string, z.ZodType>> = {
+  readonly [Member in keyof Shape]?: z.output<Shape[Member]> | undefined;
+};
+export type HostSettings = Given<typeof HOST_SETTINGS>;
+export type NetworkSettings = Given<typeof NETWORK_SETTINGS>;
+
+/** All settings of a host, also those that the API leaves out because they are unset. */
+export function settingsOfHost(host: ManagedHost | null) {
+  return {
+    networks: [...(host?.networks ?? [])],
+    instanceId: host?.instanceId ?? '',
+    tenant: host?.tenant ?? '',
+    session: host?.session ?? null,
+  } satisfies Record<keyof HostSettings, unknown>;
+}
+
+const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SETTINGS };
+
+/** The members that export would lose, because they are newer than this program. */
+export function unknownMembers(kind: keyof typeof SETTINGS, members: readonly string[]): string[] {
+  const others: readonly string[] = OTHER_MEMBERS[kind];
+  return members.filter((member) => !others.includes(member) && !(member in SETTINGS[kind]));
+}

@@ -1,0 +1,30 @@
+import { CommandError } from '../command/command-error.ts';
+import type { Cargo } from './cargo.ts';
+import { type Downloader, unexpected } from './download.ts';
+
+/** Reads the manage port of the original Metad. Its group becomes `network`. */
+export async function readMetad(download: Downloader, cargo: Cargo, network: string): Promise<void> {
+  const read = async (tree: string): Promise<object> => {
+    const document = await download(`/v1/${tree}`);
+    if (document instanceof Object && !Array.isArray(document)) return document;
+    throw unexpected(`/v1/${tree}`, 'an object');
+  };
+  const [data, mappings, rules] = [await read('data'), await read('mapping'), await read('rule')];
+  for (const [path, value] of leavesIn(data)) cargo.addValue(path, value);
+  for (const [path, target] of leavesIn(mappings)) cargo.addTarget(network, path, target);
+  for (const [address, list] of Object.entries(rules)) cargo.addRules(network, address, list);
+}
+
+/** Needs no recursion, as the source sets the depth. */
+function* leavesIn(tree: object): Iterable<readonly [path: string, value: string]> {
+  const open: [path: string, part: unknown][] = [['', tree]];
+  for (const [path, part] of open) {
+    if (typeof part === 'string') yield [path, part];
+    else if (part instanceof Object && !Array.isArray(part))
+      for (const [name, member] of Object.entries(part)) open.push([`${path}/${name}`, member]);
+    else
+      throw new CommandError(
+        `the original Metad has only text, but ${path} is something else; between two of these clusters, use metadctl export`,
+      );
+  }
+}

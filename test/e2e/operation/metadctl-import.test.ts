@@ -1,0 +1,101 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Cargo } from '../../../packages/cluster-api/src/metadctl/imports/cargo.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { metadctlHere } from '../../harness/metadctl-here.ts';
+import { serveOtherStores } from '../../harness/other-stores.ts';
+
+// An operator moves in from another store. test/system/moving-in.test.ts does it with a real etcd.
+
+const cluster = useCluster();
+const stores = await serveOtherStores();
+beforeAll(() => cluster.form(1));
+afterAll(() => stores.close());
+
+function run(line: string) {
+  return metadctlHere('import', ...line.split(' '), '--yes', ...cluster.endpoints(1));
+}
+
+async function selfOf(ip: string): Promise<unknown> {
+  const state = await cluster.client().preview({ ip, path: '/self' });
+  return state.found && state.value;
+}
+
+test('the groups in etcd become networks', async () => {
+  const { output } = await run(`etcd ${stores.address} --prefix prod`);
+  expect(output).toContain('left out 1 other key');
+  expect(output).toContain('Compared 3 values and 2 addresses with the source: all are equal.');
+  expect(await selfOf('10.0.1.5')).toEqual({ host: { zone: 'a' } });
+  expect(await selfOf('10.0.1.5@blue')).toEqual({ host: { zone: 'b' } });
+  expect((await run(`etcd ${stores.address} --prefix /prod`)).output).toContain('Nothing to change.');
+
+  expect((await run(`etcd ${stores.address} --prefix /prod --group blue=green`)).output).toContain(
+    'left out the group default',
+  );
+  expect(await selfOf('10.0.1.5@green')).toEqual({ host: { zone: 'b' } });
+  expect(await run(`etcd ${stores.address} --group red`)).toEqual({
+    code: 3,
+    output: 'etcd has no group red; it has blue, default',
+  });
+});
+
+test('the original Metad is read through its manage port', async () => {
+  expect(await run(`metad ${stores.address} --network old`)).toMatchObject({ code: 0 });
+  expect(await selfOf('10.0.1.6@old')).toEqual({ host: { zone: 'c' } });
+  expect(await run(`metad ${stores.address}/wrong`)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('answered 404'),
+  });
+});
+
+test('everything in a Consul export is imported or listed', async () => {
+  const keys = {
+    'c/': '',
+    'c/a': 'hidden',
+    'c/a/b': 'x',
+    'c/bytes': '\xff',
+    'c/empty/': '',
+    'c//d': 'x',
+    'c/none': '',
+  };
+  const file = join(cluster.scratch('consul'), 'kv.json');
+  const entries = Object.entries(keys).map(([key, value]) => ({
+    key,
+    flags: key === 'c/a/b' ? 7 : 0,
+    value: btoa(value),
+  }));
+  writeFileSync(file, JSON.stringify(entries));
+  const { output } = await run(`consul ${file}`);
+  const listed = [...output.matchAll(/left out (.+?):/g)].map(([, what]) => what);
+  expect(listed.sort()).toEqual(['/c//d', '/c/a', '/c/bytes', '/c/empty/', 'the flags 7 of /c/a/b']);
+  expect(await cluster.client().data.get('/c')).toMatchObject({ value: { a: { b: 'x' }, none: '' } });
+
+  writeFileSync(file, '[\n{"Key": "a"}]');
+  expect((await run(`consul ${file}`)).output).toMatch(/kv.json:2: expected the output of consul kv export/);
+});
+
+test('rules decide as in the original, and invalid ones allow nothing', () => {
+  const cargo = new Cargo();
+  const rules = [
+    ['/', 1],
+    ['/a', 1],
+    ['a/', 0],
+    ['/b', -1],
+    ['/c', -1],
+    ['/c/d', 0],
+  ];
+  cargo.addRules(
+    'default',
+    '10.0.0.1',
+    rules.map(([Path, Mode]) => ({ Path, Mode })),
+  );
+  cargo.addRules('default', '10.0.0.2', 'damaged');
+  cargo.addRules('default', 'web', []);
+  const { addresses, warnings } = cargo.finish();
+  const texts = [...addresses.values()].map((grant) =>
+    grant.rules?.map(({ path, mode }) => `${path} ${mode}`),
+  );
+  expect(texts).toEqual([['/ 1', '/a 0', '/b 0', '/c/d 0'], []]);
+  expect(warnings).toHaveLength(2);
+});
