@@ -41,15 +41,15 @@ describe('a configuration file', () => {
   });
 
   test('with unknown settings gives errors that suggest a similar name', () => {
-    expect(errorsOf('id: 1\nlisten_manag: x\nbackend: etcd\n')).toEqual([
+    expect(errorsOf('id: 1\nlisten_manag: x\ncolour: red\n')).toEqual([
       'm.yaml:2: unknown setting listen_manag; did you mean listen_manage?',
-      'm.yaml:3: unknown setting backend',
+      'm.yaml:3: unknown setting colour',
     ]);
   });
 
   test('refuses a setting without a value, and a nested list', () => {
-    expect(errorsOf('pid_file:\njoin: [a, [b]]\ninitial_cluster: {1: {addr: a}}\nid: *x\n')).toEqual([
-      'm.yaml:1: pid_file has no value',
+    expect(errorsOf('data_dir:\njoin: [a, [b]]\ninitial_cluster: {1: {addr: a}}\nid: *x\n')).toEqual([
+      'm.yaml:1: data_dir has no value',
       expect.stringContaining('m.yaml:2: join'),
       expect.stringContaining('m.yaml:3: initial_cluster'),
       expect.stringContaining('m.yaml:4: id: expected a single value'),

@@ -1,5 +1,6 @@
 import { isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, Scalar, visit } from 'yaml';
 import { FileError, readUserText } from '../process/user-file.ts';
+import { MAY_BE_EMPTY, ORIGINAL_NAMES } from './original.ts';
 import { describeOpenFile } from './secrets.ts';
 import { SECRET_NAMES, SETTING_NAMES } from './settings.ts';
 import { didYouMean, type Given, type Source, settingNamed } from './source.ts';
@@ -62,8 +63,11 @@ export function parseConfigFile(file: string, text: string): Source {
   for (const { key, value } of contents.items) {
     const origin = at(key.range?.[0]);
     const written = scalarText(key) ?? String(key);
-    const name = settingNamed(written);
+    // The original Metad spells one of its keys "Group".
+    const original = ORIGINAL_NAMES.find((one) => one === written.toLowerCase());
+    const name = original ?? settingNamed(written);
     const raw = rawValue(value);
+    if ((raw === null || raw === '') && (original !== undefined || MAY_BE_EMPTY.includes(written))) continue;
     const error = findError({ written, name, raw, twice: name !== null && given.has(name) });
     if (error !== null) errors.push(`${origin}: ${error}`);
     else if (name !== null && raw != null) given.set(name, { value: raw, origin });

@@ -1,4 +1,5 @@
 import { Command, CommanderError, Option } from 'commander';
+import { MAY_BE_EMPTY, ORIGINAL_NAMES, ORIGINAL_SWITCHES } from './original.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE } from './settings.ts';
 import { didYouMean, type Given, type Source } from './source.ts';
 
@@ -18,7 +19,7 @@ export function readFlags(args: readonly string[]): Flags {
   });
   const errors: string[] = [];
   try {
-    const { operands, unknown } = command.parseOptions([...args]);
+    const { operands, unknown } = command.parseOptions(withTwoDashes(args, command));
     errors.push(...unknownWords([...operands, ...unknown]));
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
@@ -37,18 +38,29 @@ export function readFlags(args: readonly string[]): Flags {
   };
 }
 
+/** Go programs such as the original Metad take `-name` for `--name`. */
+function withTwoDashes(args: readonly string[], { options }: Command): string[] {
+  let isValue = false;
+  return args.map((word) => {
+    const [flag] = word.split('=', 1);
+    const option = isValue ? undefined : options.find(({ long }) => long === flag || long === `-${flag}`);
+    isValue = option?.required === true && flag === word;
+    return option === undefined || option.long === flag ? word : `-${word}`;
+  });
+}
+
 /** The output of `metad --help`. */
 export function helpText(): string {
   return buildCommand(() => undefined).helpInformation() + HELP_FOOTER;
 }
 
-const LISTS: ReadonlySet<string> = new Set(['join', 'trusted_proxies', 'initial_cluster']);
+const LISTS: ReadonlySet<string> = new Set(['join', 'trusted_proxies', 'initial_cluster', 'nodes']);
 
 function givenFrom(values: ReadonlyMap<string, readonly string[]>, errors: string[]): Map<string, Given> {
   const given = new Map<string, Given>();
-  for (const name of SETTING_NAMES) {
+  for (const name of [...SETTING_NAMES, ...ORIGINAL_NAMES]) {
     const written = values.get(name);
-    if (written === undefined) continue;
+    if (written === undefined || (written.join() === '' && MAY_BE_EMPTY.includes(name))) continue;
     const isList = LISTS.has(name);
     if (written.length > 1 && !isList) errors.push(`--${name}: given more than once`);
     given.set(name, { value: isList ? written.join(',') : (written.at(-1) ?? ''), origin: `--${name}` });
@@ -79,6 +91,12 @@ function buildCommand(take: (name: string, value: string) => void): Command {
   for (const { name, placeholder, default: preset, help, section } of SETTING_TABLE) {
     const shown = preset === null || placeholder === null ? help : `${help} (default: ${preset})`;
     add(`--${name} ${placeholder ?? '[true|false]'}`, name, shown, section);
+  }
+  for (const name of ORIGINAL_NAMES) {
+    command.addOption(
+      new Option(`--${name} ${ORIGINAL_SWITCHES.includes(name) ? '[value]' : '<value>'}`).hideHelp(),
+    );
+    command.on(`option:${name}`, (value: string | null) => take(name, value ?? 'true'));
   }
   return command;
 }

@@ -3,6 +3,7 @@ import { readConfigFile } from './file.ts';
 import { type Flags, helpText, readFlags } from './flags.ts';
 import { describeMissingUnits } from './missing-units.ts';
 import type { NodeConfig } from './node-config.ts';
+import { checkOriginal } from './original.ts';
 import { checkTogether, type Trust } from './rules.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
 import { didYouMean, type Given, type Source } from './source.ts';
@@ -39,8 +40,9 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
 
   const sources = [flags, readEnvironment(env), ...fileSource(flags, env)];
   const given = firstOfEach(sources);
-  const errors = sources.flatMap((source) => source.errors);
-  const warnings = [...sources.flatMap((source) => source.warnings), ...describeMissingUnits(given)];
+  const reports = [...sources, checkOriginal(given)];
+  const errors = reports.flatMap((report) => report.errors);
+  const warnings = [...reports.flatMap((report) => report.warnings), ...describeMissingUnits(given)];
   const parsed = SETTINGS.safeParse(rawSettings(given));
   const issues = parsed.error?.issues ?? [];
   errors.push(...issues.map(({ path, message }) => describe(String(path[0]), given, message)));

@@ -1,0 +1,73 @@
+import type { Given } from './source.ts';
+
+// The command line and the configuration file of the original Metad work here, too.
+
+/** Its settings that have no meaning here. Most of them say how to reach etcd. */
+export const ORIGINAL_SWITCHES: readonly string[] = ['basic_auth', 'pprof'];
+export const ORIGINAL_NAMES: readonly string[] = [
+  ...ORIGINAL_SWITCHES,
+  ...[
+    'backend',
+    'nodes',
+    'prefix',
+    'group',
+    'client_ca_keys',
+    'client_cert',
+    'client_key',
+    'username',
+    'password',
+  ],
+];
+
+/** Its settings that we have too, and for which it takes an empty value as none. */
+export const MAY_BE_EMPTY: readonly string[] = ['pid_file', 'log_level'];
+
+const DEFAULT_ETCD = 'http://127.0.0.1:2379';
+
+/** The flags of `metadctl import etcd`, by the original's setting. */
+const IMPORT_FLAGS = {
+  prefix: '--prefix',
+  client_ca_keys: '--source-ca',
+  client_cert: '--source-cert',
+  client_key: '--source-key',
+} as const;
+
+/** A setting that points at etcd is an error, because the node would serve an empty tree. The others are ignored. */
+export function checkOriginal(given: ReadonlyMap<string, Given>): { errors: string[]; warnings: string[] } {
+  const textOf = (name: string): string => {
+    const value = given.get(name)?.value ?? '';
+    return typeof value === 'string' ? value : (Object.values(value)[0] ?? '');
+  };
+  const named = (name: string) => `${name} (${given.get(name)?.origin})`;
+  const backend = textOf('backend');
+  if (!['', 'local', 'etcd', 'etcdv3'].includes(backend))
+    return { errors: [`${named('backend')}: expected local, not ${JSON.stringify(backend)}`], warnings: [] };
+  if (backend.startsWith('etcd') || (backend === '' && textOf('nodes') !== '')) {
+    const error = [
+      `${named(backend === '' ? 'nodes' : 'backend')}: this metad stores the data itself, and does not read etcd.`,
+      'Start it with --backend local, and copy the data before clients use it:',
+      importCommand(textOf),
+    ];
+    return { errors: [error.join('\n    ')], warnings: [] };
+  }
+  const ignored = ORIGINAL_NAMES.filter(
+    (name) => name !== 'backend' && !['', 'false'].includes(textOf(name)),
+  );
+  return {
+    errors: [],
+    warnings: ignored.map((name) => `${named(name)}: this setting of the original Metad has no effect`),
+  };
+}
+
+function importCommand(textOf: (name: string) => string): string {
+  const words = ['metadctl', 'import', 'etcd', textOf('nodes').split(',')[0] || DEFAULT_ETCD];
+  for (const [name, flag] of Object.entries(IMPORT_FLAGS))
+    if (textOf(name) !== '') words.push(flag, textOf(name));
+  // The clients of this node name no network.
+  if (!['', 'default'].includes(textOf('group'))) words.push('--group', `${textOf('group')}=default`);
+  if (textOf('username') !== '')
+    words.push('--source-user', textOf('username'), '--source-password-file', 'FILE');
+  return words
+    .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+    .join(' ');
+}
