@@ -74,7 +74,10 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     this.#outgoing.writeHead(answer.status, [...fields, REQUEST_ID_HEADER, requestId]);
     if (answer.length > FREE_BYTES) this.#outgoing.setTimeout(MAX_PAUSE_MS);
     if (method === 'HEAD') this.#outgoing.end();
-    else if (typeof body === 'string' || Buffer.isBuffer(body)) this.#outgoing.end(body);
+    // ASCII needs no encoding.
+    else if (typeof body === 'string')
+      this.#outgoing.end(body, body.length === answer.length ? 'latin1' : 'utf8');
+    else if (Buffer.isBuffer(body)) this.#outgoing.end(body);
     else sendPieces(this.#outgoing, body);
     if (method !== 'GET' && method !== 'HEAD' && !this.#incoming.complete) dropRest(this.#incoming);
   }

@@ -2,6 +2,8 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { BodySource } from './read-body.ts';
 
+const CASE_BIT = 0x20;
+
 /**
  * Returns a header of a Node.js request. `name` is in lower case. Repeated headers are joined by commas.
  *
@@ -10,10 +12,14 @@ import type { BodySource } from './read-body.ts';
  */
 export function headerOf(incoming: IncomingMessage, name: string): string | undefined {
   const { rawHeaders } = incoming;
+  const last = name.length - 1;
   let found: string | undefined;
   for (let i = 0; i < rawHeaders.length; i += 2) {
     const field = rawHeaders[i];
-    if (field?.length !== name.length || field.toLowerCase() !== name) continue;
+    // Several of our names are as long as X-Forwarded-For. Their last letters differ.
+    if (field?.length !== name.length || (field.charCodeAt(last) ^ name.charCodeAt(last)) & ~CASE_BIT)
+      continue;
+    if (field.toLowerCase() !== name) continue;
     // Not every header may be joined. Node.js knows which ones.
     if (found !== undefined) return joined(incoming.headers[name]);
     found = rawHeaders[i + 1];

@@ -55,8 +55,15 @@ export class RequestMetrics extends MetricRegistry {
   }
 
   #flush(): void {
-    for (const { app, route, method, status, seconds } of this.#batch.splice(0)) {
-      this.#count.inc({ app, route, method, status });
+    const reports = this.#batch.splice(0);
+    let alike = 0;
+    for (const [i, { app, route, method, status, seconds }] of reports.entries()) {
+      const next = reports[i + 1];
+      alike += 1;
+      if (next?.route !== route || next.status !== status || next.method !== method || next.app !== app) {
+        this.#count.inc({ app, route, method, status }, alike);
+        alike = 0;
+      }
       // The time of a wait or a stream depends on the client, not on this node.
       if (!isHeldRoute(route)) this.#seconds.observe({ app, route }, seconds);
     }
