@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 
 /** For the HTTP thread. By default V8 lets the young generation of a busy thread grow to 192 MiB. */
-export const MAX_YOUNG_GENERATION_MIB = 24;
+export const MAX_YOUNG_GENERATION_MIB = 48;
 
 /**
  * Keeps the heaps of all threads close to their live size. On a machine with much memory, V8 by default collects old garbage
@@ -11,4 +11,6 @@ export const MAX_YOUNG_GENERATION_MIB = 24;
  */
 export function limitHeapGrowth(): void {
   setFlagsFromString('--heap-growing-percent=30');
+  // After the caches or thousands of long polls were filled, V8 would put the objects of every later request into the old heap.
+  setFlagsFromString('--no-allocation-site-pretenuring');
 }
