@@ -10,6 +10,11 @@ export class BoundedCache<V> {
     this.#entries = new LRUCache({ maxSize, maxEntrySize: Math.floor(maxSize / 2) });
   }
 
+  /** Whether the next entries will evict others. */
+  get isFull(): boolean {
+    return this.#entries.calculatedSize > 0.95 * this.#entries.maxSize;
+  }
+
   get(key: string): V | undefined {
     return this.#entries.get(key)?.value;
   }

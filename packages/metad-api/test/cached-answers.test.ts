@@ -88,9 +88,10 @@ test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of it
     fc.array(step, { minLength: 8, maxLength: 12 }),
     fc.subarray([...FORMS], { minLength: 1, maxLength: 2 }),
     fc.constantFrom(4000, 1e8, 1e8),
-    async (start, steps, forms, maxAnswerCacheBytes) => {
+    fc.constantFrom(2, 1000),
+    async (start, steps, forms, maxAnswerCacheBytes, maxCachedClients) => {
       const replica = new InProcessReplica();
-      const settings = { ...DEFAULT_METAD_SETTINGS, maxAnswerCacheBytes };
+      const settings = { ...DEFAULT_METAD_SETTINGS, maxAnswerCacheBytes, maxCachedClients };
       const apps = withNetworks(createMetadApps({ replica, settings, clock: new ManualClock() }));
       try {
         replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
@@ -188,6 +189,14 @@ test('a full cache keeps the shared branch and the hosts that ask often', async 
   for (const client of clients) for (const asker of [client, '10.1.0.1']) await node.json('/self', asker);
   expect(takeReads().toSorted()).toEqual([...clients.map((_, i) => `/nodes/${i + 1}`), '/shop'].sort());
   expect(node.apps.cache().bytes).toBeLessThanOrEqual(10_000);
+});
+
+test('reads of /self do not fill a full cache of profiles again', async () => {
+  const { readAll } = await fleet(10, { maxCachedClients: 4 });
+  const load = vi.spyOn(ClientProfiles.prototype, 'load');
+  expect((await readAll())[9]).toEqual({ node: { name: 'web-10' }, shop: { release: '1' } });
+  expect(load).toHaveBeenCalledTimes(4);
+  load.mockRestore();
 });
 
 test('a replaced state empties the cache, even at the same version', async () => {

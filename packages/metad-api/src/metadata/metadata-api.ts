@@ -273,8 +273,6 @@ export class MetadataApi implements WaitListener<HeldRead> {
   #hold(read: HeldRead, options: WaitOptions): void {
     const { waiters, waits } = this.#parts;
     try {
-      // One change may end thousands of waits. Each of them then needs only what the change touched.
-      this.#answers.prepare(read);
       const waiter = waiters.hold(read, options, this);
       if (waiter === null) return;
       const drop = (): void => waiters.end(waiter, 'gone');
@@ -284,6 +282,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
       waits.giveBack(read.share);
       throw error;
     }
+    // One change may end thousands of waits. Each of them then needs only what the change touched.
+    this.#answers.prepare(read);
   }
 
   /** Called by `Waiters` when the wait has ended. */

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { StateView, Version } from '@metad/kv-store';
+import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
 import type { Asker } from '../http/api-request.ts';
 import { CACHE_HEADERS, tagHeaders } from '../http/headers.ts';
@@ -12,6 +12,7 @@ import { fileDocument, readBootFile } from '../view/boot-files.ts';
 import { type ClientProfile, type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
+import { SELF } from '../view/mapping.ts';
 import { readGroup, readMetadata } from '../view/metadata-read.ts';
 import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
@@ -130,8 +131,11 @@ export class Answers {
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
     const { host, path, form } = question;
-    const changesKnownTo = this.#feed.deliveredVersion;
-    const profile = profileAt(this.#profiles, host, { view, version, changesKnownTo });
+    const at = { view, version, changesKnownTo: this.#feed.deliveredVersion };
+    const profile =
+      host !== null && isAtOrBelow(path, SELF)
+        ? this.#profiles.forSelf(view, host, at)
+        : profileAt(this.#profiles, host, at);
     const look: Look = { question, view, version, profile, cache: this.#cache };
     const key = answerKey(profile, question);
     const known = look.cache.part(key, version);

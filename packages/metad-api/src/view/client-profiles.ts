@@ -56,6 +56,8 @@ interface At {
 
 /** The rules and mapping keys of a profile that counts as one client. */
 const SIZE_PER_CLIENT = 6;
+/** Larger profiles cost too much to compile for one read. */
+const MAX_UNSHARED_WEIGHT = 4;
 
 /** A request may name any network. Beyond this number, the cache starts again. */
 const MAX_NETWORKS = 100_000;
@@ -98,12 +100,25 @@ export class ClientProfiles {
     return this.#history.at(host, version);
   }
 
+  /**
+   * Returns a profile for one read below `/self`, whose answer is then cached. In a fleet beyond the size of this cache, keeping
+   * the profile would cost a third of that read, and evict those of waiting clients. So it may be unshared, and lack `boot`.
+   */
+  forSelf(view: StateView, host: string, at: At): ClientProfile {
+    const known = this.known(host, at);
+    if (known !== null || !this.#byHost.isFull) return known ?? this.load(view, host, at);
+    const { rules, mapping } = readOwn(view, host);
+    if (mapping === null || this.#weightOf(rules, mapping) > MAX_UNSHARED_WEIGHT)
+      return this.load(view, host, at);
+    this.#lastId += 1;
+    const access = rules ? Access.ofRules(rules) : accessToTargets(mapping);
+    return { id: this.#lastId, access, mapping, hasRules: rules !== undefined };
+  }
+
   /** Reads the profile from the view and caches it. */
   load(view: StateView, host: string, at: At): ClientProfile {
     this.#remember(host, at.changesKnownTo);
-    const rules = view.rules(host);
-    const hostPath = `/${host}`;
-    const mapping = readMapping(hostPath, view.leaves('mapping', hostPath));
+    const { rules, mapping } = readOwn(view, host);
     const registry = view.registry();
     const owner = registry.binding(host)?.host;
     const isUnregistered = rules === undefined && mapping === null && owner === undefined;
@@ -189,9 +204,7 @@ export class ClientProfiles {
     parts: Pick<ClientProfile, 'mapping' | 'range' | 'boot'>,
   ): ClientProfile {
     const { mapping } = parts;
-    const access = rules
-      ? this.#accessOf(rules)
-      : mapping && Access.ofTargets(mapping.flatMap(({ targets }) => targets));
+    const access = rules ? this.#accessOf(rules) : mapping && accessToTargets(mapping);
     this.#lastId += 1;
     const profile: ClientProfile = { id: this.#lastId, access, ...parts, hasRules: rules !== null };
     this.#byContent.set(content, profile, this.#weightOf(rules, mapping));
@@ -204,6 +217,18 @@ export class ClientProfiles {
     this.#byRules.set(content, access, this.#weightOf(rules, null));
     return access;
   }
+}
+
+function readOwn(
+  view: StateView,
+  host: string,
+): { rules: readonly AccessRule[] | undefined; mapping: Mapping | null } {
+  const hostPath = `/${host}`;
+  return { rules: view.rules(host), mapping: readMapping(hostPath, view.leaves('mapping', hostPath)) };
+}
+
+function accessToTargets(mapping: Mapping): Access {
+  return Access.ofTargets(mapping.flatMap(({ targets }) => targets));
 }
 
 /** The last version for which a profile is certainly valid, if its client has not changed up to `unchangedTo`. */
