@@ -5,6 +5,7 @@ import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import type { Form } from '../src/http/negotiate.ts';
 import { createMetadApps } from '../src/metad-apps.ts';
+import { recipeKey } from '../src/read/answer-cache.ts';
 import { renderProblem } from '../src/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../src/settings.ts';
 import { ClientProfiles } from '../src/view/client-profiles.ts';
@@ -197,6 +198,26 @@ test('reads of /self do not fill a full cache of profiles again', async () => {
   expect((await readAll())[9]).toEqual({ node: { name: 'web-10' }, shop: { release: '1' } });
   expect(load).toHaveBeenCalledTimes(4);
   load.mockRestore();
+});
+
+test('two clients whose recipes have the same key get their own responses', async () => {
+  const asked = { path: '/self', form: { format: 'json', pretty: false } } as const;
+  const byKey = new Map<number, string>();
+  const pair: string[] = [];
+  for (let n = 0; pair.length === 0; n += 1) {
+    const client = [10, 2 ** 16, 2 ** 8, 1]
+      .map((unit, i) => (i === 0 ? unit : ((n * 7919) / unit) & 255))
+      .join('.');
+    const other = byKey.get(recipeKey(client, asked));
+    if (other === undefined) byKey.set(recipeKey(client, asked), client);
+    else pair.push(other, client);
+  }
+  const node = new TestNode();
+  for (const client of pair) {
+    await node.write('PUT', `/v1/data/${client}`, client);
+    await node.write('PUT', `/v1/mapping/${client}/ip`, `/${client}`);
+  }
+  for (const client of [...pair, ...pair]) expect(await node.json('/self', client)).toEqual({ ip: client });
 });
 
 test('a replaced state empties the cache, even at the same version', async () => {

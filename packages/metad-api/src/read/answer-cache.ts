@@ -1,9 +1,11 @@
+import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import { type ChangeStamps, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
+import type { Asked } from './answer-keys.ts';
+import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
 
 /** A whole answer without its version, or some members of a document. */
@@ -43,12 +45,43 @@ export class Recipe implements Entry {
   readonly slots: Slots;
   /** A list: the members of a document. */
   readonly parts: Part | readonly Part[];
+  readonly #form: number;
+  /** The client and the path. */
+  readonly #text: string;
 
-  constructor(readAt: Version, slots: Slots, parts: Recipe['parts']) {
-    this.readAt = readAt;
-    this.slots = slots;
-    this.parts = parts;
+  constructor(host: string, asked: Asked, entry: Pick<Recipe, 'readAt' | 'slots' | 'parts'>) {
+    this.readAt = entry.readAt;
+    this.slots = entry.slots;
+    this.parts = entry.parts;
+    this.#form = formOf(asked);
+    // `join` copies. Both texts may be slices that keep a long header in memory.
+    this.#text = [host, asked.path].join('');
   }
+
+  /** A path starts with a slash, and a client has none. */
+  isFor(host: string, asked: Asked): boolean {
+    const text = this.#text;
+    return (
+      this.#form === formOf(asked) &&
+      text.length === host.length + asked.path.length &&
+      text.startsWith(host) &&
+      text.endsWith(asked.path)
+    );
+  }
+}
+
+const FORMATS = { text: 0, json: 1, yaml: 2 } as const;
+
+function formOf({ form, isEvent }: Asked): number {
+  return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEvent ? 8 : 0);
+}
+
+/** Random, so that no client can choose paths that replace the recipes of another one. */
+const SEED = randomInt(2 ** 30);
+
+/** Equal keys only replace each other. A Map would take 2 µs for a new string, a tenth of a read. */
+export function recipeKey(host: string, asked: Asked): number {
+  return hashOf(asked.path, hashOf(host, SEED + formOf(asked))) >> 1;
 }
 
 /** The memory of an entry besides its key and its body, measured on Node.js 26. */
@@ -62,8 +95,7 @@ export class AnswerCache {
   readonly maxBytes: number;
   readonly #feed: Pick<ChangeFeed, 'deliveredVersion'>;
   readonly #stamps: ChangeStamps;
-  /** The keys of parts and recipes must differ. */
-  readonly #entries: SecondChanceCache<Part | Recipe>;
+  readonly #entries: SecondChanceCache<string | number, Part | Recipe>;
 
   constructor(feed: Pick<ChangeFeed, 'deliveredVersion'>, stamps: ChangeStamps, maxBytes: number) {
     this.maxBytes = maxBytes;
@@ -80,9 +112,10 @@ export class AnswerCache {
   }
 
   /** The parts of an answer, if all of them show `version`. This is in the path of every read. */
-  partsOf(key: string, version: Version): Recipe['parts'] | undefined {
-    const recipe = this.#entries.get(key);
-    if (!(recipe instanceof Recipe) || !this.#use(recipe, version)) return undefined;
+  partsOf(host: string, asked: Asked, version: Version): Recipe['parts'] | undefined {
+    const recipe = this.#entries.get(recipeKey(host, asked));
+    if (!(recipe instanceof Recipe) || !recipe.isFor(host, asked) || !this.#use(recipe, version))
+      return undefined;
     const { parts } = recipe;
     if (parts instanceof Part) return this.#usePart(parts, version) ? parts : undefined;
     for (const part of parts) if (!this.#usePart(part, version)) return undefined;
@@ -112,14 +145,18 @@ export class AnswerCache {
 
   /** The client had `profile` at `version`. */
   setRecipe(
-    key: string,
+    asked: Asked,
     parts: Recipe['parts'],
     { host, profile, version }: { host: string; profile: ClientProfile; version: Version },
   ): void {
     const own = slotOf('client', host);
     const slots = followsRanges(profile) ? [own, slotOf('network', networkNameOf(host))] : own;
-    const bytes = OVERHEAD_BYTES + key.length + bytesOf(parts) + bytesOf(slots);
-    this.#entries.set(key, new Recipe(version, slots, parts), bytes);
+    const bytes = OVERHEAD_BYTES + host.length + 2 * asked.path.length + bytesOf(parts) + bytesOf(slots);
+    this.#entries.set(
+      recipeKey(host, asked),
+      new Recipe(host, asked, { readAt: version, slots, parts }),
+      bytes,
+    );
   }
 
   #usePart(part: Part, version: Version): boolean {

@@ -18,12 +18,7 @@ export interface Question {
   readonly isEvent?: boolean;
 }
 
-type Asked = Omit<Question, 'host'>;
-
-/** Differs for different clients and questions, and from the keys of parts, which start with a bracket. */
-export function recipeKey(host: string, { path, form, isEvent }: Asked): string {
-  return `${isEvent ? 'event' : nameOf(form)} ${host}${path}`;
-}
+export type Asked = Omit<Question, 'host'>;
 
 /**
  * Two reads with equal keys have the same answer at the same version, and depend on the same paths. So the thousands of

@@ -17,7 +17,7 @@ import { readGroup, readMetadata } from '../view/metadata-read.ts';
 import { scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { AnswerCache, type Content, Part, type Recipe } from './answer-cache.ts';
-import { answerKey, MAX_MEMBERS, type Member, membersOf, type Question, recipeKey } from './answer-keys.ts';
+import { answerKey, MAX_MEMBERS, type Member, membersOf, type Question } from './answer-keys.ts';
 import { Assembly } from './assembly.ts';
 import { ChangeStamps } from './change-stamps.ts';
 import type { Reading, TreeAnswers, TreeQuestion } from './tree-answers.ts';
@@ -126,7 +126,7 @@ export class Answers {
   #cachedParts(question: Question, version: Version): Recipe['parts'] | undefined {
     // Without the feed, nobody says when an answer is out of date.
     if (!this.#feed.isLive || question.host === null) return undefined;
-    return this.#cache.partsOf(recipeKey(question.host, question), version);
+    return this.#cache.partsOf(question.host, question, version);
   }
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
@@ -166,7 +166,7 @@ export class Answers {
 
 function noteRecipe({ question, profile, version, cache }: Look, parts: Recipe['parts']): void {
   const { host } = question;
-  if (host !== null) cache.setRecipe(recipeKey(host, question), parts, { host, profile, version });
+  if (host !== null) cache.setRecipe(question, parts, { host, profile, version });
 }
 
 /** Reads only the members that are not cached. Null: one of them is too large. */

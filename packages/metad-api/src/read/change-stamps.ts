@@ -50,9 +50,14 @@ export class ChangeStamps {
 
 /** A path must be canonical. */
 export function slotOf(kind: keyof typeof START, name: string): number {
-  let hash: number = START[kind];
-  for (let i = 0; i < name.length; i += 1) hash = Math.imul(hash ^ name.charCodeAt(i), FNV_PRIME);
-  return slotAt(hash);
+  return slotAt(hashOf(name, START[kind]));
+}
+
+/** FNV-1a, continued from `start`. */
+export function hashOf(text: string, start: number): number {
+  let hash = start;
+  for (let i = 0; i < text.length; i += 1) hash = Math.imul(hash ^ text.charCodeAt(i), FNV_PRIME);
+  return hash;
 }
 
 export function slotsOfPaths(paths: readonly string[]): Slots {

@@ -12,12 +12,12 @@ const MAX_CHANCES = 1000;
  * A cache with a maximum weight. Unlike in an LRU list, using an entry is one assignment and needs no look-up. So entries can
  * refer to each other directly.
  */
-export class SecondChanceCache<V extends Cached> {
+export class SecondChanceCache<K, V extends Cached> {
   readonly #maxWeight: number;
   readonly #onDrop: (entry: V) => void;
-  readonly #entries = new Map<string, V>();
+  readonly #entries = new Map<K, V>();
   /** Stays at the oldest entry. A new iterator would have to skip all that were deleted. */
-  #oldest: MapIterator<[string, V]> | null = null;
+  #oldest: MapIterator<[K, V]> | null = null;
   #weight = 0;
 
   /** `onDrop` is called for each entry that is evicted or too heavy. */
@@ -30,12 +30,12 @@ export class SecondChanceCache<V extends Cached> {
     return this.#weight;
   }
 
-  get(key: string): V | undefined {
+  get(key: K): V | undefined {
     return this.#entries.get(key);
   }
 
   /** Stores `entry`, unless it weighs more than half of the maximum. It may be in the cache already. */
-  set(key: string, entry: V, weight: number): void {
+  set(key: K, entry: V, weight: number): void {
     this.#weight -= this.#entries.get(key)?.weight ?? 0;
     if (weight > this.#maxWeight / 2) {
       this.#entries.delete(key);
