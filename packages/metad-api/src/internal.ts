@@ -5,6 +5,7 @@
  * @module
  */
 
+export { translateNetwork } from './boot/network/translation.ts';
 export { admitWrite } from './credentials/write-admission.ts';
 export { readRange } from './hosts/range.ts';
 export { operatorOf } from './http/api-request.ts';

@@ -55,31 +55,6 @@ test.for([
   },
 );
 
-test('files give the same documents as a seed with their content', async () => {
-  const port = ManagePort.open();
-  const files = { 'user-data': 'u', 'vendor-data': 'v', 'network-config': 'n', 'network_data.json': '{}' };
-  const metaData = { zone: { b: 1.5, a: true }, 'zone-id': null, 'public-keys': ['ssh-rsa A', 'ssh-rsa B'] };
-  putHost(
-    port,
-    1,
-    { ...files, 'meta-data': JSON.stringify({ ...metaData, 'instance-id': 'old' }) },
-    { instanceId: 'i-1' },
-  );
-  await port.must('PUT /v1/data/seed', {
-    ...files,
-    'meta-data': { ...metaData, 'instance-id': 'i-1', 'local-hostname': 'web-1' },
-  });
-  putHost(port, 2, {}, { mapping: [['/cloud-init', '/seed']] });
-  const paths = ['/nocloud/', '/latest/', '/openstack/', '/latest/none'];
-  for (const path of paths) {
-    const expected = await text(port, path, 2);
-    expect(await text(port, path), path).toBe(expected);
-    if (path.endsWith('/'))
-      paths.push(...expected.split('\n').map((name) => path + name.replace(/=.*/, '/')));
-  }
-  expect(paths).toContain('/latest/meta-data/public-keys/1/openssh-key');
-});
-
 test('hosts share no boot answers, and those without files share a profile', async () => {
   const port = ManagePort.open();
   const path = '/latest/meta-data/local-hostname';
@@ -108,7 +83,7 @@ test('a wait for a boot file ends with a change of the files, and with no other 
     await port.node.hold('/x?wait=true'),
   ];
   await port.must('PUT /v1/data/latest/user-data', 'data');
-  putHost(port, 1, { 'user-data': 'old' }, { tenant: 't', rules: [] });
+  putHost(port, 1, { 'user-data': 'old' }, { rules: [] });
   expect(await boot.isAnswered()).toBe(false);
   putHost(port, 1, { 'user-data': 'new' });
   expect(await (await boot.response).text()).toBe('new');
@@ -121,4 +96,26 @@ test("OpenStack's JSON holds gzipped vendor-data unpacked, up to a limit", async
   putHost(port, 2, { 'vendor-data': gzipSync('x'.repeat(1024 * 1024 + 1)) });
   expect(await text(port, '/openstack/latest/vendor_data.json')).toBe('{"cloud-init":"#cloud-config\\n"}');
   expect(await text(port, '/openstack/latest/vendor_data.json', 2)).toBe('{}');
+});
+
+test('a change of the addresses or the tenant shows at once, and each address sees itself', async () => {
+  const port = ManagePort.open();
+  putHost(port, 1, { 'user-data': 'u' });
+  const read = async (path: string, n = 1) => text(port, `/latest/${path}`, n);
+  expect(await read('meta-data/')).not.toContain('ipv6');
+  const waiting = await port.node.hold('/latest/meta-data/?wait=true');
+  const { version } = await port.must('PATCH /v1/hosts/web-1', {
+    addresses: ['10.1.0.1', '10.1.0.2', 'fd00::1'],
+  });
+  expect(await (await waiting.response).text()).toContain('ipv6');
+  expect([await read('meta-data/local-ipv4'), await read('meta-data/local-ipv4', 2)]).toEqual([
+    '10.1.0.1',
+    '10.1.0.2',
+  ]);
+  expect(await read('meta-data/ipv6')).toBe('fd00::1');
+  await port.must('POST /v1/undo', { version });
+  expect(await read('meta-data/')).not.toContain('ipv6');
+  expect(await read('dynamic/instance-identity/document')).not.toContain('shop');
+  await port.must('PATCH /v1/hosts/web-1', { tenant: 'shop' });
+  expect(await read('dynamic/instance-identity/document')).toContain('"accountId":"shop"');
 });

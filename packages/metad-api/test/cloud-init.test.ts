@@ -56,7 +56,7 @@ test('the EC2 data source', async () => {
     '/2021-03-23/meta-data/public-keys/0/openssh-key': 'ssh-ed25519 AAAA alice',
     '/2021-03-23/meta-data/public-keys/1/openssh-key': 'ssh-ed25519 BBBB bob',
     '/2021-03-23/dynamic/instance-identity': 'document',
-    '/2021-03-23/dynamic/instance-identity/document': '{"instanceId":"i-web-3"}',
+    '/2021-03-23/dynamic/instance-identity/document': '{"availabilityZone":"b","instanceId":"i-web-3"}',
     // The OpenStack data source reads it as well.
     '/latest/meta-data/': 'instance-id\nlocal-hostname\nplacement/\npublic-keys/',
     '/latest/meta-data/none': 404,
@@ -77,6 +77,7 @@ test('the OpenStack data source', async () => {
     uuid: 'i-web-3',
     hostname: 'web-3.example.com',
     name: 'web-3.example.com',
+    placement: SEED['meta-data'].placement,
     public_keys: SEED['meta-data']['public-keys'],
   };
   await expectAnswers(await nodeWith(SEED), {
@@ -98,6 +99,15 @@ test('the OpenStack data source', async () => {
     '/openstack/latest/network_data.json': '{"links":[]}',
     '/nocloud/vendor-data': '#cloud-config\n',
     '/nocloud/network-config': 'version: 2\n',
+  });
+});
+
+test('a branch with lists of keys gives single keys in each view', async () => {
+  const node = await nodeWith({ 'meta-data': { 'instance-id': 'i-1', 'public-keys': { ann: ['A', 'B'] } } });
+  await expectAnswers(node, {
+    '/latest/meta-data/public-keys/1/openssh-key': 'B',
+    '/nocloud/meta-data': '{"instance-id":"i-1","public-keys":{"ann":"A","ann-1":"B"}}',
+    '/openstack/2013-04-04/meta_data.json': '{"uuid":"i-1","public_keys":{"ann":"A","ann-1":"B"}}',
   });
 });
 

@@ -103,46 +103,21 @@ test('host add --cloud-init gives a host the files of a folder, and host edit re
   const added = await run('host', 'add', 'web-4', '10.0.0.14', '--cloud-init', folder);
   expect(added.code, added.output).toBe(0);
   expect(await read('/latest/user-data')).toBe('#cloud-config\nhostname: web-4\n');
-  expect(await read('/nocloud/meta-data')).toMatch(/^{"instance-id":"i-\w{17}","local-hostname":"web-4"}$/);
+  expect(await read('/nocloud/meta-data')).toMatch(/^{"instance-id":"i-\w{17}","local-hostname":"web-4",/);
 
   rmSync(join(folder, 'vendor-data'));
   file('meta-data', 'instance-id: i-4\n');
-  file(
-    'network-config',
-    `network: {version: 2, ethernets: {eth0: {dhcp4: true, addresses: ["fd00::4/64"],
-      routes: [{to: default, via: 10.0.0.1, metric: 50}], nameservers: {search: [shop.internal]}}}}`,
-  );
+  file('vendor-data.yaml', '');
+  file('network-config', 'version: 2\nethernets: {eth0: {dhcp4: true, optional: true}}\n');
   const edited = await run('host', 'edit', 'web-4', '--cloud-init', folder);
   expect(edited.output).toContain('- file web-4/vendor-data');
+  expect(edited.output).toContain('vendor-data.yaml is ignored; rename it to vendor-data');
+  const warning = 'warning: network-config: ethernets.eth0.optional: ';
+  expect(edited.output).toContain(warning);
+  expect((await run('host', 'show', 'web-4')).output).toContain(warning);
   expect(await read('/latest/meta-data/instance-id')).toBe('i-4');
-  expect(JSON.parse(await read('/openstack/latest/network_data.json'))).toEqual({
-    links: [{ id: 'eth0', type: 'phy', name: 'eth0' }],
-    networks: [
-      {
-        id: 'eth0-0',
-        link: 'eth0',
-        type: 'ipv6',
-        ip_address: 'fd00::4/64',
-        routes: [],
-        dns_nameservers: [],
-        dns_search: ['shop.internal'],
-      },
-      {
-        id: 'eth0-1',
-        link: 'eth0',
-        type: 'ipv4_dhcp',
-        routes: [{ network: '0.0.0.0/0', gateway: '10.0.0.1', metric: 50 }],
-      },
-    ],
-  });
+  expect(await read('/openstack/latest/network_data.json')).toContain('"type":"ipv4_dhcp"');
 
-  file('network-config', 'version: 2\nbonds: {bond0: {interfaces: [a, b]}}\n');
-  const refused = await run('host', 'edit', 'web-4', '--cloud-init', folder);
-  expect(refused).toMatchObject({
-    code: 1,
-    output: expect.stringContaining(`"bonds"); write ${folder}/network_data.json`),
-  });
-  file('network_data.json', '');
   const packed = gzipSync('#cloud-config\n');
   writeFileSync(join(folder, 'user-data'), packed);
   expect(await run('host', 'edit', 'web-4', '--cloud-init', folder)).toMatchObject({ code: 0 });

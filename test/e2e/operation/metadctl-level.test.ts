@@ -17,6 +17,7 @@ function run(line: string): Promise<Ran> {
 test('hosts are mappings, rules and a branch for cloud-init, as in release 0.2.0', async () => {
   const folder = cluster.scratch('seed');
   writeFileSync(join(folder, 'user-data'), 'boot');
+  writeFileSync(join(folder, 'network-config'), 'version: 2\nethernets: {eth0: {dhcp4: true}}\n');
   for (const line of [
     `add web 10.0.0.1 --cloud-init ${folder}`,
     'edit web --forbid /nodes/web/key --address 10.0.0.2',
@@ -36,6 +37,9 @@ test('hosts are mappings, rules and a branch for cloud-init, as in release 0.2.0
     { ...host, address: '10.0.0.3' },
   ]);
   expect((await run('get /latest/meta-data/instance-id --as web')).output).toBe('web\n');
+  expect((await cluster.metadata(1, '/openstack/latest/network_data.json', '10.0.0.2')).text).toContain(
+    'ipv4_dhcp',
+  );
   expect(await run('host remove 10.0.0.3 --data')).toMatchObject({ code: 4 });
   expect(await run('host remove web --data')).toMatchObject({ code: 0 });
   const { mapping, rules } = cluster.client();

@@ -28,6 +28,8 @@ export interface ManagedHost extends Grant {
   readonly addresses: readonly string[];
   readonly networks: readonly string[];
   readonly files: readonly BootFile[];
+  /** What guests would ignore or fail on in the boot files. Lists of hosts don't have it. */
+  readonly warnings?: readonly string[];
   /** The addresses whose mapping or rules are not those of the first. */
   readonly differs: Readonly<Record<string, Grant>>;
 }

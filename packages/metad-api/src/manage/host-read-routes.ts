@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
 import type { RecordPage } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import { bootWarnings } from '../boot/warnings.ts';
 import { findLack } from '../credentials/permission.ts';
 import type { Answer } from '../http/answer.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
@@ -129,24 +130,27 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
 
 /** Answers with the host that the path names. */
 export function showHost(
-  { http, form, path }: RequestVariables,
+  { http, form, path, identity }: RequestVariables,
   { feed, trees }: ManageParts,
 ): Answer | Promise<Answer> {
   const name = path.slice(1);
   const { format } = documentForm(form);
   const isRead = http.method === 'GET' || http.method === 'HEAD';
+  // Warnings quote the files.
+  const isWarned = findLack(identity, { scopes: ['read'], path: bootPathOf(name) }) === null;
   const ask = (view: StateView, version: Version): TreeQuestion => {
     const row = isRead ? view.registry().row('host', name) : undefined;
     const unchanged =
       row &&
       findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= row.touched });
     return {
-      key: `host ${nameOf(form)} ${name}`,
+      key: `host ${nameOf(form)} ${isWarned} ${name}`,
       form,
       version,
       known: unchanged ?? undefined,
       *read() {
-        const host = yield* new HostReader(view).host(name);
+        const warnings = isWarned ? yield* bootWarnings((file) => view.registry().file(name, file)) : [];
+        const host = yield* new HostReader(view).host(name, warnings);
         if (host.type === 'problem') return host;
         return {
           type: 'made',

@@ -33,6 +33,7 @@ import { notAnAddress } from './commands/named-network.ts';
 import type { TreeKind } from './commands/tree-commands.ts';
 import { contentOf, documentAnswer, type ManageParts } from './common.ts';
 import { describeConflict } from './hosts/conflicts.ts';
+import { warningsOfFiles } from './hosts/file-warnings.ts';
 import { withoutPresentModes } from './hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from './hosts/host-review.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
@@ -122,7 +123,12 @@ export async function propose(c: PortContext, plan: Plan, parts: ManageParts): P
   if (outcome.type !== 'applied') return problemOf(outcome, plan, request.identity);
   const { version, repeated, isFinal } = outcome;
   if (plan.document !== undefined) return documentAnswer(plan.document, form, { version, headers: SECRET });
-  const warnings = [...(plan.warnings ?? []), ...warningsOf(operations), ...reviewed.value.warnings];
+  const warnings = [
+    ...(plan.warnings ?? []),
+    ...warningsOf(operations),
+    ...reviewed.value.warnings,
+    ...(await warningsOfFiles(operations)),
+  ];
   const lines = [
     ...(plan.note === undefined ? [] : [plan.note]),
     ...warnings.map((one) => `warning: ${one}`),
@@ -140,13 +146,16 @@ export async function propose(c: PortContext, plan: Plan, parts: ManageParts): P
 /** Proxies refuse responses whose headers have more than 4 KiB. */
 const MAX_WARNING_BYTES = 2048;
 
-function warningHeader(warnings: readonly string[]): Record<string, string> {
+function warningHeader(warnings: readonly string[], shown = warnings.length): Record<string, string> {
   if (warnings.length === 0) return {};
-  const text = JSON.stringify(warnings.map((one) => one.slice(0, 320))).replace(
+  const lines = warnings.slice(0, shown).map((one) => one.slice(0, 320));
+  if (shown < warnings.length)
+    lines.push('there are more warnings; metadctl host show lists those of boot files');
+  const text = JSON.stringify(lines).replace(
     /[^ -~]/g,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
-  return text.length > MAX_WARNING_BYTES ? warningHeader(warnings.slice(0, -1)) : { [WARNING_HEADER]: text };
+  return text.length > MAX_WARNING_BYTES ? warningHeader(warnings, shown - 1) : { [WARNING_HEADER]: text };
 }
 
 /** Returns the operations and the idempotency key to propose, if the sender may make the write. */

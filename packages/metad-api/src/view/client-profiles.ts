@@ -1,7 +1,8 @@
 import { type AccessRule, type Change, type StateView, type Version, version } from '@metad/kv-store';
-import { type Grant, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
+import { type Grant, networkNameOf } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
+import { type Boot, bootOf } from './boot-files.ts';
 import { type Mapping, readMapping } from './mapping.ts';
 import { findRange, type StoredRange } from './ranges.ts';
 
@@ -18,13 +19,6 @@ export interface ClientProfile {
   readonly range?: string;
   /** Set if the client's host has boot files. */
   readonly boot?: Boot;
-}
-
-/** Identifies the documents for cloud-init of one host. */
-export interface Boot {
-  readonly host: string;
-  readonly instanceId: string;
-  readonly files: ReturnType<RegistryView['files']>;
 }
 
 /** Whether the client has neither rules nor a mapping of its own, so that a range may apply. */
@@ -124,7 +118,7 @@ export class ClientProfiles {
     const isUnregistered = rules === undefined && mapping === null && owner === undefined;
     const profile = isUnregistered
       ? this.#ofRange(findRange(registry, host))
-      : this.#shared(rules ?? null, mapping, owner === undefined ? null : bootOf(registry, owner));
+      : this.#shared(rules ?? null, mapping, owner === undefined ? null : bootOf(registry, owner, host));
     const ranges = isUnregistered ? this.#periodOf(networkNameOf(host)) : null;
     this.#byHost.set(
       host,
@@ -234,12 +228,6 @@ function accessToTargets(mapping: Mapping): Access {
 /** The last version for which a profile is certainly valid, if its client has not changed up to `unchangedTo`. */
 function validTo({ readAt, ranges }: CachedProfile, unchangedTo: Version): number {
   return Math.max(readAt, ranges === null ? unchangedTo : Math.min(unchangedTo, ranges.until));
-}
-
-function bootOf(registry: RegistryView, host: string): Boot | null {
-  const files = registry.files(host);
-  const record = files.length === 0 ? undefined : registry.host(host);
-  return record === undefined ? null : { host, instanceId: record.instanceId, files };
 }
 
 /** The profile of `host` at the version of the view, from the cache if possible. */

@@ -192,7 +192,7 @@ export class HostPlanner {
     const differences = differencesBetween(present, summaries(files), `file ${name}/`);
     if (differences.length === 0) return null;
     const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
-    return { differences, cloudInit: Object.fromEntries(encoded), operations: [] };
+    return { differences, cloudInit: Object.fromEntries(encoded), operations: [], warnings: [] };
   }
 }
 

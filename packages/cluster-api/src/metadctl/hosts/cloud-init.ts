@@ -1,9 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataPathOf } from '@metad/kv-store/internal';
 import type { BootFile, MetadataTree, MetadataValue } from '@metad/metad-api/client';
+import { translateNetwork } from '@metad/metad-api/internal';
 import { reasonOf } from '../../base/process/reason.ts';
 import { differencesBetween } from '../command/changes.ts';
 import { CommandError } from '../command/command-error.ts';
@@ -16,7 +17,6 @@ import { editGrant } from '../grants/grant-edit.ts';
 import { needsUpgrade } from '../grants/level.ts';
 import type { BootChange } from './host-changes.ts';
 import { exists, type Host } from './host-record.ts';
-import { networkDataOf } from './network-data.ts';
 
 // A host stores its boot files as bytes. Below feature level 3, they are a seed instead: a branch of the data, which the
 // mapping key `cloud-init` leads to.
@@ -29,6 +29,7 @@ const MAX_FILE_BYTES = 64 * 1024 * 1024;
 export interface BootFiles {
   readonly folder: string;
   readonly content: ReadonlyMap<BootFile, Buffer>;
+  readonly warnings: readonly string[];
 }
 
 /** Returns null if no folder was given. Throws a CommandError. */
@@ -39,14 +40,21 @@ export function readBootFiles(folder: string | undefined): BootFiles | null {
     const bytes = readFile(join(folder, name));
     if (bytes !== null) content.set(name, bytes);
   }
-  if (content.size === 0)
-    throw new CommandError(
-      `${folder} has no file for cloud-init; write at least ${join(folder, 'user-data')}`,
-    );
-  const networkConfig = content.get('network-config')?.toString() ?? '';
-  if (networkConfig.trim() !== '' && !content.has('network_data.json'))
-    content.set('network_data.json', Buffer.from(translated(networkConfig, folder)));
-  return { folder, content };
+  const warnings = misnamedIn(folder, content);
+  if (content.size > 0) return { folder, content, warnings };
+  const advice = warnings[0] ?? `write at least ${join(folder, 'user-data')}`;
+  throw new CommandError(`${folder} has no file for cloud-init; ${advice}`);
+}
+
+/** Names the files that were probably meant as a missing boot file, such as `user-data.yaml`. */
+function misnamedIn(folder: string, content: BootFiles['content']): string[] {
+  const stemOf = (name: string) => name.toLowerCase().replace(/\..*|[-_ ]/g, '');
+  const missing = new Map(NAMES.filter((name) => !content.has(name)).map((name) => [stemOf(name), name]));
+  const found = statSync(folder, { throwIfNoEntry: false })?.isDirectory() ? readdirSync(folder) : [];
+  return found.flatMap((name) => {
+    const meant = missing.get(stemOf(name));
+    return meant === undefined ? [] : `${join(folder, name)} is ignored; rename it to ${meant}`;
+  });
 }
 
 /** Returns null if there is no such file. */
@@ -61,13 +69,16 @@ function readFile(file: string): Buffer | null {
   throw new CommandError(`${file} must be a regular file of at most ${MAX_FILE_BYTES / 1024 / 1024} MiB`);
 }
 
-function translated(networkConfig: string, folder: string): string {
-  const file = join(folder, 'network-config');
-  const networkData = networkDataOf(parseContent(networkConfig, file));
-  if (typeof networkData === 'string') return networkData;
-  throw new CommandError(
-    `${file} can't be translated for OpenStack's data source (${networkData.problem}); write ${join(folder, 'network_data.json')}, or leave it empty if no host uses that source`,
-  );
+/** Nodes translate only the boot files of a host, so a seed must have the result. */
+function withNetworkData(files: BootFiles): BootFiles {
+  const config = files.content.get('network-config');
+  if (config === undefined || files.content.has('network_data.json')) return files;
+  const { networkData = '', faults, gaps } = translateNetwork(config);
+  return {
+    ...files,
+    content: new Map([...files.content, ['network_data.json', Buffer.from(networkData)]]),
+    warnings: [...files.warnings, ...[...faults, ...gaps].map((text) => `network-config: ${text}`)],
+  };
 }
 
 function seedPathOf({ name }: Host): string {
@@ -97,9 +108,10 @@ export async function planBoot(
   const state = await session.client.data.get(path, { signal: session.signal });
   const seed = new Map(state.found ? leavesOf(state.value) : []);
   if (host.isEarlier) {
-    const value = seedOf(files, host, exists(host) ? seed.get('/meta-data/instance-id') : undefined);
+    const complete = withNetworkData(files);
+    const value = seedOf(complete, host, exists(host) ? seed.get('/meta-data/instance-id') : undefined);
     const differences = differencesBetween(seed, new Map(leavesOf(value)), path);
-    return { differences, operations: [{ post: target, value }] };
+    return { differences, warnings: complete.warnings, operations: [{ post: target, value }] };
   }
   const entries = [...files.content];
   const wanted = new Map(entries.map(([name, bytes]) => [name, summaryOf(bytes)]));
@@ -108,6 +120,7 @@ export async function planBoot(
       ...differencesBetween(await readSummaries(host, session), wanted, `file ${host.name}/`),
       ...differencesBetween(seed, new Map(), path),
     ],
+    warnings: files.warnings,
     cloudInit: Object.fromEntries(
       entries.map(([name, bytes]) => [name, { base64: bytes.toString('base64') }]),
     ),

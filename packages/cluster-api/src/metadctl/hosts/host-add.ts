@@ -67,7 +67,7 @@ async function planAddition(
   });
   if (!differs(clients)) return plan;
   const warning = `the addresses of ${name} differ, and a new one is like the first in its network; see metadctl host show ${name}`;
-  return { ...plan, warnings: [warning] };
+  return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
 }
 
 /** A further address gets the rules of the host, or it could read what they forbid. */

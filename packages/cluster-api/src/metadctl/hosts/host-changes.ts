@@ -10,6 +10,7 @@ export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'ne
 /** New boot files, and the changes of the data that go with them. */
 export interface BootChange {
   readonly differences: readonly Difference[];
+  readonly warnings: readonly string[];
   readonly cloudInit?: JsonValue;
   readonly operations: readonly BatchOperation[];
 }
@@ -33,6 +34,7 @@ export function planChange(change: HostChange): PlannedWrite {
   const operations = name === null || isEarlier ? clientOperations(change) : hostOperations(name, change);
   return {
     differences: [...clientDifferences(change), ...settingDifferences(change), ...(boot?.differences ?? [])],
+    warnings: boot?.warnings ?? [],
     batch: {
       if: [before, ...owners.values()].flatMap(({ conditions }) => conditions),
       do: [...operations, ...(boot?.operations ?? [])],

@@ -65,7 +65,10 @@ async function planEdit(
   });
   if (!differs(clients)) return plan;
   const name = printable(before.name ?? '');
-  return { ...plan, warnings: [`the addresses of ${name} differ; see metadctl host show ${name}`] };
+  return {
+    ...plan,
+    warnings: [...(plan.warnings ?? []), `the addresses of ${name} differ; see metadctl host show ${name}`],
+  };
 }
 
 function modelOf({ host }: Named, address: string | undefined): Grant | undefined {

@@ -1,6 +1,11 @@
 import type { Command } from 'commander';
 import { printable } from '../command/changes.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
 import { formatGrant, shownGrant } from '../grants/grant.ts';
 import { type Client, differs, firstGrant, HOST_ARGUMENT, type Host, readExisting } from './host-record.ts';
@@ -12,12 +17,24 @@ export function showCommand(options: ProgramOptions): Command {
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
         const { host, clients } = await readExisting(text, session);
-        session.show(documentsOf(host, clients), {
-          table: () => formatHost(host),
+        const warnings = await readWarnings(host, session);
+        const documents = documentsOf(host, clients).map((one) => ({
+          ...one,
+          ...(warnings.length > 0 && { warnings }),
+        }));
+        session.show(documents, {
+          table: () => [formatHost(host), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
           value: () => clients.map(({ address }) => address).join('\n'),
         });
       }),
     );
+}
+
+/** Lists have no warnings, and hosts are found through lists. */
+async function readWarnings({ record }: Host, { client, signal }: ManageSession): Promise<readonly string[]> {
+  if (record === null || record.files.length === 0) return [];
+  const state = await client.hosts.get(record.name, { signal });
+  return (state.found && state.value.warnings) || [];
 }
 
 /** One document for each of these clients, or one without an address if there is none. */

@@ -1,7 +1,7 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost, SESSION_MODES } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { readMetaData } from '../../hosts/meta-data.ts';
+import { readMetaData } from '../../boot/files/meta-data.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { checkDocument, findOtherName } from '../../routes/invalid.ts';
@@ -65,6 +65,7 @@ export const HOST_INPUT = HOST_BODY.extend({
 const PUT_BODY = HOST_BODY.extend({
   name: z.string().optional(),
   id: z.string().optional(),
+  warnings: z.custom(Array.isArray).optional(),
   files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
   differs: z
     .strictObject({}, 'the addresses of this host differ; leave this member out to make them equal')

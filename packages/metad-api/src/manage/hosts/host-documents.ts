@@ -21,6 +21,10 @@ export const HOST = z
     networks: z.array(z.string()),
     ...GRANT,
     files: z.array(z.string()).describe('The names of its boot files'),
+    warnings: z
+      .array(z.string())
+      .optional()
+      .describe('About its boot files. Only for a single host, and if the sender may read the files'),
     differs: z
       .record(z.string(), z.object(GRANT).meta({ id: 'Grant' }))
       .describe('The addresses whose mapping or rules are not those of the first one'),
@@ -49,7 +53,7 @@ export class HostReader {
     return this.#characters > PAGE_CHARACTERS;
   }
 
-  *host(name: string): Steps<Checked<Document>> {
+  *host(name: string, warnings: readonly string[] = []): Steps<Checked<Document>> {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
@@ -76,6 +80,7 @@ export class HostReader {
         networks,
         ...grantDocument(first ?? { mapping: [], rules: null }),
         files: registry.files(name).map((file) => file.name),
+        ...(warnings.length > 0 && { warnings }),
         differs,
       }),
     );

@@ -1,0 +1,71 @@
+import { badRequest, type Checked, ok, type Refused, refuse } from '../../http/problem.ts';
+import { byContent } from './by-content.ts';
+import { isList, isMembers, type Members, textOf, type Value } from './value.ts';
+import { readYaml } from './yaml-file.ts';
+
+/** Stored files are parsed again when they are served, so this limit must never shrink. */
+const MAX_TOKENS = 4000;
+
+/** The boot file `meta-data`. */
+export interface MetaData {
+  readonly instanceId: string | null;
+  readonly members: Members;
+  /** Keys that occur twice in a map. */
+  readonly repeated: readonly string[];
+}
+
+/** Parses YAML or JSON. A file without content has no members. */
+export const readMetaData = byContent(parse, (read) => (read.type === 'ok' ? weigh(read.value.members) : 0));
+
+function parse(bytes: Buffer): Checked<MetaData> {
+  const file = readYaml(bytes, MAX_TOKENS);
+  if (file.type !== 'read') return invalid(file.reason);
+  const { value: members, repeated } = file;
+  if (!isMembers(members)) return invalid('must be YAML with lines such as "local-hostname: web-1"');
+  const instanceId = textOf(members.get('instance-id')) ?? null;
+  if (instanceId === null && members.has('instance-id'))
+    return invalid('has an instance-id that is empty or not text; write one such as i-1, or remove the line');
+  return ok({ instanceId, members, repeated });
+}
+
+function invalid(reason: string): Refused {
+  return refuse(badRequest(`meta-data ${reason}`));
+}
+
+const VALUE_WEIGHT = 128;
+
+/** Texts don't count: an alias shares them, and all others are in the file. */
+function weigh(value: Value): number {
+  const parts = isMembers(value) ? [...value.values()] : isList(value) ? value : [];
+  return parts.reduce((sum: number, part) => sum + weigh(part), VALUE_WEIGHT);
+}
+
+/**
+ * The SSH keys, one for each name. cloud-init takes a text with a key in each line, a list, and a map of texts or lists.
+ * Names are unique, and have no `=` and no space: agents split EC2's listing there.
+ */
+export function publicKeysIn(metaData: Members): ReadonlyMap<string, string> {
+  const given = metaData.get('public-keys') ?? [];
+  const groups = isMembers(given) ? given : linesIn(given).map((key, i) => [String(i), key] as const);
+  const keys = new Map<string, string>();
+  for (const [group, value] of groups) {
+    const stem = group.slice(0, MAX_NAME_CHARACTERS).replace(/[\s\p{C}=/]|^$/gu, '_');
+    for (const key of linesIn(value)) {
+      if (keys.size === MAX_PUBLIC_KEYS) return keys;
+      let name = stem;
+      while (keys.has(name)) name += `-${keys.size}`;
+      keys.set(name, key);
+    }
+  }
+  return keys;
+}
+
+const MAX_NAME_CHARACTERS = 100;
+/** Agents make one request for each key, and each request lists all keys. */
+export const MAX_PUBLIC_KEYS = 1000;
+
+function linesIn(value: Value): string[] {
+  if (isMembers(value) || isList(value)) return [...value.values()].flatMap(linesIn);
+  const lines = (textOf(value) ?? '').split(/[\r\n]+/, 2 * MAX_PUBLIC_KEYS).map((line) => line.trim());
+  return lines.filter((line) => line !== '' && !line.startsWith('#'));
+}

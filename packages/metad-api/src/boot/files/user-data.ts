@@ -1,0 +1,63 @@
+import { isUtf8 } from 'node:buffer';
+import { gunzipSync } from 'node:zlib';
+import { isMembers } from './value.ts';
+import { readYaml } from './yaml-file.ts';
+
+// `user-data` and `vendor-data` are served unchanged. Their content matters only for warnings and a few defaults.
+
+export const MAX_UNPACKED_BYTES = 1024 * 1024;
+/** Agents recognise a format by this many bytes. */
+const HEAD_BYTES = 4096;
+const MAX_CHECKED_TOKENS = 4000;
+
+/** Returns the content of a gzip file, and any other file unchanged. */
+export function unpack(bytes: Buffer): Buffer | 'damaged' | 'tooLarge' {
+  if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
+  try {
+    return gunzipSync(bytes, { maxOutputLength: MAX_UNPACKED_BYTES });
+  } catch (error) {
+    return error instanceof RangeError ? 'tooLarge' : 'damaged';
+  }
+}
+
+/** The text in a file, which may be gzipped. Null if it has none, or too much. */
+export function unpackedText(bytes: Buffer): string | null {
+  const content = unpack(bytes);
+  return typeof content !== 'string' && isUtf8(content) ? content.toString() : null;
+}
+
+export function isTalosConfig(bytes: Buffer): boolean {
+  return /^(?:version|apiVersion): *"?v1alpha1\b/m.test(bytes.toString('latin1', 0, HEAD_BYTES));
+}
+
+const CLOUD_INIT = /^\s*(?:#!|#include|#cloud-config|#cloud-boothook|#part-handler|## template: *jinja)/i;
+/** Those of cloudbase-init, Ignition and tiny-cloud. */
+const OTHER_AGENTS = /^\s*(?:#ps1|rem cmd|<powershell>|<script>|-----BEGIN CERT|\{|#alpine-config)/i;
+
+/** Says why agents would ignore the file or fail on it. The text follows the name of the file. */
+export function findUserDataFault(bytes: Buffer): string | null {
+  const content = unpack(bytes);
+  if (content === 'tooLarge') return null;
+  if (content === 'damaged') return 'is a damaged gzip file';
+  const head = content.toString('utf8', 0, HEAD_BYTES);
+  if (head.trim() === '' || /mime-version:/i.test(head) || isTalosConfig(content)) return null;
+  if (/^(?:efbbbf|fffe|feff)/.test(content.toString('hex', 0, 3)))
+    return 'starts with a byte order mark, so cloud-init ignores it; save it as UTF-8 without BOM';
+  if (OTHER_AGENTS.test(head)) return null;
+  if (!isUtf8(content)) return 'is not UTF-8 text, so cloud-init ignores it';
+  if (/^(?:I2Nsb3VkLWNvbmZpZ|IyEv|H4sI)/.test(head))
+    return 'is base64, which NoCloud and OpenStack do not decode; store the decoded file';
+  if (!CLOUD_INIT.test(head))
+    return 'has no first line such as #cloud-config or #!/bin/sh, so cloud-init ignores it';
+  if (/^#![^\n]*\r\n/.test(head))
+    return 'is a script with CRLF line ends, which Linux does not run; save it with LF';
+  return /^\s*#cloud-config\s/i.test(head) ? findConfigFault(content) : null;
+}
+
+function findConfigFault(content: Buffer): string | null {
+  const file = readYaml(content, MAX_CHECKED_TOKENS);
+  if (file.type !== 'read') return file.type === 'invalid' ? file.reason : null;
+  if (!isMembers(file.value)) return 'must have lines such as "packages: [nginx]" after #cloud-config';
+  const [repeated] = file.repeated;
+  return file.obstacle ?? (repeated === undefined ? null : `has ${repeated} twice; only the last one counts`);
+}

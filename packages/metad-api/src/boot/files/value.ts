@@ -1,0 +1,87 @@
+/** A scalar that is not a string for cloud-init. */
+export class Literal {
+  /** As it was written. Empty for null. */
+  readonly text: string;
+  readonly json: string;
+
+  constructor(text: string, json = text) {
+    this.text = text;
+    this.json = json;
+  }
+}
+
+/** A part of a YAML file. */
+export type Value = string | Literal | readonly Value[] | Members;
+export type Members = ReadonlyMap<string, Value>;
+
+export const NO_MEMBERS: Members = new Map();
+
+export function isMembers(value: Value | undefined): value is Members {
+  return value instanceof Map;
+}
+
+export function isList(value: Value | undefined): value is readonly Value[] {
+  return Array.isArray(value);
+}
+
+/** Leaves out undefined members. */
+export function membersOf(members: Readonly<Record<string, Value | undefined>>): Members {
+  return new Map(Object.entries(members).filter((entry): entry is [string, Value] => entry[1] !== undefined));
+}
+
+/** The text of a scalar. Undefined for an empty one, and for a collection. */
+export function textOf(value: Value | undefined): string | undefined {
+  return (typeof value === 'string' ? value : value instanceof Literal ? value.text : '') || undefined;
+}
+
+export function valueAt(value: Value | undefined, ...names: readonly string[]): Value | undefined {
+  return names.reduce((at, name) => (isMembers(at) ? at.get(name) : undefined), value);
+}
+
+/** Types an unquoted scalar as cloud-init's parser does, which follows YAML 1.1. Dates stay text. */
+export function plainValue(text: string): string | Literal {
+  if (/^(?:~|null|Null|NULL|)$/.test(text)) return new Literal('', 'null');
+  if (/^(?:true|True|TRUE|yes|Yes|YES|on|On|ON)$/.test(text)) return new Literal(text, 'true');
+  if (/^(?:false|False|FALSE|no|No|NO|off|Off|OFF)$/.test(text)) return new Literal(text, 'false');
+  if (text.length > MAX_NUMBER_CHARACTERS) return text;
+  // A number in base 60 is nearly always a MAC address or a time.
+  if (/^[1-9]\d*(?::[0-5]?\d)+$/.test(text)) return new Literal(text, `"${text}"`);
+  const [, sign = '', digits = ''] = /^([-+]?)(\d.*)$/.exec(text) ?? [];
+  const number = numberOf(digits.replaceAll('_', ''));
+  return number === null ? text : new Literal(text, sign.replace('+', '') + number);
+}
+
+const MAX_NUMBER_CHARACTERS = 100;
+
+function numberOf(digits: string): string | null {
+  if (/^(?:0|[1-9]\d*)(?:\.\d+(?:[eE][-+]\d+)?)?$/.test(digits)) return digits;
+  if (/^0[0-7]+$/.test(digits)) return String(BigInt(`0o${digits}`));
+  return /^0(?:x[\da-fA-F]+|b[01]+)$/.test(digits) ? String(BigInt(digits)) : null;
+}
+
+/** Writes JSON that a YAML 1.1 parser reads as the same value. */
+export function jsonOf(value: Value): string {
+  if (value instanceof Literal) return value.json;
+  if (isList(value)) return `[${value.map(jsonOf).join()}]`;
+  if (isMembers(value))
+    return `{${[...value].map(([name, one]) => `${jsonOf(name)}:${jsonOf(one)}`).join()}}`;
+  return JSON.stringify(value).replace(
+    /[\x7f-\x9f\u2028\u2029\ufffe\uffff]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+const MAX_QUOTED_CHARACTERS = 60;
+
+/** A user's text for a message. */
+export function quoted(text: string): string {
+  const isLong = text.length > MAX_QUOTED_CHARACTERS;
+  return jsonOf(isLong ? `${text.slice(0, MAX_QUOTED_CHARACTERS).toWellFormed()}...` : text);
+}
+
+/** Names a member in a message, such as `ethernets.lan.routes[0]`. */
+export function keyOf(parent: string, name: string | number): string {
+  if (typeof name === 'number') return `${parent}[${name}]`;
+  const shown = /^[\w.-]{1,60}$/.test(name) ? name : quoted(name);
+  return parent === '' ? shown : `${parent}.${shown}`;
+}

@@ -1,0 +1,165 @@
+import { isUtf8 } from 'node:buffer';
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  Lexer,
+  parseDocument,
+  type Scalar,
+  visit,
+  type YAMLMap,
+} from 'yaml';
+import { isList, isMembers, keyOf, NO_MEMBERS, plainValue, quoted, textOf, type Value } from './value.ts';
+
+// Stored files are parsed again when they are served, so these limits must never shrink.
+const MAX_BYTES = 64 * 1024;
+const MAX_DEPTH = 32;
+/** With all aliases expanded. */
+const MAX_CHARACTERS = 4 * MAX_BYTES;
+
+export type YamlFile =
+  | {
+      readonly type: 'read';
+      /** An empty map for a file without content. */
+      readonly value: Value;
+      /** Keys that occur twice in a map. The last one counts. */
+      readonly repeated: readonly string[];
+      /** Why cloud-init's own parser would refuse the file; null if it would not. */
+      readonly obstacle: string | null;
+    }
+  | Unread;
+
+interface Unread {
+  readonly type: 'invalid' | 'tooLarge';
+  /** Follows the name of the file. */
+  readonly reason: string;
+}
+
+/**
+ * Parses YAML or JSON in one turn. The parser can't yield, and its time depends on the tokens: a line `key: value` has seven.
+ * With aliases expanded, the file may have half as many values.
+ */
+export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
+  if (bytes.length > MAX_BYTES) return tooLarge(`is larger than ${MAX_BYTES} bytes`);
+  const text = decode(bytes)?.replace(/\r\n?/g, '\n');
+  if (text === undefined) return invalid('is not UTF-8 text');
+  let obstacle = isUtf8(bytes) ? null : 'is UTF-16 text; save it as UTF-8';
+  let tokens = 0;
+  for (const token of new Lexer().lex(text)) {
+    tokens += 1;
+    if (tokens > maxTokens)
+      return tooLarge(`has more than ${maxTokens} YAML tokens (about ${maxTokens / 8} lines)`);
+    if (/^ *\t[ \t]*$/.test(token)) obstacle ??= 'has a tab outside of quotes; use spaces';
+  }
+  const document = parseDocument(text, { prettyErrors: false, schema: 'failsafe', uniqueKeys: false });
+  const [error] = document.errors;
+  if (error?.code === 'RESOURCE_EXHAUSTION') return TOO_DEEP;
+  if (error?.code === 'MULTIPLE_DOCS') return invalid('has several YAML documents; keep one');
+  if (error !== undefined) {
+    const line = text.slice(0, error.pos[0]).split('\n').length;
+    return invalid(`is neither JSON nor YAML: line ${line}: ${quoted(error.message)}`);
+  }
+  const values = new Values(document, maxTokens / 2);
+  const value = values.read(document.contents, '', 0);
+  if (values.failure !== null) return values.failure;
+  const isEmpty = !isList(value) && !isMembers(value) && textOf(value) === undefined;
+  const { repeated, foreignTag } = values;
+  if (foreignTag !== null) obstacle ??= `has the unknown tag ${quoted(foreignTag)}; add quotes`;
+  return { type: 'read', value: isEmpty ? NO_MEMBERS : value, repeated, obstacle };
+}
+
+/** Decodes UTF-8, and UTF-16 with a byte order mark, as PowerShell writes it. Drops the mark. */
+function decode(bytes: Buffer): string | undefined {
+  if (isUtf8(bytes)) return new TextDecoder().decode(bytes);
+  const mark = bytes.toString('hex', 0, 2);
+  if (mark !== 'fffe' && mark !== 'feff') return undefined;
+  return new TextDecoder(mark === 'fffe' ? 'utf-16le' : 'utf-16be').decode(bytes);
+}
+
+const STANDARD_TAGS = 'tag:yaml.org,2002:';
+
+/** Collects the values of a document. The library's `toJS` would expand merge keys and aliases beyond our limits. */
+class Values {
+  readonly repeated: string[] = [];
+  foreignTag: string | null = null;
+  /** Once it is set, `read` returns at once, and its results mean nothing. */
+  failure: Unread | null = null;
+  readonly #aliased = new Map<unknown, unknown>();
+  readonly #maxValues: number;
+  #values = 0;
+  #characters = 0;
+
+  constructor(document: Document, maxValues: number) {
+    this.#maxValues = maxValues;
+    const anchored = new Map<string, unknown>();
+    visit(document, {
+      Node: (_key, node, ancestors) => {
+        if (isAlias(node)) this.#aliased.set(node, anchored.get(node.source));
+        else if (node.anchor !== undefined) anchored.set(node.anchor, node);
+        // Each level is a map and a pair. `read` refuses deeper nodes.
+        return ancestors.length > 2 * (MAX_DEPTH + 1) ? visit.SKIP : undefined;
+      },
+    });
+  }
+
+  read(written: unknown, key: string, depth: number): Value {
+    const node = this.#resolved(written);
+    this.#values += 1;
+    this.#characters += isScalar(node) ? (node.source?.length ?? 0) : 0;
+    if (depth > MAX_DEPTH) this.failure ??= TOO_DEEP;
+    if (node === undefined) this.failure ??= invalid(`has an alias without an anchor at ${key}`);
+    if (this.#values > this.#maxValues || this.#characters > MAX_CHARACTERS)
+      this.failure ??= tooLarge(
+        `expands to more than ${this.#maxValues} values or ${MAX_CHARACTERS} characters`,
+      );
+    if (this.failure !== null) return '';
+    if (isNode(node) && node.tag?.startsWith(STANDARD_TAGS) === false) this.foreignTag ??= node.tag;
+    if (isSeq(node)) return node.items.map((item, i) => this.read(item, keyOf(key, i), depth + 1));
+    if (isMap(node)) return this.#members(node, key, depth + 1);
+    return isScalar(node) ? scalarOf(node) : plainValue('');
+  }
+
+  #members(map: YAMLMap, parent: string, depth: number): Value {
+    const [own, merged] = [new Map<string, Value>(), new Map<string, Value>()];
+    for (const pair of map.items) {
+      const key = this.#resolved(pair.key);
+      if (!isScalar(key)) {
+        this.failure ??= invalid(`has a key that is not text at ${parent || 'the top'}; add quotes`);
+        break;
+      }
+      const name = (key.source ?? '').toWellFormed();
+      this.#characters += name.length;
+      const value = this.read(pair.value, keyOf(parent, name), depth);
+      const layers = isList(value) ? value : [value];
+      if (name === '<<' && key.type === 'PLAIN' && layers.every(isMembers)) {
+        for (const layer of layers.toReversed()) for (const member of layer) merged.set(...member);
+        continue;
+      }
+      if (own.has(name)) this.repeated.push(keyOf(parent, name));
+      own.set(name, value);
+    }
+    return merged.size === 0 ? own : new Map([...merged, ...own]);
+  }
+
+  #resolved(node: unknown): unknown {
+    return isAlias(node) ? this.#aliased.get(node) : node;
+  }
+}
+
+function scalarOf({ source = '', tag, type }: Scalar): Value {
+  const isTyped = tag === undefined ? type === 'PLAIN' : /:(?:int|float|bool|null)$/.test(tag);
+  return isTyped ? plainValue(source) : source.toWellFormed();
+}
+
+function invalid(reason: string): Unread {
+  return { type: 'invalid', reason };
+}
+
+function tooLarge(reason: string): Unread {
+  return { type: 'tooLarge', reason };
+}
+
+const TOO_DEEP = tooLarge(`is nested deeper than ${MAX_DEPTH} levels`);

@@ -1,0 +1,77 @@
+import type { Address, Prefix } from './addresses.ts';
+
+// What both versions of `network-config` describe. Each `key` names its place in the file, for warnings.
+
+export interface Network {
+  readonly links: readonly Link[];
+  /** For all links without their own. */
+  readonly dns: Dns;
+}
+
+export type Link = Common &
+  (
+    | { readonly type: 'physical' }
+    | {
+        readonly type: 'bond';
+        readonly members: readonly string[];
+        /** By the names of the Linux bonding driver, with underscores. */
+        readonly options: BondOptions;
+      }
+    | { readonly type: 'vlan'; readonly parent: string; readonly vlanId: number }
+  );
+
+export type BondOptions = ReadonlyMap<string, string | number | boolean>;
+
+export interface Common extends Addressing {
+  readonly key: string;
+  /** Other links refer to this. */
+  readonly id: string;
+  /** Undefined: the NIC keeps the name that it has. */
+  readonly name: string | undefined;
+  readonly mac: string | undefined;
+  readonly mtu: number | undefined;
+  readonly acceptsRa: boolean | undefined;
+}
+
+export interface Addressing {
+  readonly addresses: readonly (Prefix & { readonly key: string })[];
+  readonly dynamic: readonly Dynamic[];
+  readonly routes: readonly Route[];
+  readonly dns: Dns;
+}
+
+export interface Dynamic {
+  readonly type: 'ipv4_dhcp' | 'ipv6_dhcp' | 'ipv6_slaac';
+  readonly metric: number | undefined;
+}
+
+export interface Route {
+  readonly key: string;
+  readonly to: Prefix;
+  /** Undefined: the destination is on the link. */
+  readonly via: Address | undefined;
+  readonly metric: number | undefined;
+  /** Whether the gateway is on the link even if it is in none of its subnets. */
+  readonly isOnLink: boolean;
+}
+
+export interface Dns {
+  readonly key: string;
+  readonly servers: readonly Address[];
+  readonly search: readonly string[];
+}
+
+export const NO_DNS: Dns = { key: '', servers: [], search: [] };
+
+export function hasDns({ servers, search }: Dns): boolean {
+  return servers.length + search.length > 0;
+}
+
+export function joinDns(parts: readonly Dns[]): Dns {
+  const servers = new Map(parts.flatMap((dns) => dns.servers).map((server) => [String(server), server]));
+  return {
+    key: parts.find(hasDns)?.key ?? '',
+    servers: [...servers.values()],
+    search: [...new Set(parts.flatMap((dns) => dns.search))],
+  };
+}

@@ -1,0 +1,112 @@
+import { quoted } from '../files/value.ts';
+import type { Link } from './link.ts';
+import type { Findings } from './section.ts';
+
+/** Linux takes no longer name of an interface. */
+const MAX_NAME_CHARACTERS = 15;
+
+export interface NovaLink {
+  /** With the MAC address that it inherits. */
+  readonly link: Link;
+  /** An item of `links` in `network_data.json`. */
+  readonly item: object;
+}
+
+/** Translates the links that Nova's format can express: NICs, bonds of NICs, and VLANs on both. */
+export function novaLinks(links: readonly Link[], findings: Findings): NovaLink[] {
+  const made = new Map<string, NovaLink>();
+  const below = (id: string, type: Link['type']): Link | undefined => {
+    const link = made.get(id)?.link;
+    return link?.type === type ? link : undefined;
+  };
+  let bonds = 0;
+  for (const type of ['physical', 'bond', 'vlan']) {
+    for (const link of links.filter((one) => one.type === type)) {
+      let next: NovaLink | undefined;
+      if (made.has(link.id)) findings.fault(link.key, `another link is called ${quoted(link.id)}, too`);
+      else if (link.type === 'physical') next = nic(link, findings);
+      else if (link.type === 'vlan')
+        next = vlan(link, below(link.parent, 'physical') ?? below(link.parent, 'bond'), findings);
+      else next = bond(link, { number: bonds, nicOf: (id) => below(id, 'physical') }, findings);
+      if (next === undefined) continue;
+      made.set(link.id, next);
+      if (link.type === 'bond') bonds += 1;
+    }
+  }
+  return [...made.values()];
+}
+
+function nic(link: Link, findings: Findings): NovaLink {
+  const { id, key, name, mac, mtu } = link;
+  // An invented address would satisfy the schema, but match no NIC.
+  if (mac === undefined)
+    findings.gap(
+      key,
+      "has no MAC address; under OpenStack, cloud-init finds it by name, but Windows, Talos and Nova's schema need one",
+    );
+  return { link, item: { id, type: 'phy', name, ethernet_mac_address: mac, mtu } };
+}
+
+function bond(
+  link: Extract<Link, { type: 'bond' }>,
+  { number, nicOf }: { readonly number: number; readonly nicOf: (id: string) => Link | undefined },
+  findings: Findings,
+): NovaLink | undefined {
+  const { id, key, name, mtu } = link;
+  const members = link.members.flatMap(
+    (member) =>
+      nicOf(member) ??
+      findings.gap(key, `OpenStack leaves out its member ${quoted(member)}, which is no NIC there`) ??
+      [],
+  );
+  if (members.length === 0) return findings.drop(key, 'OpenStack leaves out a bond without members');
+  if (name !== `bond${number}`)
+    findings.gap(key, `under OpenStack, most versions of cloud-init call it bond${number}`);
+  const mac = link.mac ?? members.find((member) => member.mac !== undefined)?.mac;
+  const options = new Map(link.options);
+  if (options.has('primary')) {
+    const primary = members.find((member) => member.id === options.get('primary'))?.name;
+    if (primary !== undefined) options.set('primary', primary);
+    else {
+      options.delete('primary');
+      findings.gap(key, 'OpenStack leaves out "primary", unless that member has a fixed name');
+    }
+  }
+  const item = {
+    id,
+    type: 'bond',
+    name,
+    ethernet_mac_address: mac,
+    mtu,
+    bond_links: members.map((member) => member.id),
+  };
+  const prefixed = [...options].map(([option, value]) => [`bond_${option}`, value]);
+  return { link: { ...link, mac }, item: { ...item, ...Object.fromEntries(prefixed) } };
+}
+
+function vlan(
+  link: Extract<Link, { type: 'vlan' }>,
+  parent: Link | undefined,
+  findings: Findings,
+): NovaLink | undefined {
+  const { id, key, mtu, vlanId } = link;
+  if (parent === undefined)
+    return findings.drop(
+      key,
+      `OpenStack leaves it out, because ${quoted(link.parent)} is no NIC or bond there`,
+    );
+  const name = `${parent.name ?? 'NIC'}.${vlanId}`;
+  if (name.length > MAX_NAME_CHARACTERS)
+    findings.gap(
+      key,
+      `under OpenStack, cloud-init calls it ${quoted(name)}, which is too long for Linux; shorten the name of its link`,
+    );
+  else if (parent.name === undefined || name !== link.name)
+    findings.gap(key, `under OpenStack, cloud-init names it after its link: ${quoted(name)}`);
+  // cloud-init fails without this member, but takes null.
+  const mac = link.mac ?? parent.mac ?? null;
+  return {
+    link,
+    item: { id, type: 'vlan', vlan_link: parent.id, vlan_id: vlanId, vlan_mac_address: mac, mtu },
+  };
+}

@@ -1,0 +1,119 @@
+import { type Address, contains, everywhere, netmaskOf, type Prefix } from './addresses.ts';
+import { type Dns, hasDns, type Link, type Route } from './link.ts';
+import type { Findings } from './section.ts';
+
+/** An item of `networks` in `network_data.json`. Nova's schema lacks `gateway`, `metric` and `dns_*`, but allows them. */
+interface NovaNetwork {
+  type: string;
+  ip_address?: string;
+  netmask?: string;
+  gateway?: string;
+  metric?: number | undefined;
+  routes: object[];
+  services?: object[];
+  /** Older versions of cloud-init read no `services` here. */
+  dns_nameservers?: string[];
+  dns_search?: readonly string[];
+}
+
+interface Slot {
+  /** Undefined for a dynamic address. */
+  readonly prefix: Prefix | undefined;
+  readonly network: NovaNetwork;
+}
+
+const NEEDS_STATIC =
+  'under OpenStack, cloud-init with netplan and cloudbase-init ignore it without a static address';
+
+/** Translates the addresses of a link, with its routes and name servers. */
+export function novaNetworks(link: Link, findings: Findings): object[] {
+  const fixed = link.addresses.map((prefix): Slot => {
+    const { address, key } = prefix;
+    const netmask = checkedNetmask(prefix, key, findings);
+    return { prefix, network: { type: address.kind(), ip_address: String(address), netmask, routes: [] } };
+  });
+  const dynamic = link.dynamic.map((one): Slot => ({ prefix: undefined, network: { ...one, routes: [] } }));
+  const slots = [...fixed, ...dynamic];
+  for (const route of link.routes) addRoute(route, slots, findings);
+  addDns(link.dns, slots, findings);
+  // In cloud-init, the last IPv6 network decides about router advertisements.
+  const ordered = link.acceptsRa === false ? [...dynamic, ...fixed] : slots;
+  checkAdvertisements(link, ordered, findings);
+  return ordered.map(({ network }, i) => {
+    const id = `${link.id}-${i}`;
+    return { id, network_id: id, link: link.id, ...network };
+  });
+}
+
+function checkedNetmask(prefix: Prefix, key: string, findings: Findings): string {
+  const netmask = netmaskOf(prefix);
+  if (netmask === '255.255.255.255')
+    findings.gap(key, `guests get the netmask ${netmask}, although Nova's schema does not allow it`);
+  return netmask;
+}
+
+function addRoute(
+  { key, to, via, metric, isOnLink }: Route,
+  slots: readonly Slot[],
+  findings: Findings,
+): undefined {
+  const family = to.address.kind();
+  if (via !== undefined && via.kind() !== family)
+    return findings.gap(key, 'OpenStack leaves out a route whose gateway is in another address family');
+  const near = slots.find(({ prefix }) => prefix && via && contains(prefix, via));
+  const slot = near ?? slots.find(({ network }) => network.type.startsWith(family));
+  if (slot === undefined)
+    return findings.gap(
+      key,
+      `OpenStack leaves this route out, because the link has no ${family.replace('ip', 'IP')} address`,
+    );
+  const { prefix, network } = slot;
+  if (prefix === undefined) findings.gap(key, NEEDS_STATIC);
+  else if (isOnLink && via !== undefined && near === undefined && !isLinkLocal(via)) {
+    // cloud-init marks this gateway as on-link, but no route.
+    if (to.length === 0 && metric === undefined && network.gateway === undefined) {
+      network.gateway = String(via);
+      return findings.gap(
+        key,
+        'under OpenStack, cloudbase-init gets no on-link gateway outside of the subnet',
+      );
+    }
+    findings.gap(key, "OpenStack's format has no on-link, so the guest may refuse this route");
+  }
+  network.routes.push({
+    network: String(to.address),
+    netmask: checkedNetmask(to, key, findings),
+    gateway: String(via ?? everywhere(to.address).address),
+    metric,
+  });
+}
+
+function isLinkLocal(address: Address): boolean {
+  return address.kind() === 'ipv6' && address.range() === 'linkLocal';
+}
+
+function addDns(dns: Dns, [first]: readonly Slot[], findings: Findings): undefined {
+  if (!hasDns(dns)) return;
+  if (first === undefined)
+    return findings.gap(dns.key, 'OpenStack leaves it out, because the link has no address');
+  if (first.prefix === undefined) findings.gap(dns.key, NEEDS_STATIC);
+  const { network } = first;
+  network.services = servicesOf(dns);
+  if (dns.servers.length > 0) network.dns_nameservers = dns.servers.map(String);
+  if (dns.search.length > 0) network.dns_search = dns.search;
+}
+
+export function servicesOf({ servers }: Dns): object[] {
+  return servers.map((server) => ({ type: 'dns', address: String(server) }));
+}
+
+function checkAdvertisements({ key, acceptsRa }: Link, slots: readonly Slot[], findings: Findings): void {
+  const last = slots.findLast(({ network }) => ['ipv6', 'ipv6_dhcp'].includes(network.type));
+  const result = last && last.prefix === undefined;
+  if (result === false && acceptsRa !== false)
+    findings.gap(
+      key,
+      'under OpenStack, its static IPv6 address turns router advertisements off; add "accept-ra: false" if you want that',
+    );
+  else if (acceptsRa !== undefined && result !== acceptsRa) findings.gap(`${key}.accept-ra`);
+}

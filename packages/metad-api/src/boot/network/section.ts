@@ -1,0 +1,188 @@
+import {
+  isList,
+  isMembers,
+  keyOf,
+  Literal,
+  type Members,
+  NO_MEMBERS,
+  quoted,
+  textOf,
+  type Value,
+} from '../files/value.ts';
+import { type Address, parseAddress } from './addresses.ts';
+
+/** The translation repeats names, so long ones would multiply its size. */
+const MAX_TEXT_CHARACTERS = 255;
+/** Of addresses, routes, name servers and all other items of lists. Each route is compared with each address. */
+const MAX_ITEMS = 1000;
+
+/** The warnings about one file. Each starts with a key. */
+export class Findings {
+  /** Mistakes in the file itself, which NoCloud serves unchanged. */
+  readonly faults: string[] = [];
+  /** Differences between the file and its translation. */
+  readonly gaps: string[] = [];
+  /** Whether an address or a whole link is missing in the translation. */
+  isIncomplete = false;
+  #items = 0;
+
+  /** Counts the items of a list. Returns false, with a warning, if the file has too many. */
+  admits(key: string, items: number): boolean {
+    const isWithin = this.#items + items <= MAX_ITEMS;
+    if (isWithin) this.#items += items;
+    else
+      this.drop(
+        key,
+        `OpenStack leaves it out, because the lists of the file have more than ${MAX_ITEMS} items`,
+      );
+    return isWithin;
+  }
+
+  fault(key: string, text: string): undefined {
+    this.faults.push(`${key}: ${text}`);
+  }
+
+  gap(key: string, text = "OpenStack's format can't express it, so only NoCloud gets it"): undefined {
+    this.gaps.push(`${key}: ${text}`);
+  }
+
+  /** Like `gap`, for a whole link. */
+  drop(key: string, text?: string): undefined {
+    this.isIncomplete = true;
+    this.gap(key, text);
+  }
+}
+
+/** A value of the file, or a missing one. Its readers return undefined for a missing value, and warn of a wrong one. */
+export class Field {
+  readonly key: string;
+  readonly value: Value | undefined;
+  readonly findings: Findings;
+
+  constructor(key: string, value: Value | undefined, findings: Findings) {
+    this.key = key;
+    this.value = value instanceof Literal && value.json === 'null' ? undefined : value;
+    this.findings = findings;
+  }
+
+  /** Warns if the value is missing. */
+  required(): this {
+    if (this.value === undefined) this.findings.fault(this.key, 'is missing');
+    return this;
+  }
+
+  parse<T>(expected: string, parse: (text: string) => T | undefined): T | undefined {
+    if (this.value === undefined) return undefined;
+    const text = textOf(this.value);
+    const parsed = text === undefined || text.length > MAX_TEXT_CHARACTERS ? undefined : parse(text);
+    const given = text === undefined ? '' : `, not ${quoted(text)}`;
+    return parsed ?? this.findings.fault(this.key, `expected ${expected}${given}`);
+  }
+
+  text(): string | undefined {
+    return this.parse(`a text of up to ${MAX_TEXT_CHARACTERS} characters`, (text) => text);
+  }
+
+  oneOf(choices: readonly string[]): string | undefined {
+    return this.parse(`one of ${choices.join(', ')}`, (text) => choices.find((one) => one === text));
+  }
+
+  /** With the spellings of netplan. */
+  flag(): boolean | undefined {
+    return this.parse('true or false', (text) =>
+      /^(?:true|yes|on|y)$/i.test(text) ? true : /^(?:false|no|off|n)$/i.test(text) ? false : undefined,
+    );
+  }
+
+  number(min = 0, max = 2 ** 32 - 1): number | undefined {
+    const written = this.value instanceof Literal ? this.value.json : undefined;
+    return this.parse(`a number from ${min} to ${max}`, (text) => {
+      const number = /^\d+$/.test(written ?? text) ? Number(written ?? text) : Number.NaN;
+      return number >= min && number <= max ? number : undefined;
+    });
+  }
+
+  address(): Address | undefined {
+    return this.parse('an IP address', parseAddress);
+  }
+
+  mac(): string | undefined {
+    if (this.value instanceof Literal && this.value.text.includes(':'))
+      this.findings.fault(this.key, 'cloud-init reads this MAC address as a number; add quotes');
+    if (/^(?:[\da-f]{2}:){19}[\da-f]{2}$/i.test(textOf(this.value) ?? ''))
+      return this.findings.gap(this.key, "OpenStack's format has no InfiniBand addresses");
+    return this.parse('a MAC address', (text) =>
+      /^(?:[\da-f]{2}:){5}[\da-f]{2}$/i.test(text) ? text.toLowerCase() : undefined,
+    );
+  }
+
+  items(): Field[] {
+    const { key, value = [], findings } = this;
+    if (isList(value))
+      return findings.admits(key, value.length)
+        ? value.map((item, i) => new Field(keyOf(key, i), item, findings))
+        : [];
+    findings.fault(key, 'expected a list');
+    findings.isIncomplete = true;
+    return [];
+  }
+
+  /** The items of a list, or the words of a text. */
+  words(): Field[] {
+    const { key, value, findings } = this;
+    const words = textOf(value)
+      ?.trim()
+      .split(/\s+/, MAX_ITEMS + 1);
+    if (words === undefined) return this.items();
+    return findings.admits(key, words.length) ? words.map((word) => new Field(key, word, findings)) : [];
+  }
+
+  section(): Section {
+    const { key, value = NO_MEMBERS, findings } = this;
+    if (!isMembers(value)) findings.fault(key, 'expected a map');
+    return new Section(key, isMembers(value) ? value : NO_MEMBERS, findings);
+  }
+}
+
+/** A map of the file. It remembers the keys that were read, so that no other key is lost without a warning. */
+export class Section {
+  readonly key: string;
+  readonly findings: Findings;
+  readonly #members: Members;
+  readonly #unread: Set<string>;
+
+  constructor(key: string, members: Members, findings: Findings) {
+    this.key = key;
+    this.findings = findings;
+    this.#members = members;
+    this.#unread = new Set(members.keys());
+  }
+
+  has(name: string): boolean {
+    return this.#members.has(name);
+  }
+
+  get(name: string): Field {
+    this.#unread.delete(name);
+    return new Field(keyOf(this.key, name), this.#members.get(name), this.findings);
+  }
+
+  /** Reads all members that were not read yet. */
+  rest(): (readonly [name: string, field: Field])[] {
+    return [...this.#unread].map((name) => [name, this.get(name)]);
+  }
+
+  /** Warns of all keys that were not read, except those that have their default value. */
+  finish(defaults: Readonly<Record<string, string>> = {}): void {
+    for (const [name, { key, value }] of this.rest()) {
+      const isEmpty = value === undefined || (isList(value) && value.length === 0);
+      const text = value instanceof Literal ? value.json : value;
+      if (!isEmpty && text !== defaults[name]) this.findings.gap(key);
+    }
+  }
+}
+
+/** Reads each field, and leaves out the wrong ones. */
+export function readAll<T>(fields: readonly Field[], read: (field: Field) => T | undefined): T[] {
+  return fields.map(read).filter((one) => one !== undefined);
+}

@@ -1,0 +1,158 @@
+import { isMembers, textOf } from '../files/value.ts';
+import { bitsOf, everywhere, parsePrefix } from './addresses.ts';
+import { readBondOptions } from './bond-options.ts';
+import {
+  type Addressing,
+  type Common,
+  type Dynamic,
+  type Link,
+  type Network,
+  NO_DNS,
+  type Route,
+} from './link.ts';
+import { Field, readAll, type Section } from './section.ts';
+
+const READERS = new Map([
+  ['ethernets', readEthernet],
+  ['bonds', readBond],
+  ['vlans', readVlan],
+]);
+
+const DEFAULTS = { renderer: 'networkd', optional: 'false', wakeonlan: 'false', critical: 'false' };
+
+/** Reads the format of netplan. */
+export function readVersion2(root: Section): Network {
+  const links: Link[] = [];
+  for (const [kind, read] of READERS) {
+    const devices = root.get(kind).section();
+    readRenderer(devices);
+    for (const [name, field] of devices.rest()) {
+      const id = new Field(field.key, name, root.findings).text();
+      const link = id === undefined ? undefined : read(id, field.section());
+      if (link !== undefined) links.push(link);
+    }
+  }
+  readRenderer(root);
+  for (const [, { key, value }] of root.rest()) {
+    if (!isMembers(value) || value.size > 0) root.findings.drop(key);
+  }
+  return { links, dns: NO_DNS };
+}
+
+function readRenderer(section: Section): void {
+  const field = section.get('renderer');
+  if ((field.text() ?? DEFAULTS.renderer) !== DEFAULTS.renderer) section.findings.gap(field.key);
+}
+
+function readEthernet(id: string, device: Section): Link | undefined {
+  const { findings } = device;
+  const match = device.get('match').section();
+  const mac = match.get('macaddress').mac();
+  const matched = device.has('match') ? match.get('name').text() : id;
+  const newName = device.get('set-name');
+  // With a MAC address, further conditions select the same NIC.
+  if (mac !== undefined)
+    return { type: 'physical', ...readCommon(device, { id, name: newName.text(), mac }) };
+  if (matched === undefined || /[*?[]/.test(matched) || match.has('macaddress'))
+    return findings.drop(
+      match.key,
+      'OpenStack finds a NIC only by its MAC address or exact name, and leaves this one out',
+    );
+  match.finish();
+  if ((newName.text() ?? matched) !== matched)
+    findings.gap(newName.key, 'OpenStack renames a NIC only if it has match.macaddress');
+  return { type: 'physical', ...readCommon(device, { id, name: matched, mac }) };
+}
+
+function readBond(id: string, device: Section): Link {
+  return {
+    type: 'bond',
+    members: readAll(device.get('interfaces').items(), (member) => member.text()),
+    options: readBondOptions(device.get('parameters').section(), 2),
+    ...readCommon(device, { id, name: id, mac: device.get('macaddress').mac() }),
+  };
+}
+
+function readVlan(id: string, device: Section): Link | undefined {
+  const [parent, vlanId] = [
+    device.get('link').required().text(),
+    device.get('id').required().number(0, 4094),
+  ];
+  if (parent === undefined || vlanId === undefined)
+    return device.findings.drop(device.key, 'OpenStack leaves it out');
+  const mac = device.get('macaddress').mac();
+  return { type: 'vlan', parent, vlanId, ...readCommon(device, { id, name: id, mac }) };
+}
+
+/** Reads all remaining keys of a device. */
+function readCommon(device: Section, names: Pick<Common, 'id' | 'name' | 'mac'>): Common {
+  const dns = device.get('nameservers').section();
+  const common: Common = {
+    key: device.key,
+    ...names,
+    mtu: device.get('mtu').number(1, 65_535),
+    acceptsRa: device.get('accept-ra').flag(),
+    addresses: readAll(device.get('addresses').items(), readAddress),
+    dynamic: [readDhcp(device, 4), readDhcp(device, 6)].filter((one) => one !== undefined),
+    routes: [
+      ...readAll([device.get('gateway4'), device.get('gateway6')], readGateway),
+      ...readAll(device.get('routes').items(), (route) => readRoute(route.section())),
+    ],
+    dns: {
+      key: dns.key,
+      servers: readAll(dns.get('addresses').items(), (server) => server.address()),
+      search: readAll(dns.get('search').items(), (domain) => domain.text()),
+    },
+  };
+  dns.finish();
+  device.finish(DEFAULTS);
+  return common;
+}
+
+function readAddress(field: Field): Addressing['addresses'][number] | undefined {
+  const { key, value, findings } = field;
+  // An address with a label or a lifetime is the only key of a map.
+  const [withOptions] = isMembers(value) ? field.section().rest() : [];
+  withOptions?.[1].section().finish({ lifetime: 'forever' });
+  const written = withOptions === undefined ? field : new Field(key, withOptions[0], findings);
+  const prefix = written.parse('an address such as 10.0.0.5/24', parsePrefix);
+  if (prefix === undefined) findings.isIncomplete = true;
+  else if (!/\/\d+$/.test(textOf(written.value) ?? ''))
+    findings.fault(key, `netplan takes no netmask; write /${prefix.length}`);
+  return prefix && { ...prefix, key };
+}
+
+function readDhcp(device: Section, family: 4 | 6): Dynamic | undefined {
+  const overrides = device.get(`dhcp${family}-overrides`).section();
+  if (!device.get(`dhcp${family}`).flag()) return undefined;
+  const metric = overrides.get('route-metric').number();
+  overrides.finish({ 'use-dns': 'true', 'use-routes': 'true', 'use-ntp': 'true', 'use-mtu': 'true' });
+  return { type: `ipv${family}_dhcp`, metric };
+}
+
+function readGateway(field: Field): Route | undefined {
+  const via = field.address();
+  return via && { key: field.key, to: everywhere(via), via, metric: undefined, isOnLink: false };
+}
+
+function readRoute(route: Section): Route | undefined {
+  const { key, findings } = route;
+  // Without these keys, it would be another route.
+  for (const [name, usual] of Object.entries({ table: '254', type: 'unicast' })) {
+    const field = route.get(name);
+    if ((field.text() ?? usual) !== usual)
+      return findings.gap(field.key, "OpenStack's format can't express it, and leaves the whole route out");
+  }
+  const gateway = route.get('via');
+  const via = gateway.address();
+  const to = route
+    .get('to')
+    .required()
+    .parse('a destination such as 10.9.0.0/16, or "default" with a gateway', (text) =>
+      text === 'default' ? via && everywhere(via) : parsePrefix(text, bitsOf),
+    );
+  const [metric, isOnLink = false] = [route.get('metric').number(), route.get('on-link').flag()];
+  route.finish({ scope: via === undefined ? 'link' : 'global' });
+  const isValid = to !== undefined && (via !== undefined || gateway.value === undefined);
+  return isValid ? { key, to, via, metric, isOnLink } : undefined;
+}

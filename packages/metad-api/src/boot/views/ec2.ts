@@ -1,0 +1,127 @@
+import { publicKeysIn } from '../files/meta-data.ts';
+import {
+  isList,
+  isMembers,
+  jsonOf,
+  keyOf,
+  type Members,
+  membersOf,
+  NO_MEMBERS,
+  textOf,
+  type Value,
+  valueAt,
+} from '../files/value.ts';
+import { type Entry, type Folder, folder, identityOf, type Seed } from './seed.ts';
+
+/** The files below `/latest` and below each date. */
+export function ec2Files(seed: Seed): Folder {
+  const metaData = withDefaults(seed);
+  const keys = [...publicKeysIn(metaData)].map(
+    ([name, key], i) => [`${i}=${name}`, folder({ 'openssh-key': key })] as const,
+  );
+  return folder({
+    // Without this document, cloud-init asks again while its network is down, and loses 15 seconds or more.
+    dynamic: folder({ 'instance-identity': folder({ document: () => identityDocument(seed, metaData) }) }),
+    'meta-data': folderOf(metaData).set('public-keys', new Map(keys)),
+    'user-data': () => seed.file('user-data') ?? '',
+  });
+}
+
+/** cloud-init makes a request for each value, so there are defaults only for those that some agent needs. */
+function withDefaults(seed: Seed): Members {
+  const { metaData, host } = seed;
+  if (host === null) return metaData;
+  const { instanceId, hostname, zone, region } = identityOf(seed);
+  const placement = metaData.get('placement');
+  const defaults = membersOf({
+    'ami-launch-index': '0',
+    hostname,
+    'instance-type': 'standard',
+    ipv6: host.ipv6 || undefined,
+    'local-ipv4': host.ipv4 || undefined,
+  });
+  const decided = membersOf({
+    'instance-id': instanceId,
+    'local-hostname': hostname,
+    placement: new Map([
+      ...(isMembers(placement) ? placement : NO_MEMBERS),
+      ...membersOf({ 'availability-zone': zone, region }),
+    ]),
+  });
+  return new Map([...defaults, ...metaData, ...decided]);
+}
+
+function identityDocument({ host }: Seed, metaData: Members): string {
+  const text = (...names: string[]) => textOf(valueAt(metaData, ...names));
+  return jsonOf(
+    membersOf({
+      accountId: host?.tenant || undefined,
+      availabilityZone: text('placement', 'availability-zone'),
+      imageId: text('ami-id'),
+      instanceId: text('instance-id'),
+      instanceType: text('instance-type'),
+      privateIp: text('local-ipv4'),
+      region: text('placement', 'region'),
+    }),
+  );
+}
+
+/** A key with slashes becomes folders. As in the data tree, a folder hides a value with the same name. */
+function folderOf(members: Members): Map<string, Entry> {
+  const root = new Map<string, Entry>();
+  for (const [key, value] of members) {
+    if (!isListable(key)) continue;
+    const names = key.split('/');
+    const last = names.pop() ?? '';
+    const parent = names.reduce(subfolder, root);
+    if (!(parent.get(last) instanceof Map)) parent.set(last, entryOf(value));
+  }
+  return root;
+}
+
+function subfolder(parent: Map<string, Entry>, name: string): Map<string, Entry> {
+  const found = parent.get(name);
+  const child = found instanceof Map ? found : new Map<string, Entry>();
+  parent.set(name, child);
+  return child;
+}
+
+/** EC2 has only text. cloud-init takes a value with a line break for a list. */
+function entryOf(value: Value): Entry {
+  if (isMembers(value)) return folderOf(value);
+  if (!isList(value)) return textOf(value) ?? '';
+  const lines = value.map(textOf);
+  if (lines.some((line) => line === undefined || /[\r\n]/.test(line)))
+    return new Map(value.map((item, i) => [String(i), entryOf(item)]));
+  return lines.join('\n') + (lines.length === 1 ? '\n' : '');
+}
+
+const MAX_KEY_CHARACTERS = 255;
+const MAX_KEY_NAMES = 8;
+/** Clients trim a name, resolve dots, and take `0=` for an SSH key. */
+const UNLISTABLE = /^\.{0,2}$|^\s|\s$|^[-+]?\d+\s*=|[\p{Cc}\u2028\u2029]/u;
+
+/** cloud-init drops all meta-data if it can't read one name of a listing. */
+function isListable(key: string): boolean {
+  if (key.length > MAX_KEY_CHARACTERS) return false;
+  const names = key.split('/');
+  return names.length <= MAX_KEY_NAMES && !names.some((name) => UNLISTABLE.test(name));
+}
+
+/** Names the keys that this view leaves out, or that break its consumers. */
+export function* ec2Warnings(metaData: Members): Iterable<string> {
+  yield* unlistedIn(new Map([...metaData].filter(([name]) => name !== 'public-keys')), '');
+  if (isMembers(metaData.get('network')) && !isMembers(valueAt(metaData, 'network', 'interfaces', 'macs')))
+    yield "network: cloud-init's EC2 source fails unless this key has interfaces.macs; rename it";
+  if (metaData.has('placement') && !isMembers(metaData.get('placement')))
+    yield 'placement: EC2 leaves it out, because it must be a map such as {availability-zone: a}';
+}
+
+function* unlistedIn(value: Value, parent: string): Iterable<string> {
+  if (!isMembers(value) && !isList(value)) return;
+  for (const [name, member] of value.entries()) {
+    const key = keyOf(parent, name);
+    if (isListable(String(name))) yield* unlistedIn(member, key);
+    else yield `${key}: EC2 leaves it out, because agents can't request this name`;
+  }
+}

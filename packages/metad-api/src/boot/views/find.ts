@@ -1,0 +1,37 @@
+import { segmentsOf } from '@metad/kv-store';
+import { ec2Files } from './ec2.ts';
+import { noCloudFiles } from './nocloud.ts';
+import { openStackFiles } from './openstack.ts';
+import type { Entry, Folder, Seed } from './seed.ts';
+
+/** Returns the file or the list of files that a guest finds at a source path; null for none. */
+export function findInSeed(seed: Seed, path: string): string | Buffer | null {
+  const [source = '', ...names] = segmentsOf(path);
+  let found: Entry | undefined = filesOf(seed, source, names[0]);
+  for (const name of names) found = isFolder(found) ? childOf(found, name) : undefined;
+  if (isFolder(found)) return listOf(found);
+  return (typeof found === 'function' ? found() : found) ?? null;
+}
+
+function filesOf(seed: Seed, source: string, next: string | undefined): Folder {
+  if (source === 'nocloud') return noCloudFiles(seed);
+  return source === 'openstack' ? openStackFiles(seed, next) : ec2Files(seed);
+}
+
+function isFolder(entry: Entry | undefined): entry is Folder {
+  return entry instanceof Map;
+}
+
+/** EC2 lists a key as `0=alice`, and shows it at `0/`. */
+const NUMBERED = /^(\d+)=/;
+
+function childOf(files: Folder, name: string): Entry | undefined {
+  return files.get(name) ?? [...files].find(([listed]) => NUMBERED.exec(listed)?.[1] === name)?.[1];
+}
+
+function listOf(files: Folder): string {
+  return [...files]
+    .filter(([, file]) => typeof file !== 'function' || file() !== undefined)
+    .map(([name, file]) => (isFolder(file) && !NUMBERED.test(name) ? `${name}/` : name))
+    .join('\n');
+}

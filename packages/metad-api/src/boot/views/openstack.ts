@@ -1,0 +1,116 @@
+import { publicKeysIn } from '../files/meta-data.ts';
+import { unpackedText } from '../files/user-data.ts';
+import {
+  isList,
+  isMembers,
+  jsonOf,
+  Literal,
+  type Members,
+  membersOf,
+  textOf,
+  type Value,
+  valueAt,
+} from '../files/value.ts';
+import { NO_NETWORK, translateNetwork } from '../network/translation.ts';
+import { type Folder, folder, identityOf, type Seed } from './seed.ts';
+
+/** Nova's versions. cloud-init takes the newest one that it knows. */
+const DATES = [
+  '2012-08-10',
+  '2013-04-04',
+  '2013-10-17',
+  '2015-10-15',
+  '2016-06-30',
+  '2016-10-06',
+  '2017-02-22',
+  '2018-08-27',
+  '2020-10-14',
+];
+
+/** The folders below `/openstack`. `asked` is the name of the requested one. */
+export function openStackFiles(seed: Seed, asked: string | undefined): Folder {
+  if (asked === undefined && seed.host === null) return folder({ latest: folder({}) });
+  // They are listed like files, because cloud-init knows no version with a slash.
+  if (asked === undefined) return new Map([...DATES, 'latest'].map((name) => [name, '']));
+  if (asked !== 'latest' && !/^\d{4}-\d\d-\d\d$/.test(asked)) return folder({});
+  // Talos reads `latest`, and asks for a missing file for minutes. cloud-init reads a date. It uses DHCP if the file is
+  // missing, but an empty network would leave the machine without one.
+  const fallback = asked === 'latest' && seed.host !== null ? NO_NETWORK : undefined;
+  const files = folder({
+    'meta_data.json': () => jsonOf(metaDataOf(seed)),
+    'network_data.json': () => networkDataOf(seed) ?? fallback,
+    user_data: () => seed.file('user-data') ?? '',
+    'vendor_data.json': () => {
+      const text = unpackedText(seed.file('vendor-data') ?? Buffer.alloc(0));
+      return jsonOf(membersOf({ 'cloud-init': text || undefined }));
+    },
+    'vendor_data2.json': '{}',
+  });
+  return folder({ [asked]: files });
+}
+
+/** A given file wins. An empty one turns the translation off. */
+function networkDataOf({ file, host }: Seed): string | Buffer | undefined {
+  const given = file('network_data.json');
+  if (given !== undefined) return isBlank(given) ? undefined : given;
+  const config = host === null ? undefined : file('network-config');
+  return config && translateNetwork(config).networkData;
+}
+
+export function isBlank(bytes: Buffer): boolean {
+  return bytes.length < 100 && bytes.toString().trim() === '';
+}
+
+/** These have other names here. */
+const RENAMED = new Set(['instance-id', 'local-hostname', 'public-keys']);
+
+/** Agents interpret these keys, and fail on a value of another form. */
+const RESERVED = new Map<string, (value: Value) => boolean>([
+  ['files', () => false],
+  ['network_config', () => false],
+  ['uuid', () => false],
+  ['meta', isMembers],
+  [
+    'random_seed',
+    (value) => typeof value === 'string' && Buffer.from(value, 'base64').toString('base64') === value,
+  ],
+  [
+    'keys',
+    (value) =>
+      isList(value) && value.every((key) => textOf(valueAt(key, 'type')) && textOf(valueAt(key, 'data'))),
+  ],
+]);
+
+function fits([name, value]: readonly [string, Value]): boolean {
+  return RESERVED.get(name)?.(value) ?? true;
+}
+
+function metaDataOf(seed: Seed): Members {
+  const { metaData, host } = seed;
+  const { instanceId, hostname, zone } = identityOf(seed);
+  const keys = publicKeysIn(metaData);
+  const decided = membersOf({ uuid: instanceId, hostname, public_keys: keys, availability_zone: zone });
+  const defaults = membersOf({
+    uuid: instanceId,
+    hostname,
+    name: hostname,
+    ...(host && {
+      keys: [...keys].map(([name, data]) => membersOf({ name, type: 'ssh', data })),
+      launch_index: new Literal('0'),
+      project_id: host.tenant || undefined,
+      devices: [],
+      meta: new Map(),
+    }),
+  });
+  const custom = [...metaData].filter((member) => !RENAMED.has(member[0]) && fits(member));
+  return new Map([...defaults, ...custom, ...decided]);
+}
+
+/** Names the keys that this view leaves out. */
+export function openStackWarnings(metaData: Members): string[] {
+  return [...metaData]
+    .filter((member) => !fits(member))
+    .map(
+      ([name]) => `${name}: OpenStack leaves it out, because this key has another meaning there; rename it`,
+    );
+}

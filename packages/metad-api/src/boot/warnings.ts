@@ -1,0 +1,101 @@
+import type { Steps } from '../steps.ts';
+import { MAX_PUBLIC_KEYS, publicKeysIn, readMetaData } from './files/meta-data.ts';
+import { findUserDataFault, MAX_UNPACKED_BYTES, unpackedText } from './files/user-data.ts';
+import { isList, isMembers, keyOf, type Members, textOf } from './files/value.ts';
+import { translateNetwork } from './network/translation.ts';
+import { ec2Warnings } from './views/ec2.ts';
+import { isBlank, openStackWarnings } from './views/openstack.ts';
+
+const MAX_WARNINGS_PER_FILE = 50;
+const MAX_CHECKED_JSON_BYTES = 256 * 1024;
+
+type Files = (name: string) => Buffer | undefined;
+type Check = (bytes: Buffer, files: Files) => Iterable<string>;
+
+const CHECKS: Readonly<Record<string, Check>> = {
+  'user-data': checkUserData,
+  'vendor-data': checkVendorData,
+  'meta-data': checkMetaData,
+  'network_data.json': checkNetworkData,
+  'network-config': (bytes, files) => {
+    const { faults, gaps } = translateNetwork(bytes);
+    return files('network_data.json') === undefined ? [...faults, ...gaps] : faults;
+  },
+};
+
+/** Names what guests would ignore or fail on in the boot files of a host. Each warning starts with the name of its file. */
+export function* bootWarnings(files: Files): Steps<string[]> {
+  const warnings: string[] = [];
+  for (const [name, check] of Object.entries(CHECKS)) {
+    const bytes = files(name);
+    if (bytes === undefined) continue;
+    const found = [...check(bytes, files)];
+    const more = found.splice(MAX_WARNINGS_PER_FILE).length;
+    if (more > 0) found.push(`${more} more warnings`);
+    warnings.push(...found.map((text) => `${name}: ${text}`));
+    yield;
+  }
+  return warnings;
+}
+
+function* checkUserData(bytes: Buffer): Iterable<string> {
+  const fault = findUserDataFault(bytes);
+  if (fault !== null) yield `the file ${fault}`;
+}
+
+function* checkVendorData(bytes: Buffer): Iterable<string> {
+  yield* checkUserData(bytes);
+  if (unpackedText(bytes) === null)
+    yield `OpenStack leaves it out: its JSON takes only UTF-8 text, or gzip with up to ${MAX_UNPACKED_BYTES} bytes of it`;
+}
+
+/** Keys that agents don't read, and the ones that they read. */
+const MISSPELT = new Map([
+  ['instance_id', 'instance-id'],
+  ['local_hostname', 'local-hostname'],
+  ['public_keys', 'public-keys'],
+  ['ssh_authorized_keys', 'public-keys'],
+]);
+
+function* checkMetaData(bytes: Buffer): Iterable<string> {
+  const read = readMetaData(bytes);
+  if (read.type === 'problem') return;
+  const { members, repeated } = read.value;
+  for (const key of repeated) yield `${key}: occurs twice; only the last one counts`;
+  for (const [wrong, right] of MISSPELT)
+    if (members.has(wrong) && !members.has(right)) yield `${wrong}: agents ignore this key; write ${right}`;
+  if (members.has('local-hostname') && !/^[\w.-]{1,253}$/.test(textOf(members.get('local-hostname')) ?? ''))
+    yield 'local-hostname: expected a name such as web-1 or web-1.example.com';
+  yield* checkKeys(members);
+  yield* ec2Warnings(members);
+  yield* openStackWarnings(members);
+}
+
+function* checkKeys(metaData: Members): Iterable<string> {
+  const keys = publicKeysIn(metaData);
+  if (keys.size === MAX_PUBLIC_KEYS)
+    yield `public-keys: EC2 and OpenStack get only the first ${MAX_PUBLIC_KEYS}`;
+  // The text may be a private key, so the warning does not quote it.
+  const [wrong] = [...keys].find(([, key]) => !/(?:^|\s)(?:ssh|ecdsa|sk)-\S{1,60}\s+AAAA/.test(key)) ?? [];
+  if (wrong !== undefined)
+    yield `${keyOf('public-keys', wrong)}: expected a public key such as "ssh-ed25519 AAAA…"`;
+  const given = metaData.get('public-keys');
+  if ((isList(given) || isMembers(given)) && [...given.values()].some(isMembers))
+    yield 'public-keys: under NoCloud, cloud-init takes only a text, a list of keys, or a map of keys or lists';
+}
+
+function* checkNetworkData(bytes: Buffer): Iterable<string> {
+  if (bytes.length === 0 || bytes.length > MAX_CHECKED_JSON_BYTES) return;
+  if (isBlank(bytes))
+    yield 'the file has only white space, and counts as empty: under OpenStack, the guest uses DHCP';
+  else if (!hasLinks(bytes.toString()))
+    yield 'the file is not JSON with a list "links", so OpenStack guests fail or get no network';
+}
+
+function hasLinks(json: string): boolean {
+  try {
+    return Array.isArray(JSON.parse(json).links);
+  } catch {
+    return false;
+  }
+}
