@@ -1,6 +1,6 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest';
 import { APT_INSTALL, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { ROOT, sh } from './shell.ts';
@@ -31,6 +31,19 @@ ethernets:
     routes: [{to: 0.0.0.0/0, via: 10.0.0.1}, {to: 10.9.0.0/16, via: 10.0.0.9, metric: 50}]
     nameservers: {addresses: [10.0.0.1], search: [shop.internal]}
 `;
+
+const VLAN_CONFIG = `version: 2
+ethernets:
+  lan:
+    match: {macaddress: "${MAC}"}
+    set-name: lan
+    addresses: [10.0.0.13/24]
+    gateway4: 10.0.0.1
+vlans:
+  lan.100: {id: 100, link: lan, addresses: [10.0.100.13/24]}
+`;
+
+const PHONE_HOME = 'phone_home: {url: "http://169.254.169.254/phone-home", post: all, tries: 10}';
 
 /** The option of QEMU for a data source, from the table in the page. */
 function firmwareOf(source: string): string {
@@ -76,13 +89,17 @@ describe.each(['bookworm', 'trixie'])('Debian %s', (suite) => {
     `ssh -n -i ${folder}/key -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@10.0.0.13`;
   const inMachine = (commands: string): Promise<string> => terminals.run(`${login()} '${commands}'`);
 
-  async function expectBoot(source: string): Promise<void> {
-    await terminals.start(
-      `qemu-system-x86_64 -nographic -m 1024 -snapshot -drive file=${folder}/disk,format=raw,if=virtio \
+  const qemu = (source: string): string =>
+    `qemu-system-x86_64 -nographic -m 1024 -snapshot -drive file=${folder}/disk,format=raw,if=virtio \
         -kernel ${root}/vmlinuz -initrd ${root}/initrd.img -append 'root=/dev/vda rw console=ttyS0' \
-        -nic tap,ifname=tap0,script=no,model=virtio-net-pci,mac=${MAC} ${firmwareOf(source)}`,
-      ' finished at ',
-    );
+        -nic tap,ifname=tap0,script=no,model=virtio-net-pci,mac=${MAC} ${firmwareOf(source)}`;
+
+  async function expectBoot(source: string): Promise<void> {
+    await terminals.start(qemu(source), ' finished at ');
+    await expectSetUp(source);
+  }
+
+  async function expectSetUp(source: string): Promise<void> {
     await terminals.untilSuccess(`${login()} test -e /run/cloud-init/result.json`);
     expect(JSON.parse(await inMachine('cat /run/cloud-init/result.json')).v1).toMatchObject({
       datasource: expect.stringMatching(new RegExp(`^DataSource${source}`, 'i')),
@@ -98,6 +115,8 @@ describe.each(['bookworm', 'trixie'])('Debian %s', (suite) => {
   test('boots with NoCloud', () => expectBoot('NoCloud'));
 
   test('boots with EC2', () => expectBoot('EC2'));
+
+  test('boots with OpenStack, and uses DHCP', () => expectBoot('OpenStack'));
 
   // Older versions of cloud-init don't report warnings in their status.
   if (suite !== 'bookworm')
@@ -120,5 +139,26 @@ describe.each(['bookworm', 'trixie'])('Debian %s', (suite) => {
       /^default via 10\.0\.0\.1 .*^10\.9\.0\.0\/16 via 10\.0\.0\.9 .* metric 50/ms,
     );
     expect(await inMachine('networkctl status')).toMatch(/DNS: 10\.0\.0\.1\s+Search Domains: shop\.internal/);
+  });
+
+  test('boots with gzipped user-data and a VLAN, and reports the keys that ssh then checks', async () => {
+    const warnings = await terminals.run(`
+      cd; echo '${VLAN_CONFIG}' > web-3/network-config
+      echo '${PHONE_HOME}' | cat web-3/user-data - | gzip > packed; mv packed web-3/user-data
+      metadctl network set default --reports true > /dev/null
+      metadctl host edit web-3 --cloud-init web-3 2>&1 > /dev/null
+    `);
+    expect(warnings).toBe('');
+    await terminals.start(qemu('OpenStack'));
+    onTestFailed(() => console.log(terminals.logOf(qemu('OpenStack'))));
+    await terminals.run(
+      'cd; metadctl host wait web-3 --timeout 15m; metadctl host known-hosts > known_hosts',
+    );
+    const ssh = `ssh -n -i ${folder}/key -o BatchMode=yes -o StrictHostKeyChecking=yes -o UserKnownHostsFile=$HOME/known_hosts`;
+    const seen = await terminals.run(
+      `${ssh} debian@10.0.0.13 'cat /etc/shop.env; ip -d address show lan.100'`,
+    );
+    expect(seen).toMatch(/^WORKERS=4.*lan\.100@lan: .*state UP.*802\.1Q id 100 .*inet 10\.0\.100\.13\/24/s);
+    await expectSetUp('OpenStack');
   });
 });
