@@ -56,6 +56,8 @@ export class Store {
   readonly #cacheBytes: number | undefined;
   #state: StateMachine;
   #hasCheckpointThread = false;
+  /** The number of backups that are being written. */
+  #backups = 0;
   #copy: StateCopy | 'building' | null = null;
   /** No two files get the same name, as a thread may still be closing the first. */
   #lastGeneration = 0;
@@ -163,7 +165,11 @@ export class Store {
    * StoreError, or with the reason of `signal` once that is aborted. Then a part of the file may be left.
    */
   writeBackup(to: string, signal: AbortSignal): Promise<SnapshotManifest> {
-    return runSnapshotWorker({ type: 'build', plan: { ...this.#snapshotSource(), to } }, signal);
+    const plan = { ...this.#snapshotSource(), to };
+    this.#backups += 1;
+    return runSnapshotWorker({ type: 'build', plan }, signal).finally(() => {
+      this.#backups -= 1;
+    });
   }
 
   /**
@@ -197,6 +203,8 @@ export class Store {
    * @internal
    */
   adoptCopy(copy: StateCopy): AppliedBatch | 'behind' | 'full' {
+    // A backup needs the present file, and may be writing erased values to the data directory.
+    if (this.#backups > 0) return 'behind';
     const isEqual = unlessFull(() => copy.finish(), null);
     if (isEqual !== true) return isEqual === null ? 'full' : 'behind';
     copy.state.makeDurable();

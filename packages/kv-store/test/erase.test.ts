@@ -107,7 +107,7 @@ test('a rewrite leaves no byte of an erased value, and a crash at any step loses
   expect(dump(join(last, 'state-2.db'))).toEqual(dump(store.stateFile));
 });
 
-test('a copy replays large entries, and is given up when the log has moved on', async () => {
+test('a copy replays large entries, waits for a backup, and is given up when the log has moved on', async () => {
   const store = openStore();
   writeCommands(store, LEVEL, put('/secret', SECRET));
   const copy = await store.copyState(NEVER);
@@ -116,6 +116,10 @@ test('a copy replays large entries, and is given up when the log has moved on', 
   expect(await copy.advance()).toBe(true);
   // The copy was made before this erase, so it needs another one.
   expect([copy.state.erasedVersion, copy.erasedVersion]).toEqual([3, 0]);
+
+  const backup = store.writeBackup(join(temporaryDirectory(), 'backup'), NEVER);
+  expect(store.adoptCopy(copy)).toBe('behind');
+  await backup;
 
   writeCommands(store, put('/other', '1'));
   store.compact(store.state.applied.index);
