@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { METADCTL } from '../../harness/metadctl.ts';
 import { median } from '../cells.mjs';
 import { digits, printGoals, printTable } from '../report.mjs';
-import { addressOf, nameOf, startFleet } from './operator.ts';
+import { addressOf, type measureOperator, nameOf, startFleet } from './operator.ts';
 
 const SIZES = [10_000, 100_000] as const;
 const COLUMNS = ['zone', 'role', 'rack', 'owner', 'image'];
@@ -20,12 +20,11 @@ interface Run {
 }
 
 /** Applies a table of new hosts to an empty single node, and then the same table again. */
-export async function measureApply(options: {
-  readonly dir: string;
-  readonly passes: number;
-  readonly scale: number;
-}): Promise<void> {
-  const { dir, passes, scale } = options;
+export async function measureApply({
+  dir,
+  passes,
+  scale,
+}: Parameters<typeof measureOperator>[0]): Promise<void> {
   mkdirSync(dir, { recursive: true });
   console.log(
     `Each host has an address and ${COLUMNS.length} values. The time includes the start of metadctl.\n`,

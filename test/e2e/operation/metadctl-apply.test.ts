@@ -238,6 +238,14 @@ test('export writes private files, and what it excludes is never pruned or expor
   expect((await run(`apply ${folder} ${EVERYTHING}`)).output).toBe('Nothing to change.\n');
 });
 
+test('a branch with the name 0 among others is not exported as a list', async () => {
+  await client.data.merge('/nodes', { 0: 'x', web: { zone: 'a' } });
+  const folder = folderOf();
+  await run(`export ${folder}`);
+  await client.data.merge('/nodes/new', 'stays');
+  expect((await run(`apply ${folder}`)).output).toBe('Nothing to change.\n');
+});
+
 test('a change of the plan stops the write, and a change beside it does not', async () => {
   await client.data.merge('/a/b', { x: '1', y: '1' });
   const file = fileOf('a.yaml', 'data: {a: {b: {x: 2}}, c: 2}');
@@ -313,6 +321,8 @@ test.each([
   ['hosts.csv', 'name,ip\na,10.0.0.300', /:2: "10.0.0.300" is invalid/],
   ['hosts.csv', 'name,ip\na,10.0.0.1,x', /:2: column 3 has no heading/],
   ['hosts.csv', 'name,ip\na,"10.0.0.1\n', /:2: a quote is not closed/],
+  ['hosts.csv', 'name,ip,ram\na,10.0.0.1,4\nTotal,,4', /:3: .*looks like a summary/],
+  ['hosts/a.yaml', 'tenant: x\nsession:\u00a0off\nrules: []', /a.yaml:2: a no-break space/],
   ['hosts.csv', 'a,10.0.0.1', /expected a header/],
   ['hosts/a.yaml', 'tenant: x\nadresses: [10.0.0.1]', /a.yaml:2: adresses: unknown key; expected addresses/],
   ['hosts/a.yaml', 'rules:\n  - allow: /\n  - deny: /x', /a.yaml:3: .*forbid: \/PATH/],

@@ -30,7 +30,8 @@ export function readConfigFile(file: string, origin: string): Source {
 }
 
 /** Parses the text of a configuration file. `file` is its name, for messages. */
-export function parseConfigFile(file: string, text: string): Source {
+export function parseConfigFile(file: string, content: string): Source {
+  const text = content.replace(/\r\n?/g, '\n');
   const lines = new LineCounter();
   const at = (offset: number | undefined) => `${file}:${lines.linePos(offset ?? 0).line}`;
   // This schema keeps every scalar as text, such as 0123 and yes. Each setting parses its own value.

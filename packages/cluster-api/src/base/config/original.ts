@@ -39,7 +39,7 @@ export function checkOriginal(given: ReadonlyMap<string, Given>): { errors: stri
     return typeof value === 'string' ? value : (Object.values(value)[0] ?? '');
   };
   const named = (name: string) => `${name} (${given.get(name)?.origin})`;
-  const backend = textOf('backend');
+  const backend = textOf('backend').toLowerCase();
   if (!['', 'local', 'etcd', 'etcdv3'].includes(backend))
     return { errors: [`${named('backend')}: expected local, not ${JSON.stringify(backend)}`], warnings: [] };
   if (backend.startsWith('etcd') || (backend === '' && textOf('nodes') !== '')) {

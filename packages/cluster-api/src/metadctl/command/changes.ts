@@ -123,10 +123,9 @@ export function printable(text: string): string {
 
 /** The deepest branch that contains all places. */
 function whereabouts(differences: readonly Difference[]): string {
-  const [first = [], ...others] = differences.map(({ place }) => place.split('/').slice(0, -1));
-  let depth = first.length;
-  for (const other of others) {
-    while (depth > 0 && first.slice(0, depth).join('/') !== other.slice(0, depth).join('/')) depth -= 1;
-  }
-  return depth > 1 ? ` below ${printable(first.slice(0, depth).join('/'))}` : '';
+  let branch = differences[0]?.place ?? '';
+  for (const { place } of differences)
+    while (branch !== '' && !place.startsWith(`${branch}/`))
+      branch = branch.slice(0, Math.max(0, branch.lastIndexOf('/')));
+  return branch.includes('/') ? ` below ${printable(branch)}` : '';
 }

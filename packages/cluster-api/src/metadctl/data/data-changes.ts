@@ -37,6 +37,7 @@ export function describeTails({ lists, values, branches }: Leaves, before: Value
 
 /** Adds values to others. Throws a CommandError if one of them would be hidden. */
 export function merge(before: Values, added: Values): Values {
+  if (before.size === 0) return added;
   const branches = branchesAbove(before.keys());
   const hidden = [...added.keys()].find((path) => branches.has(path));
   if (hidden === undefined) return new Map([...before, ...added]);

@@ -63,6 +63,12 @@ function offsetOf(source: Source, keys: readonly PropertyKey[]): number {
   return offset;
 }
 
+/** YAML would take the comment and the document after it for one text. */
+function startsWithJsonComment(text: string): boolean {
+  const head = text.slice(0, 4096).trimStart();
+  return head.startsWith('/') && /^\s*[[{]/.test(head.replace(/\/\/.*|\/\*[\s\S]*?\*\//g, ''));
+}
+
 interface Anchor {
   readonly tree: Tree;
   readonly values: number;
@@ -110,7 +116,7 @@ class TreeBuilder {
     for (let marks = 0; text.length > MAX_MARKS && MARK.test(text); marks += 1)
       if (marks === MAX_MARKS)
         throw new FileError(`${name} has more than 2,000,000 lines, keys and commas; split it`);
-    if (/^\s*\/[/*][\s\S]*?[\r\n]\s*[[{]/.test(text.slice(0, 4096))) this.#fail(NO_COMMENTS);
+    if (startsWithJsonComment(text)) this.#fail(NO_COMMENTS);
     try {
       return parseEvents(text, { maxDepth: MAX_DEPTH });
     } catch (error) {
@@ -118,6 +124,11 @@ class TreeBuilder {
       this.#offset = error.mark?.position ?? 0;
       const comment = /^\s*[[{]/.test(text) ? text.slice(0, this.#offset + 2).search(COMMENT) : -1;
       if (comment >= 0) this.#offset = comment;
+      const space = text.slice(0, this.#offset + 200).lastIndexOf(':\u00a0');
+      if (comment < 0 && space >= 0) {
+        this.#offset = space;
+        this.#fail('a no-break space follows the colon; type an ordinary space');
+      }
       return this.#fail(comment >= 0 ? NO_COMMENTS : `this is neither JSON nor YAML: ${error.reason}`);
     }
   }

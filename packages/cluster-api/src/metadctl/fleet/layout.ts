@@ -88,7 +88,11 @@ function addData(files: Files, names: readonly string[], values: readonly Entry<
   for (const [name, below] of branches)
     if (hasFile(name) && !(isList && /^\d+$/.test(name))) addData(files, [...names, name], below);
     else for (const value of below) own.push(value);
-  addChunks(files, ['data', ...names].join('/'), own, (some) => treeOf(base, some));
+  addChunks(files, ['data', ...names].join('/'), own, (some) => {
+    const tree = treeOf(base, some);
+    // Apply replaces a list whole, so a part of a branch must not look like one.
+    return Array.isArray(tree) && some.length < values.length ? { ...tree } : tree;
+  });
 }
 
 /** macOS and Windows take names that differ only in case for one file. */

@@ -11,6 +11,7 @@ const DELIMITERS = [',', ';', '\t', '|'];
 const NAME_HEADINGS = ['name', 'host', 'hostname', 'host name'];
 const ADDRESS_HEADINGS = ['address', 'addresses', 'ip address', 'ip_address', 'ip'];
 const MAX_TITLE_LINES = 20;
+const MAX_WARNINGS = 5;
 const MAX_COLUMNS = 1000;
 const MAX_LINES = 1_000_000;
 const MAX_VALUES = 2_000_000;
@@ -155,8 +156,17 @@ class RowReader {
 
   /** A host without an address in the table keeps those that DHCP has bound. */
   finish(): void {
+    const { hosts, warnings } = this.#definition;
     for (const [name, { addresses }] of this.#hosts)
-      this.#definition.hosts.set(name, addresses.length > 0 ? { addresses } : {});
+      hosts.set(name, addresses.length > 0 ? { addresses } : {});
+    const without = [...this.#hosts].filter(([, { addresses }]) => addresses.length === 0);
+    for (const [name, { line }] of without)
+      if (/^(?:totals?|sum|count)$/i.test(name))
+        throw new FileError(
+          `${this.#file}:${line}: "${name}" has no address, and looks like a summary; remove the row`,
+        );
+    for (const [name, { line }] of without.slice(0, MAX_WARNINGS))
+      warnings.push(`${this.#file}:${line}: ${name} has no address in the table`);
   }
 }
 

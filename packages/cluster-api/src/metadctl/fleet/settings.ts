@@ -30,7 +30,12 @@ export function listOf<Item>(item: z.ZodType<Item>, max: number): z.ZodType<Item
   return z.preprocess(asList, list.pipe(z.array(item)));
 }
 
-const SESSION = orNull(z.enum(SESSION_MODES, `expected ${SESSION_MODES.join(', ')} or null`));
+const SESSION = orNull(
+  z
+    .string()
+    .toLowerCase()
+    .pipe(z.enum(SESSION_MODES, `expected ${SESSION_MODES.join(', ')} or null`)),
+);
 const SWITCH = z.stringbool('expected true or false');
 const SECONDS = z
   .string()

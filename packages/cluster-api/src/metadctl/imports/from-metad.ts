@@ -13,6 +13,10 @@ export async function readMetad(download: Downloader, cargo: Cargo, network: str
   for (const [path, value] of leavesIn(data)) cargo.addValue(path, value);
   for (const [path, target] of leavesIn(mappings)) cargo.addTarget(network, path, target);
   for (const [address, list] of Object.entries(rules)) cargo.addRules(network, address, list);
+  if (Object.keys(rules).length > 0)
+    cargo.note(
+      'the manage port does not show rules with mode -1; if you have some, use metadctl import etcd',
+    );
 }
 
 /** Needs no recursion, as the source sets the depth. */

@@ -47,8 +47,7 @@ export async function importFrom(source: Source, flags: ImportFlags, session: Ma
   const { data, addresses, warnings } = definition;
   const compared = `${plural(data.values.size, 'value')} and ${plural(addresses.size, 'address', 'addresses')}`;
   session.print(`Compared ${compared} with the source: all are equal.`);
-  if (warnings.length > 0)
-    session.print(`See the ${plural(warnings.length, 'warning')} above for what was not carried over.`);
+  if (warnings.length > 0) session.print(`Check the ${plural(warnings.length, 'warning')} above.`);
 }
 
 async function load(source: Source, cargo: Cargo, flags: ImportFlags, signal: AbortSignal): Promise<void> {
