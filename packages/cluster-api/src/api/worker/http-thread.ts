@@ -3,7 +3,7 @@ import { type AppliedBatch, StoreError, startWorker, type Version, type WriteRes
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
 import { assert, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../base/config/node-config.ts';
-import { MAX_YOUNG_GENERATION_MIB } from '../../base/process/heap.ts';
+import { HTTP_THREAD_HEAP } from '../../base/process/heap.ts';
 import { startLogThread } from '../../base/process/log-output.ts';
 import { ThreadWatch } from '../../base/process/vitals.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';
@@ -71,7 +71,7 @@ export class HttpThread {
     this.#worker = startWorker(import.meta.url, 'http-worker', {
       workerData: { ...data, channel: port2 },
       transferList: [port2],
-      resourceLimits: { maxYoungGenerationSizeMb: MAX_YOUNG_GENERATION_MIB },
+      resourceLimits: HTTP_THREAD_HEAP,
     });
     this.#worker.on('error', (error) => this.#fail(error));
     this.#exited = new Promise((resolve) => {

@@ -1,7 +1,14 @@
 import { setFlagsFromString } from 'node:v8';
+import type { ResourceLimits } from 'node:worker_threads';
 
-/** For the HTTP thread. By default V8 lets the young generation of a busy thread grow to 192 MiB. */
-export const MAX_YOUNG_GENERATION_MIB = 48;
+/**
+ * By default V8 lets the young generation of a busy thread grow to 192 MiB. It derives the limit of the old one from the memory of the
+ * container, and would end the thread although its caches and long polls fit.
+ */
+export const HTTP_THREAD_HEAP: ResourceLimits = {
+  maxYoungGenerationSizeMb: 48,
+  maxOldGenerationSizeMb: 6 * 1024,
+};
 
 /**
  * Keeps the heaps of all threads close to their live size. On a machine with much memory, V8 by default collects old garbage
