@@ -94,7 +94,7 @@ describe('conditions', () => {
     ['PUT', '/v1/data/a', { 'Idempotency-Key': 'x'.repeat(256) }],
     ['PUT', '/v1/data/a', { 'X-Metad-Author': '' }],
     ['PUT', '/v1/data/a', { 'X-Metad-Author': 'x'.repeat(129) }],
-    ['PUT', '/v1/data/a', { 'X-Metad-Author': 'gr\u00f6\u00dfe' }],
+    ['PUT', '/v1/data/a', { 'X-Metad-Author': 'next\u0085line' }],
   ])('%s %s with %j is refused', async (method, path, headers) => {
     const node = new TestNode();
     expect((await send(node, method, path, method === 'PUT' ? '1' : undefined, headers))[0]).toBe(400);
