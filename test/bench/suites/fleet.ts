@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { type FleetHost, hostOf, nameOf, SHARED_PATH } from '../../../examples/learner-capacity/fleet.ts';
 import { ask, compare, printRows, type Row, repeated, type SuiteOptions } from '../fleet/comparison.ts';
 import { type Question, sourceOf } from '../fleet/requests.ts';
-import { FleetNode, SELF_AS_JSON, startPeers } from '../fleet/servers.ts';
+import { FleetNode, SELF_AS_JSON, startPeers, urlOf } from '../fleet/servers.ts';
 import { measureStorm } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
 import { digits, printGoals, printTable } from '../report.mjs';
@@ -10,6 +10,7 @@ import { digits, printGoals, printTable } from '../report.mjs';
 const SIZES = [{ hosts: 1000 }, { hosts: 10_000, atLeast: 0.7 }, { hosts: 100_000, atLeast: 0.6 }];
 const WAITING_HOSTS = 10_000;
 const VARIANT_HOSTS = 10_000;
+const BOOTING_HOSTS = 4000;
 
 interface Goal {
   readonly goal: string;
@@ -86,16 +87,16 @@ function withBootFiles(n: number): FleetHost {
   return { ...hostOf(n), addresses: [sourceOf(n)], cloudInit };
 }
 
-/** The paths that cloud-init's EC2 data source reads. */
-const CRAWL = [
-  'meta-data/instance-id',
-  'user-data',
-  'meta-data/',
-  'meta-data/local-hostname',
-  'meta-data/public-keys/',
-  'meta-data/public-keys/0/openssh-key',
-  'dynamic/instance-identity/document',
-].map((path) => `/latest/${path}`);
+/** The paths that cloud-init's EC2 data source reads at and below a folder. */
+async function crawl(node: FleetNode, host: number, folder: string): Promise<string[]> {
+  const response = await fetch(urlOf(node.port) + folder, { headers: { 'X-Forwarded-For': sourceOf(host) } });
+  const paths = [folder];
+  for (const line of (await response.text()).split('\n')) {
+    const name = line.replace(/^(\d+)=.*/, '$1/');
+    paths.push(...(name.endsWith('/') ? await crawl(node, host, folder + name) : [folder + name]));
+  }
+  return paths;
+}
 
 const asText = (path: string): Question => ({ type: 'read', path, accept: 'text/plain' });
 
@@ -120,14 +121,25 @@ async function measureVariants({ dir, seconds, passes, scale }: SuiteOptions): P
   }
   // A host boots once, so each pass has other hosts.
   const from = VARIANTS.length * count;
-  await node.register({ from, count }, withBootFiles);
+  const booting = Math.ceil(BOOTING_HOSTS * scale) + passes;
+  await node.register({ from, count: booting }, withBootFiles);
+  const paths = ['/latest/user-data', ...(await crawl(node, from, '/latest/meta-data/'))];
+  const question: Question = {
+    type: 'crawl',
+    paths: [...paths, '/latest/dynamic/instance-identity/document'],
+  };
   const part = (pass: number) => {
-    const size = Math.floor(count / (passes + 1));
-    const question: Question = { type: 'crawl', paths: CRAWL };
+    const size = Math.floor(booting / (passes + 1));
     return { hosts: { from: from + pass * size, count: size }, question, seconds: null };
   };
   await ask(node, part(passes));
-  rows.push(...(await compare("cloud-init's crawl, new connections", [node], repeated(passes, part))));
+  rows.push(
+    ...(await compare(
+      `cloud-init's crawl: ${paths.length + 1} new connections`,
+      [node],
+      repeated(passes, part),
+    )),
+  );
   printRows(`variants, ${count} hosts`, rows);
   await end(node.child, 'SIGTERM');
 }
