@@ -238,6 +238,18 @@ test('export writes private files, and what it excludes is never pruned or expor
   expect((await run(`apply ${folder} ${EVERYTHING}`)).output).toBe('Nothing to change.\n');
 });
 
+test.each(['hosts', 'hosts.csv', 'data/dump.sql', 'cloud-init/templates/base.yaml'])(
+  'export never removes %s, which it cannot have written',
+  async (name) => {
+    const folder = folderOf({ [name]: 'mine' });
+    expect(await run(`export ${folder} --force`)).toMatchObject({
+      code: 4,
+      output: expect.stringContaining(`${name} is not from an export`),
+    });
+    expect(readFileSync(join(folder, name), 'utf8')).toBe('mine');
+  },
+);
+
 test('a branch with the name 0 among others is not exported as a list', async () => {
   await client.data.merge('/nodes', { 0: 'x', web: { zone: 'a' } });
   const folder = folderOf();
@@ -339,4 +351,21 @@ test('refuses a link that leads out of the folder', () => {
   const folder = folderOf();
   symlinkSync(fileOf('private.yaml', 'a: b'), join(folder, 'data.yaml'));
   expect(() => readDefinition(folder)).toThrow('leads out of');
+});
+
+test('refuses a link to a hidden file, but follows one to a shared file', () => {
+  const linkedTo = (target: string) => {
+    const folder = folderOf({ [target]: 'a: b' });
+    symlinkSync(target, join(folder, 'data.yaml'));
+    return folder;
+  };
+  expect(() => readDefinition(linkedTo('.git/config'))).toThrow('to a hidden file');
+  expect(readDefinition(linkedTo('shared/base.yaml')).data.values.get('/a')).toBe('b');
+});
+
+test('warns of a folder whose name is nearly right', () => {
+  const names = ['Networks/a.yaml', 'cloud_init/a/user-data', 'host/a.yaml', 'scripts/a.sh'];
+  const folder = folderOf({ ...Object.fromEntries(names.map((name) => [name, ''])), 'data.yaml': 'a: b' });
+  const skipped = readDefinition(folder).warnings.map((text) => /(\w+) is not read/.exec(text)?.[1]);
+  expect(skipped.sort()).toEqual(['Networks', 'cloud_init', 'host']);
 });

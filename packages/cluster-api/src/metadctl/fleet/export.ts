@@ -13,7 +13,7 @@ import { CLOUD_INIT, Definition } from './definition.ts';
 import { listFiles, UNFINISHED } from './folder.ts';
 import { type Files, filesOf } from './layout.ts';
 import { type Present, readPresent } from './present.ts';
-import { addSection } from './read-sections.ts';
+import { addSection, BOOT_FILES } from './read-sections.ts';
 import { unknownMembers } from './settings.ts';
 
 export interface ExportFlags {
@@ -25,9 +25,15 @@ export interface ExportFlags {
 export async function exportTo(folder: string, flags: ExportFlags, session: ManageSession): Promise<void> {
   guarded(folder, () => mkdirSync(folder, { recursive: true, mode: 0o700 }));
   const old = listFiles(folder).map((names) => names.join('/'));
+  const foreign = old.find((name) => !isExported(name));
+  if (foreign !== undefined)
+    throw new CommandError(
+      `${join(folder, foreign)} is not from an export, and would be lost; move it away, or export to an empty folder`,
+      EXIT.conflict,
+    );
   if (old.length > 0 && !flags.force)
     throw new CommandError(
-      `${join(folder, old[0] ?? '')} exists; to replace the files of an earlier export, add --force`,
+      `${join(folder, old[0] ?? '')} exists; to replace or remove ${plural(old.length, 'file')} of an earlier export, add --force`,
       EXIT.conflict,
     );
   const exclude = [...new Set([...earlierExclusions(folder, old), ...(flags.exclude ?? [])])];
@@ -58,10 +64,17 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   );
 }
 
+/** Whether an export can have written this file. A project may have its own `hosts`, `hosts.csv` or `data/dump.sql`. */
+function isExported(file: string): boolean {
+  const [top, , name, ...more] = file.split('/');
+  if (top !== CLOUD_INIT) return file.endsWith('.yaml');
+  return more.length === 0 && BOOT_FILES.some((one) => one === name);
+}
+
 /** A later export must not publish the secrets that an earlier one left out. */
 function earlierExclusions(folder: string, files: readonly string[]): string[] {
   const definition = new Definition();
-  for (const file of files.filter((name) => name.startsWith('exclude.')).map((name) => join(folder, name)))
+  for (const file of files.filter((name) => name.startsWith('exclude')).map((name) => join(folder, name)))
     addSection(definition, 'exclude', parseTree(readUserText(file), file));
   return definition.exclude;
 }

@@ -46,9 +46,8 @@ export function listFiles(folder: string): string[][] {
       const path = join(folder, ...names, entry.name);
       if (++entries > MAX_FILES || names.length === MAX_DEPTH)
         throw new FileError(`${folder} has more than 1,000,000 files or ${MAX_DEPTH} levels`);
-      // A commit must not be able to publish a file of the machine that applies it.
-      if (entry.isSymbolicLink() && !realpathSync(path).startsWith(inside))
-        throw new FileError(`${path} is a link that leads out of ${folder}`);
+      if (entry.isSymbolicLink() && !staysInside(path, inside))
+        throw new FileError(`${path} is a link that leads out of ${folder}, or to a hidden file`);
       const kind = entry.isSymbolicLink() ? statSync(path) : entry;
       if (kind.isDirectory()) walk([...names, entry.name], inside);
       else if (kind.isFile()) files.push([...names, entry.name]);
@@ -61,6 +60,12 @@ export function listFiles(folder: string): string[][] {
     throw error instanceof FileError ? error : new FileError(`cannot read ${folder}: ${reasonOf(error)}`);
   }
   return files;
+}
+
+/** A commit must not be able to publish a file of the machine that applies it, such as a token in `.git/config`. */
+function staysInside(link: string, inside: string): boolean {
+  const target = realpathSync(link);
+  return target.startsWith(inside) && !target.includes(`${sep}.`, inside.length - 1);
 }
 
 /** Throws a FileError. */
@@ -97,11 +102,18 @@ export function readFolder(folder: string): Definition {
     definition.hosts.set(name, { ...host, cloudInit: files });
   }
   for (const name of readdirSync(folder))
-    if (!isOurs(name) && !IGNORED.test(name) && (EXTENSION.test(name) || /\.[ct]sv$/i.test(name)))
+    if (!isOurs(name) && !IGNORED.test(name) && looksLikeOurs(name))
       definition.warnings.push(
-        `${join(folder, name)} is not read; expected the names ${SECTIONS.join(', ')}`,
+        `${join(folder, name)} is not read; expected the names ${[...SECTIONS, CLOUD_INIT].join(', ')}`,
       );
   return definition;
+}
+
+/** With `--prune`, a folder `Hosts` or `cloud_init` that is skipped removes what it was meant to keep. */
+function looksLikeOurs(name: string): boolean {
+  const stemOf = (text: string) => text.toLowerCase().replace(/\..*|[-_ ]|[es]+$/g, '');
+  const isAlike = [...SECTIONS, CLOUD_INIT].some((one) => stemOf(one) === stemOf(name));
+  return isAlike || EXTENSION.test(name) || /\.[ct]sv$/i.test(name);
 }
 
 function addFile(

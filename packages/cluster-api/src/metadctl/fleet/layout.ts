@@ -21,6 +21,8 @@ const MAX_FILE = { marks: 200_000, characters: 4 * 1024 * 1024 };
 /** Lays out a state as files. The same state always gives the same bytes. */
 export function filesOf(present: Present, exclude: readonly string[]): Files {
   const files: Files = new Map();
+  // It comes first, so that the run after an interrupted export finds it.
+  if (exclude.length > 0) files.set('exclude.yaml', formatYaml(exclude));
   const addresses: Entry[] = [...present.unnamed].map(([address, grant]) => [address, grantMembers(grant)]);
   const hasFile = fileNamesAmong(present.hosts.keys());
   const otherHosts: Entry[] = [];
@@ -57,7 +59,6 @@ export function filesOf(present: Present, exclude: readonly string[]): Files {
     [],
     [...present.values].filter(([path]) => !isExcluded(path)),
   );
-  if (exclude.length > 0) files.set('exclude.yaml', formatYaml(exclude));
   return files;
 }
 
