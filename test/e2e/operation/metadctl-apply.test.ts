@@ -282,6 +282,25 @@ test('a large plan writes restrictions first, then whole hosts, and can be run a
   expect((await run(`apply ${folder}`)).output).toBe('Nothing to change.\n');
 });
 
+test('new exceptions from a range come before the range and the data', async () => {
+  const file = fileOf(
+    'a.yaml',
+    `data: {site: {key: secret}}
+ranges:
+  10.0.0.0/16: {mapping: {site: /site}}
+  10.0.5.0/24: {rules: [forbid: /]}
+addresses:
+  10.0.0.3: {rules: []}
+hosts:
+  outside: {addresses: 10.1.0.1, rules: []}
+  inside: {addresses: 10.0.0.2, rules: []}`,
+  );
+  const { changes } = JSON.parse((await run(`apply ${file} --dry_run -o json`)).output);
+  const places: string[] = changes.map(({ place }: { place: string }) => place);
+  const order = ['host inside', '10.0.0.3', '10.0.5.0/24', '10.0.0.0/16', '/site/key', 'host outside'];
+  expect([...new Set(places.flatMap((place) => order.filter((one) => place.includes(one))))]).toEqual(order);
+});
+
 test('hosts in the files can swap addresses, but take none from others unasked', async () => {
   const table = (rows: string) => `apply ${fileOf('hosts.csv', `name,address\n${rows}`)} --yes`;
   await run(table('a,10.0.0.1\nb,10.0.0.2'));

@@ -1,3 +1,4 @@
+import { BlockList } from 'node:net';
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { differencesBetween } from '../command/changes.ts';
@@ -6,7 +7,7 @@ import { type PlannedWrite, targetOf } from '../command/write.ts';
 import { type Grant, grantOf, isEmpty, NO_GRANT } from '../grants/grant.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
 import { type BootChange, planChange, planRemoval } from '../hosts/host-changes.ts';
-import { firstGrant, type Host, hostOf, nameIn } from '../hosts/host-record.ts';
+import { type Client, firstGrant, type Host, hostOf, nameIn } from '../hosts/host-record.ts';
 import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from './definition.ts';
 import type { Present } from './present.ts';
 import { type HostSettings, settingsOfHost } from './settings.ts';
@@ -29,11 +30,13 @@ export class HostPlanner {
   /** By address: the host that has it now, and the name of the host that the files give it to. */
   readonly #owners = new Map<string, ManagedHost>();
   readonly #claims = new Map<string, string>();
+  readonly #isInRange: (address: string) => boolean;
 
   constructor(definition: Definition, present: Present, options: HostOptions) {
     this.#definition = definition;
     this.#present = present;
     this.#options = options;
+    this.#isInRange = rangeMatcherOf([...definition.ranges.keys(), ...present.ranges.keys()]);
     for (const host of present.hosts.values())
       for (const address of host.addresses) this.#owners.set(address, host);
     for (const [name, { addresses = [] }] of definition.hosts)
@@ -110,7 +113,7 @@ export class HostPlanner {
     const found = this.#alone(address);
     const before = isReleased ? { ...found, clients: [{ address, ...NO_GRANT }], conditions: [] } : found;
     const grant = withParts(firstGrant(before), this.#definition.addresses.get(address));
-    const phase = isEmpty(firstGrant(before)) ? PHASE.addition : PHASE.access;
+    const phase = isEmpty(firstGrant(before)) && !forbids(grant) ? PHASE.addition : PHASE.access;
     return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
   }
 
@@ -148,7 +151,8 @@ export class HostPlanner {
       settings: { ...settings, ...(!isLate && { instanceId: id }) },
     });
     const late = isLate ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }] : [];
-    const isFresh = record === null && owners.size === 0 && releases.length === 0;
+    const isFresh =
+      record === null && owners.size === 0 && releases.length === 0 && !this.#restrictsRange(clients);
     return {
       phase: isFresh ? PHASE.addition : PHASE.access,
       differences: record
@@ -158,6 +162,11 @@ export class HostPlanner {
       operations: [...releases, ...plan.batch.do, ...late],
       ...(isFresh && { creates: name }),
     };
+  }
+
+  /** Until a new host is written, a range serves its addresses, without the host's rules. */
+  #restrictsRange(clients: readonly Client[]): boolean {
+    return clients.some((client) => forbids(client) && this.#isInRange(client.address));
   }
 
   /** Throws a CommandError for an address that belongs to somebody else, unless the user allows taking it. */
@@ -194,6 +203,26 @@ export class HostPlanner {
     const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
     return { differences, cloudInit: Object.fromEntries(encoded), operations: [], warnings: [] };
   }
+}
+
+function forbids({ rules }: Grant): boolean {
+  return rules !== null && (rules.length === 0 || rules.some(({ mode }) => mode === 0));
+}
+
+/** Returns a test for being in one of these ranges. */
+function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean {
+  const familyOf = (ip: string) => (ip.includes(':') ? 'ipv6' : 'ipv4');
+  const byNetwork = new Map<string, BlockList>();
+  for (const range of new Set(ranges)) {
+    const [ip = '', bits] = range.split(/[/@]/);
+    const subnets = byNetwork.get(networkNameOf(range)) ?? new BlockList();
+    subnets.addSubnet(ip, Number(bits), familyOf(ip));
+    byNetwork.set(networkNameOf(range), subnets);
+  }
+  return (address) => {
+    const [ip = ''] = address.split('@');
+    return byNetwork.get(networkNameOf(address))?.check(ip, familyOf(ip)) ?? false;
+  };
 }
 
 /** Leaves out unchanged settings, as some need more rights. `networks` stays, or a new address would reset it. */

@@ -87,20 +87,24 @@ function planRanges({ ranges }: Definition, present: Present, prune: ReadonlySet
     ...ranges.keys(),
     ...[...present.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
   ]);
-  return [...names].flatMap((range) => {
-    const [found, wanted] = [present.ranges.get(range), ranges.get(range)];
-    const grant = found === undefined ? null : grantOf(found);
-    const plan = planRange(
-      { range, grant, version: 0 },
-      wanted ? withParts(grant ?? NO_GRANT, wanted) : null,
-    );
-    // Even a new or a removed range can restrict: it decides which other range serves its addresses.
-    const step = stepOf(wanted ? PHASE.access : PHASE.removal, plan);
-    if (plan.differences.length > 0) return [step];
-    return grant === null
-      ? [{ ...step, differences: [{ place: `range ${range}`, from: null, to: '(empty)' }] }]
-      : [];
-  });
+  // A longer prefix can exclude a part of a shorter one, so it comes first.
+  const bitsOf = (range: string) => Number(range.split(/[/@]/)[1]);
+  return [...names]
+    .sort((a, b) => bitsOf(b) - bitsOf(a))
+    .flatMap((range) => {
+      const [found, wanted] = [present.ranges.get(range), ranges.get(range)];
+      const grant = found === undefined ? null : grantOf(found);
+      const plan = planRange(
+        { range, grant, version: 0 },
+        wanted ? withParts(grant ?? NO_GRANT, wanted) : null,
+      );
+      // Even a new or a removed range can restrict: it decides which other range serves its addresses.
+      const step = stepOf(wanted ? PHASE.access : PHASE.removal, plan);
+      if (plan.differences.length > 0) return [step];
+      return grant === null
+        ? [{ ...step, differences: [{ place: `range ${range}`, from: null, to: '(empty)' }] }]
+        : [];
+    });
 }
 
 /** A batch can't contain the settings of networks, so each is a write of its own. */
