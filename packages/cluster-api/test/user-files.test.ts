@@ -54,6 +54,13 @@ describe('a file as people save it', () => {
     });
   });
 
+  test('slashes in YAML are no comment', () => {
+    expect(read('a.yaml', 'run: [mount //nas/share /mnt, ls /*]\n')).toEqual({
+      '/p/run/0': 'mount //nas/share /mnt',
+      '/p/run/1': 'ls /*',
+    });
+  });
+
   test('a script is one value, and --raw and --format end the guessing', () => {
     expect(read('run', '#!/bin/sh\necho hi\n# next\necho ho\n')).toEqual({
       '/p': '#!/bin/sh\necho hi\n# next\necho ho',

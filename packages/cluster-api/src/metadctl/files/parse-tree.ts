@@ -27,6 +27,7 @@ const MAX_CHARACTERS = 64 * 1024 * 1024;
 const NULL = /^(?:~|null|Null|NULL|)$/;
 const KNOWN_TAG = /^!!(?:str|int|float|bool|null|timestamp|binary|map|seq)$/;
 const JSON_WORD = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
+const JSON_START = /^\s*[[{]/;
 const COMMENT = /(?<=^|\s)\/[/*]/;
 const NO_COMMENTS = 'JSON has no comments; remove this one, or write YAML with #';
 const QUOTE = 'if it is text, put it in quotes';
@@ -66,7 +67,7 @@ function offsetOf(source: Source, keys: readonly PropertyKey[]): number {
 /** YAML would take the comment and the document after it for one text. */
 function startsWithJsonComment(text: string): boolean {
   const head = text.slice(0, 4096).trimStart();
-  return head.startsWith('/') && /^\s*[[{]/.test(head.replace(/\/\/.*|\/\*[\s\S]*?\*\//g, ''));
+  return head.startsWith('/') && JSON_START.test(head.replace(/\/\/.*|\/\*[\s\S]*?\*\//g, ''));
 }
 
 interface Anchor {
@@ -122,7 +123,7 @@ class TreeBuilder {
     } catch (error) {
       if (!(error instanceof YAMLException)) throw error;
       this.#offset = error.mark?.position ?? 0;
-      const comment = /^\s*[[{]/.test(text) ? text.slice(0, this.#offset + 2).search(COMMENT) : -1;
+      const comment = JSON_START.test(text) ? text.slice(0, this.#offset + 2).search(COMMENT) : -1;
       if (comment >= 0) this.#offset = comment;
       const space = text.slice(0, this.#offset + 200).lastIndexOf(':\u00a0');
       if (comment < 0 && space >= 0) {
@@ -173,7 +174,8 @@ class TreeBuilder {
     const { text, isJson } = this.#source;
     const value = getScalarValue(text, event).toWellFormed();
     const isPlain = event.style === SCALAR_STYLE.PLAIN;
-    if (isPlain && isInFlow && COMMENT.test(value) && /[\s"]/.test(value)) {
+    // In a YAML file, `[mount //nas/share /mnt]` has no comment.
+    if (isPlain && isInFlow && COMMENT.test(value) && /[\s"]/.test(value) && JSON_START.test(text)) {
       this.#offset += Math.max(0, text.slice(event.valueStart, event.valueEnd).search(COMMENT));
       this.#fail(NO_COMMENTS);
     }
