@@ -25,6 +25,7 @@ async function selfOf(ip: string): Promise<unknown> {
 test('the groups in etcd become networks', async () => {
   const { output } = await run(`etcd ${stores.address} --prefix prod`);
   expect(output).toContain('left out 1 other key');
+  expect(output).toContain('the groups blue, default all read the data of /prod');
   expect(output).toContain('Compared 3 values and 2 addresses with the source: all are equal.');
   expect(await selfOf('10.0.1.5')).toEqual({ host: { zone: 'a' } });
   expect(await selfOf('10.0.1.5@blue')).toEqual({ host: { zone: 'b' } });

@@ -70,6 +70,11 @@ export async function readEtcd(download: Downloader, cargo: Cargo, options: Etcd
         `the group ${group} (${plural(keys, 'key')})`,
         `to import it, add --group ${group}=NETWORK`,
       );
+  // etcd does not record which prefix a group was started with.
+  if (prefix !== ROOT && groups.size === 0 && seen.size > 1)
+    cargo.note(
+      `the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some had another prefix, choose with --group`,
+    );
   const others = await etcd.countUnread();
   if (others !== 0)
     cargo.leaveOut(
