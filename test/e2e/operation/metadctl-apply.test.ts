@@ -324,6 +324,8 @@ test('host list prints a table without formulas that apply reads back, and an in
   const { output } = await run('host list --format csv --column note');
   expect(output).toBe(`name,address,note\nweb,10.0.0.1,"'=1+1;""x"""\nweb,fd00::1@red,"'=1+1;""x"""\n`);
   expect((await run(`apply ${fileOf('hosts.csv', output)}`)).output).toBe('Nothing to change.\n');
+  expect((await run('host list --format csv --column note --network red')).output).toBe(output);
+  expect((await run('host list --format csv --column diskSize')).output).toContain('another key, disksize');
   const customTags = [{ tag: '!unsafe', resolve: (text: string) => ({ unsafe: text }) }];
   expect(parse((await run('host list --format ansible --column t')).output, { customTags }).all).toEqual({
     hosts: { web: { ansible_host: '10.0.0.1', metad_t: { unsafe: '{{ x }}\n' } } },

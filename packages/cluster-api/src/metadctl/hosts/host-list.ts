@@ -82,8 +82,10 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
   const { format, column, network } = flags;
   if (format !== undefined) {
     const printer = await (await import('./host-printers.ts')).hostPrinter(format, column ?? [], session);
+    // Apply would release the addresses that a table omits.
+    const only = format === 'csv' ? undefined : network;
     const listed = ({ name, clients }: Host) =>
-      name === null ? [] : [{ name, addresses: inNetwork(clients, network).map(({ address }) => address) }];
+      name === null ? [] : [{ name, addresses: inNetwork(clients, only).map(({ address }) => address) }];
     return { add: (hosts: readonly Host[]) => printer.add(hosts.flatMap(listed)), end: printer.end };
   }
   if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);

@@ -43,7 +43,10 @@ async function readCells(columns: readonly string[], { client, signal }: ManageS
 }
 
 /** One row for each address, as `apply` reads it. */
-function csvPrinter(columns: readonly string[], cells: Cells, { print }: ManageSession): HostPrinter {
+function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: ManageSession): HostPrinter {
+  for (const column of columns)
+    if (column !== column.toLowerCase())
+      warn(`apply would store the column ${column} as another key, ${column.toLowerCase()}`);
   const printRows = (rows: string[][]): void => {
     // Some spreadsheets also split at semicolons and tabs, and skip leading spaces.
     const safe = rows.map((row) =>
