@@ -184,6 +184,7 @@ test('apply asks, makes one version that undo reverses, and finds drift', async 
     'cloud-init/web/user-data': '#cloud-config\n',
   });
   expect(await run(`apply ${folder}`)).toMatchObject({ code: 2, output: expect.stringContaining('--yes') });
+  expect((await run(`apply ${folder} -o json`)).output).toMatch(/Plan: .* 1 to remove.*--yes/s);
   expect(await run(`apply ${folder} --dry_run --exit_code`)).toMatchObject({ code: 6 });
   expect(await state()).toEqual(before);
 

@@ -62,7 +62,10 @@ export async function apply(
   const changes = plan.parts.flatMap((part) => part.differences);
   if (session.output === 'table' && changes.length > 0) session.print(describePlan(plan, changes, flags));
   const writes = changes.length > 0 && !flags.dry_run;
-  if (writes && !flags.yes) await confirm(`Make ${plural(changes.length, 'change')}?`, session.signal);
+  if (writes && !flags.yes) {
+    if (session.output !== 'table') process.stderr.write(`${describePlan(plan, changes, flags)}\n`);
+    await confirm(`Make ${plural(changes.length, 'change')}?`, session.signal);
+  }
   const results = writes ? await writeParts(plan, () => makePlan(definition, options, session), session) : [];
   const versions = results.map(({ version }) => version);
   const warnings = [...new Set(results.flatMap((result) => result.warnings ?? []))];
