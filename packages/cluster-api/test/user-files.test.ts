@@ -54,6 +54,10 @@ describe('a file as people save it', () => {
     });
   });
 
+  test('the JSON document null is an empty value', () => {
+    expect(read('a', 'null\n')).toEqual({ '/p': '' });
+  });
+
   test('slashes in YAML are no comment', () => {
     expect(read('a.yaml', 'run: [mount //nas/share /mnt, ls /*]\n')).toEqual({
       '/p/run/0': 'mount //nas/share /mnt',

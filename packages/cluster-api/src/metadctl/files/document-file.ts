@@ -38,7 +38,7 @@ export function readDocument(file: string, { raw, format }: FormatFlags = {}): P
   const isNamed = /\.(?:json|ya?ml)$/i.test(file);
   try {
     const parsed = parseDocument(text, name);
-    if (parsed.form !== 'words') return parsed;
+    if (parsed.form !== 'words' || text.trim() === 'null') return parsed;
     // YAML would join the lines of a plain text, such as a certificate.
     if (!isNamed || !text.trim().includes('\n')) return asParsed(withoutLastBreak(text), name);
     throw new FileError(
