@@ -54,6 +54,27 @@ describe('a file as people save it', () => {
     });
   });
 
+  test('a closing bracket can stand right below its key, and values keep theirs', () => {
+    const text = 'a: [\n  x, # one\n]\nrun: |\n  f() {\n  }\n  ]\nb:\n  c: [{\n    d: y\n  }]\ne: "z\n  ]"\n';
+    for (const lineEnd of ['\n', '\r\n'])
+      expect(read('a.yaml', text.replaceAll('\n', lineEnd))).toEqual({
+        '/p/a/0': 'x',
+        '/p/run': 'f() {\n}\n]\n',
+        '/p/b/c/0/d': 'y',
+        '/p/e': 'z ]',
+      });
+  });
+
+  test('control characters stay in a value', () => {
+    const bold = '\u001b[1mhi\u007f';
+    expect(read('motd', `${bold}\n\f\n`)).toEqual({ '/p': `${bold}\n\f` });
+    expect(read('a.yaml', `a: ${bold}\nb: "${bold}"\nc: |-\n  ${bold}\n`)).toEqual({
+      '/p/a': bold,
+      '/p/b': bold,
+      '/p/c': bold,
+    });
+  });
+
   test('the JSON document null is an empty value', () => {
     expect(read('a', 'null\n')).toEqual({ '/p': '' });
   });
@@ -94,6 +115,8 @@ test.each([
   ['a.yaml', '../x: 1\n', /:1: the key "..\/x" leads out of \/p/],
   ['a.yaml', 'a: {{ base }}\n', /:1: a key must be text; fill in a template/],
   ['a.yaml', 'a: 1\n---\nb: 2\n', /:3: a second document/],
+  ['a.yaml', 'a: [\n  1\n]\nb: {\n  c: 1\n}\nb/c: 2\n', /:7: \/p\/b\/c gets two values/],
+  ['a.yaml', 'a: [\n  1\n]\nb: c: d\n', /:4: this is neither JSON nor YAML/],
   ['a.yaml', 'a:1\nb:2\n', /space after the colon/],
   ['a.yaml', 'a: &a [*a]\n', /:1: .*alias/],
   ['a.yaml', '# nothing\n', /is empty/],

@@ -5,7 +5,6 @@ import {
   type Event,
   getScalarValue,
   type MappingEvent,
-  parseEvents,
   SCALAR_STYLE,
   type ScalarEvent,
   type SequenceEvent,
@@ -13,13 +12,13 @@ import {
 } from 'js-yaml';
 import { FileError, lineAt } from '../../base/process/user-file.ts';
 import { isMembers, newMembers, type Parsed, type Tree } from './tree.ts';
+import { eventsOf, indentClosers, MAX_DEPTH } from './yaml-events.ts';
 
 // JSON is read as YAML, which includes it. That keeps the digits of numbers, and finds repeated keys.
 
 /** The parser's memory grows with these marks, so they are counted first. */
 const MARK = /[\n,[{]|[-?:]\s|":/g;
 const MAX_MARKS = 2_000_000;
-const MAX_DEPTH = 100;
 /** With all aliases expanded. */
 const MAX_VALUES = 500_000;
 const MAX_CHARACTERS = 64 * 1024 * 1024;
@@ -39,9 +38,8 @@ export interface ParsedText extends Parsed {
 
 /** Parses YAML or JSON. `name` is for messages. Throws a FileError with the line. */
 export function parseTree(text: string, name: string, { isJson = false } = {}): ParsedText {
-  const source = { text, name, isJson };
-  const { tree, form } = new TreeBuilder(source, null).build();
-  return { tree, form, where: (keys) => `${name}:${lineAt(text, offsetOf(source, keys))}` };
+  const { tree, form, source } = new TreeBuilder({ text, name, isJson }, null).build();
+  return { tree, form, where: (keys) => `${name}:${lineAt(source.text, offsetOf(source, keys))}` };
 }
 
 interface Source {
@@ -78,7 +76,7 @@ interface Anchor {
 }
 
 class TreeBuilder {
-  readonly #source: Source;
+  #source: Source;
   readonly #offsets: Offsets | null;
   readonly #anchors = new Map<string, Anchor>();
   #events: readonly Event[] = [];
@@ -94,7 +92,8 @@ class TreeBuilder {
     this.#offsets = offsets;
   }
 
-  build(): Pick<ParsedText, 'tree' | 'form'> {
+  /** Offsets refer to the returned source, which has the same lines as the given one. */
+  build(): Pick<ParsedText, 'tree' | 'form'> & { readonly source: Source } {
     this.#events = this.#parse();
     let result: Pick<ParsedText, 'tree' | 'form'> = { tree: '', form: 'empty' };
     // Each document is a start, one node and an end.
@@ -108,10 +107,10 @@ class TreeBuilder {
       const tree = this.#node(0, false);
       if (!isWords || first.valueStart >= 0) result = { tree, form: isWords ? 'words' : 'document' };
     }
-    return result;
+    return { ...result, source: this.#source };
   }
 
-  #parse(): Event[] {
+  #parse({ mayIndent } = { mayIndent: true }): Event[] {
     const { text, name } = this.#source;
     MARK.lastIndex = 0;
     for (let marks = 0; text.length > MAX_MARKS && MARK.test(text); marks += 1)
@@ -119,10 +118,15 @@ class TreeBuilder {
         throw new FileError(`${name} has more than 2,000,000 lines, keys and commas; split it`);
     if (startsWithJsonComment(text)) this.#fail(NO_COMMENTS);
     try {
-      return parseEvents(text, { maxDepth: MAX_DEPTH });
+      return eventsOf(text);
     } catch (error) {
       if (!(error instanceof YAMLException)) throw error;
-      this.#offset = error.mark?.position ?? 0;
+      const position = error.mark?.position ?? 0;
+      if (mayIndent && /[\]}]/.test(text.charAt(position))) {
+        this.#source = { ...this.#source, text: indentClosers(text) };
+        return this.#parse({ mayIndent: false });
+      }
+      this.#offset = position;
       const comment = JSON_START.test(text) ? text.slice(0, this.#offset + 2).search(COMMENT) : -1;
       if (comment >= 0) this.#offset = comment;
       const space = text.slice(0, this.#offset + 200).lastIndexOf(':\u00a0');

@@ -1,0 +1,35 @@
+import { EVENT_ID, type Event, parseEvents, YAMLException } from 'js-yaml';
+
+// Users' files are read with js-yaml, although a node uses the library yaml. For 40,000 keys, js-yaml took under 0.1 s. yaml
+// took 12 s, and 0.4 s without its check for repeated keys. yaml keeps comments, which the file of contexts needs.
+// js-yaml is stricter than other readers in two ways, which this file evens out.
+
+export const MAX_DEPTH = 100;
+
+/** Such as the escapes in a coloured message of the day. */
+const UNPRINTABLE = /(?![\0\t\n\r])[\p{Cc}\ufffe\uffff]/gu;
+const BEFORE_CLOSER = /^(?= *[\]}])/gm;
+
+/** Throws a YAMLException. The events have only offsets, so values taken from `text` keep their control characters. */
+export function eventsOf(text: string): Event[] {
+  return parseEvents(text.replace(UNPRINTABLE, '_'), { maxDepth: MAX_DEPTH });
+}
+
+/** People close `key: [` with a bracket right below the key, but YAML wants one more space. Values and lines stay the same. */
+export function indentClosers(text: string): string {
+  const indented = text.replace(BEFORE_CLOSER, ' ');
+  let events: Event[];
+  try {
+    events = eventsOf(indented);
+  } catch (error) {
+    if (error instanceof YAMLException) return indented; // The caller finds this error, too.
+    throw error;
+  }
+  const scalars = events.filter((event) => event.type === EVENT_ID.SCALAR);
+  let [next, added] = [0, 0];
+  return text.replace(BEFORE_CLOSER, (_, offset: number) => {
+    const at = offset + added++;
+    while ((scalars[next]?.valueEnd ?? Number.POSITIVE_INFINITY) <= at) next += 1;
+    return (scalars[next]?.valueStart ?? Number.POSITIVE_INFINITY) <= at ? '' : ' ';
+  });
+}
