@@ -73,7 +73,7 @@ export async function apply(
   session.show(
     { version: versions.at(-1) ?? null, versions, changes, warnings: [...definition.warnings, ...warnings] },
     {
-      table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results)),
+      table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, writes)),
       value: () => versions.join('\n'),
     },
   );
@@ -106,9 +106,10 @@ function describePlan({ parts }: Plan, changes: readonly Difference[], flags: Ap
   return lines.join('\n');
 }
 
-function describeResults(results: readonly WriteResult[]): string {
+function describeResults(results: readonly WriteResult[], hasTried: boolean): string {
   const [first, last] = [results[0], results.at(-1)];
-  if (first === undefined || last === undefined) return '';
+  if (first === undefined || last === undefined)
+    return hasTried ? 'Somebody else has made these changes meanwhile.' : '';
   if (first === last) return `Done. ${undoAdvice(first.version, first.isFinal)}`;
   return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. metadctl undo reverses one at a time, newest first.`;
 }
@@ -165,7 +166,8 @@ function isWithin(plan: Plan, approved: Plan): boolean {
 function explain(error: unknown, results: readonly WriteResult[], isInterrupted: boolean): unknown {
   if (!(error instanceof Error)) return error;
   const done = `${plural(results.length, 'write')} got through, up to version ${results.at(-1)?.version}; run the command again for the rest`;
-  if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: ${done}\n`);
+  // The write that was under way can still take effect.
+  if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: at least ${done}\n`);
   if (isInterrupted) return error;
   const isRefused = error instanceof CommandError || Number(statusOf(error)) < 500;
   const none = isRefused ? 'nothing was written' : 'run the command again';
