@@ -31,6 +31,7 @@ test.each([
     '--nodes http://a:2379 --nodes http://b:2379 -prefix /a;b',
     "metadctl import etcd http://a:2379 --prefix '/a;b'\n",
   ],
+  ['-nodes a:2379 -client_ca_keys ca.pem', 'metadctl import etcd https://a:2379 --source-ca ca.pem\n'],
   ['-backend redis', 'expected local, not "redis"'],
 ])('%s stops the start', (line, text) => {
   expect(load(line)).toMatchObject({ code: 2, output: expect.stringContaining(text) });

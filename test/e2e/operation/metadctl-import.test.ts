@@ -50,6 +50,17 @@ test('the original Metad is read through its manage port', async () => {
   });
 });
 
+test('certificates are never ignored', async () => {
+  expect(await run(`etcd ${stores.address} --source_ca ca.pem`)).toEqual({
+    code: 2,
+    output: `certificates need TLS; write https://${stores.address}`,
+  });
+  expect(await run(`etcd https://${stores.address} --source_cert me.pem`)).toEqual({
+    code: 2,
+    output: '--source-cert and --source-key: set both',
+  });
+});
+
 test('everything in a Consul export is imported or listed', async () => {
   const keys = {
     'c/': '',

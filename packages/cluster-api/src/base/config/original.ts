@@ -60,7 +60,9 @@ export function checkOriginal(given: ReadonlyMap<string, Given>): { errors: stri
 }
 
 function importCommand(textOf: (name: string) => string): string {
-  const words = ['metadctl', 'import', 'etcd', textOf('nodes').split(',')[0] || DEFAULT_ETCD];
+  const node = textOf('nodes').split(',')[0] || DEFAULT_ETCD;
+  const hasTls = textOf('client_ca_keys') !== '' || textOf('client_cert') !== '';
+  const words = ['metadctl', 'import', 'etcd', hasTls ? node.replace(/^(?:https?:\/\/)?/, 'https://') : node];
   for (const [name, flag] of Object.entries(IMPORT_FLAGS))
     if (textOf(name) !== '') words.push(flag, textOf(name));
   // The clients of this node name no network.

@@ -84,7 +84,9 @@ function findAbove(
 }
 
 function branchInTheWay(path: string, mayGo: boolean): CommandError {
-  const advice = mayGo ? `delete them, or apply with --prune ${path}` : 'some of them are excluded';
+  const advice = mayGo
+    ? `delete them, or use metadctl apply with --prune ${path}`
+    : 'some of them are excluded';
   return new CommandError(
     `${path} has values below it, so it can't have a value itself; ${advice}`,
     EXIT.conflict,

@@ -25,6 +25,10 @@ const MAX_PEM_BYTES = 1024 * 1024;
 const TIMEOUT_MS = 120_000;
 
 export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSignal): Downloader {
+  if ((flags.source_cert === undefined) !== (flags.source_key === undefined))
+    throw new CommandError('--source-cert and --source-key: set both', EXIT.usage);
+  if (source.protocol !== 'https:' && (flags.source_ca ?? flags.source_cert) !== undefined)
+    throw new CommandError(`certificates need TLS; write https://${source.host}`, EXIT.usage);
   const [ca, cert, key] = [flags.source_ca, flags.source_cert, flags.source_key].map((file) =>
     file === undefined ? undefined : readUserBytes(file, MAX_PEM_BYTES),
   );
@@ -49,7 +53,7 @@ export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSign
       [response] = await once(request, 'response');
       text = await textOf(response);
     } catch (error) {
-      const reason = timeout.aborted ? `no complete response within ${TIMEOUT_MS / 1000} s` : reasonOf(error);
+      const reason = timeout.aborted ? `no complete response within ${TIMEOUT_MS / 1000} s` : explain(error);
       throw new CommandError(`cannot read ${url}: ${reason}`, EXIT.unavailable);
     }
     try {
@@ -59,6 +63,17 @@ export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSign
     }
     throw new CommandError(`${url} answered ${response.statusCode}: ${text.trim().slice(0, 200)}`);
   };
+}
+
+/** Node's own messages about TLS are meant for programmers. */
+function explain(error: unknown): string {
+  const code = String(Object(error).code);
+  if (/^UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED/.test(code))
+    return 'its certificate is from an unknown authority; name that with --source-ca';
+  if (/^ERR_SSL_.*ALERT_(?:CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA)$/.test(code))
+    return 'it needs a client certificate that it trusts; give one with --source-cert and --source-key';
+  if (code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH') return '--source-key is not the key of --source-cert';
+  return reasonOf(error);
 }
 
 async function textOf(response: IncomingMessage): Promise<string> {
