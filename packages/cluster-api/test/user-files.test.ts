@@ -65,6 +65,10 @@ describe('a file as people save it', () => {
       });
   });
 
+  test('tabs can align a list, and stay in a value', () => {
+    expect(read('a.yaml', 'a: [\tx\ty,\t"\tz"\t]\n')).toEqual({ '/p/a/0': 'x\ty', '/p/a/1': '\tz' });
+  });
+
   test('control characters stay in a value', () => {
     const bold = '\u001b[1mhi\u007f';
     expect(read('motd', `${bold}\n\f\n`)).toEqual({ '/p': `${bold}\n\f` });

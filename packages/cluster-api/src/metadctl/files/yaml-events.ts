@@ -2,17 +2,20 @@ import { EVENT_ID, type Event, parseEvents, YAMLException } from 'js-yaml';
 
 // Users' files are read with js-yaml, although a node uses the library yaml. For 40,000 keys, js-yaml took under 0.1 s. yaml
 // took 12 s, and 0.4 s without its check for repeated keys. yaml keeps comments, which the file of contexts needs.
-// js-yaml is stricter than other readers in two ways, which this file evens out.
+// js-yaml is stricter than other readers about control characters, tabs and closing brackets; this file evens that out.
 
 export const MAX_DEPTH = 100;
 
 /** Such as the escapes in a coloured message of the day. */
 const UNPRINTABLE = /(?![\0\t\n\r])[\p{Cc}\ufffe\uffff]/gu;
+/** Not those of the indentation. */
+const INNER_TABS = /(?<=\S) *\t[ \t]*/g;
 const BEFORE_CLOSER = /^(?= *[\]}])/gm;
 
 /** Throws a YAMLException. The events have only offsets, so values taken from `text` keep their control characters. */
 export function eventsOf(text: string): Event[] {
-  return parseEvents(text.replace(UNPRINTABLE, '_'), { maxDepth: MAX_DEPTH });
+  const plain = text.replace(UNPRINTABLE, '_').replace(INNER_TABS, (gap) => ' '.repeat(gap.length));
+  return parseEvents(plain, { maxDepth: MAX_DEPTH });
 }
 
 /** People close `key: [` with a bracket right below the key, but YAML wants one more space. Values and lines stay the same. */
