@@ -144,9 +144,13 @@ test.for<[string, string]>([
   [lan('accept-ra: false'), 'lan.accept-ra: '],
   [lan('dhcp4: true, addresses: [10.0.0.300/24]'), 'addresses.0.: expected .*"10.0.0.300/24"'],
   [lan('dhcp4: true, addresses: [10.0.0.5]'), 'addresses.0.: expected'],
+  [lan(`${STATIC}, link-local: []`), 'lan.link-local: .* only NoCloud'],
+  [lan(`${STATIC}, link-local: [ipv6], ipv6-privacy: true`), 'lan.ipv6-privacy: .* only NoCloud'],
+  [lan(`${STATIC}, gateway: 10.0.0.1`), 'lan.gateway: netplan .* refuses'],
+  [lan(`${STATIC}, gateway4: "fe80::1"`), 'lan.gateway4: expected an IPv4 address'],
   [lan('dhcp4: maybe'), 'lan.dhcp4: expected true or false'],
   [lan('dhcp4: true, dhcp4-overrides: {use-dns: false}'), 'dhcp4-overrides.use-dns: '],
-  [lan('"a\\nb": 1'), String.raw`lan."a\\nb": `],
+  [lan(`${STATIC}, "a\\nb": 1`), String.raw`lan."a\\nb": `],
   [lan('mtu: 1, mtu: 2'), 'lan.mtu: occurs twice'],
   [lan('mtu:\t1500'), 'has a tab'],
   [lan(STATIC, 'bridges: {br0: {}}'), '^bridges: '],
@@ -172,6 +176,7 @@ test.for<[string, string]>([
 
 test.for<[string, string]>([
   ['version: 2\nethernets: {all: {match: {name: "en*"}, dhcp4: true}}', 'no address is left'],
+  [lan('adresses: [10.0.0.5/24]'), 'lan.adresses: netplan'],
   ['version: 3', 'version: expected a number from 1 to 2'],
   ['auto eth0', 'must be YAML'],
   ['a: [', 'line 1'],

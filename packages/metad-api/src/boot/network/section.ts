@@ -167,9 +167,13 @@ export class Section {
     return new Field(keyOf(this.key, name), this.#members.get(name), this.findings);
   }
 
+  unread(): string[] {
+    return [...this.#unread];
+  }
+
   /** Reads all members that were not read yet. */
   rest(): (readonly [name: string, field: Field])[] {
-    return [...this.#unread].map((name) => [name, this.get(name)]);
+    return this.unread().map((name) => [name, this.get(name)]);
   }
 
   /** Warns of all keys that were not read, except those that have their default value. */

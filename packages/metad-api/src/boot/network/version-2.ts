@@ -1,5 +1,5 @@
-import { isMembers, textOf } from '../files/value.ts';
-import { bitsOf, everywhere, parsePrefix } from './addresses.ts';
+import { isMembers, jsonOf, textOf } from '../files/value.ts';
+import { bitsOf, everywhere, parseAddress, parsePrefix } from './addresses.ts';
 import { readBondOptions } from './bond-options.ts';
 import {
   type Addressing,
@@ -19,6 +19,16 @@ const READERS = new Map([
 ]);
 
 const DEFAULTS = { renderer: 'networkd', optional: 'false', wakeonlan: 'false', critical: 'false' };
+
+/** Further keys of a device that netplan knows. */
+const UNTRANSLATED_KEYS = new Set([
+  ...Object.keys(DEFAULTS),
+  ...['activation-mode', 'ignore-carrier', 'optional-addresses', 'macaddress', 'auth', 'emit-lldp'],
+  ...['dhcp-identifier', 'ra-overrides', 'routing-policy', 'networkmanager', 'openvswitch'],
+  ...['ipv6-address-generation', 'ipv6-address-token', 'ipv6-mtu', 'ipv6-privacy'],
+  ...['hairpin', 'neigh-suppress', 'port-mac-learning', 'infiniband-mode', 'wakeonwlan'],
+  ...['link', 'virtual-function-count', 'embedded-switch-mode', 'delay-virtual-functions-rebind'],
+]);
 
 /** Reads the format of netplan. */
 export function readVersion2(root: Section): Network {
@@ -95,7 +105,7 @@ function readCommon(device: Section, names: Pick<Common, 'id' | 'name' | 'mac'>)
     addresses: readAll(device.get('addresses').items(), readAddress),
     dynamic: [readDhcp(device, 4), readDhcp(device, 6)].filter((one) => one !== undefined),
     routes: [
-      ...readAll([device.get('gateway4'), device.get('gateway6')], readGateway),
+      ...[readGateway(device, 4), readGateway(device, 6)].filter((one) => one !== undefined),
       ...readAll(device.get('routes').items(), (route) => readRoute(route.section())),
     ],
     dns: {
@@ -105,8 +115,23 @@ function readCommon(device: Section, names: Pick<Common, 'id' | 'name' | 'mac'>)
     },
   };
   dns.finish();
-  device.finish(DEFAULTS);
+  finishDevice(device);
   return common;
+}
+
+/** Warns of the keys that have no translation. */
+function finishDevice(device: Section): void {
+  const { findings } = device;
+  // Unlike other empty lists, this one is not the default: it turns the IPv6 link-local address off.
+  const linkLocal = device.get('link-local');
+  if (linkLocal.value !== undefined && jsonOf(linkLocal.value) !== '["ipv6"]') findings.gap(linkLocal.key);
+  for (const name of device.unread()) {
+    if (UNTRANSLATED_KEYS.has(name) || name.endsWith('-offload')) continue;
+    findings.fault(device.get(name).key, 'netplan 1.1 refuses a file with this key; check its spelling');
+    // It may have been meant to give an address.
+    findings.isIncomplete = true;
+  }
+  device.finish(DEFAULTS);
 }
 
 function readAddress(field: Field): Addressing['addresses'][number] | undefined {
@@ -130,8 +155,12 @@ function readDhcp(device: Section, family: 4 | 6): Dynamic | undefined {
   return { type: `ipv${family}_dhcp`, metric };
 }
 
-function readGateway(field: Field): Route | undefined {
-  const via = field.address();
+function readGateway(device: Section, family: 4 | 6): Route | undefined {
+  const field = device.get(`gateway${family}`);
+  const via = field.parse(`an IPv${family} address`, (text) => {
+    const address = parseAddress(text);
+    return address?.kind() === `ipv${family}` ? address : undefined;
+  });
   return via && { key: field.key, to: everywhere(via), via, metric: undefined, isOnLink: false };
 }
 
