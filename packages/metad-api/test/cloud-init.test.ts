@@ -102,6 +102,13 @@ test('the OpenStack data source', async () => {
   });
 });
 
+test('a client that asks a branch for JSON gets each file as a string, as the client of release 0.2.0 expects', async () => {
+  const node = await nodeWith({ 'meta-data': { 'instance-id': 'i-1' } });
+  const headers = { Accept: 'application/json' };
+  const response = await node.metadata('/openstack/latest/meta_data.json', { headers });
+  expect(await response.json()).toBe('{"uuid":"i-1","public_keys":{}}');
+});
+
 test('a branch with lists of keys gives single keys in each view', async () => {
   const node = await nodeWith({ 'meta-data': { 'instance-id': 'i-1', 'public-keys': { ann: ['A', 'B'] } } });
   await expectAnswers(node, {
