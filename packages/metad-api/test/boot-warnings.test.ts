@@ -16,6 +16,7 @@ test.for<[string, string | Buffer, string]>([
   ['user-data', Buffer.from('#!/bin/sh\necho ü\n', 'latin1'), 'not UTF-8'],
   ['user-data', btoa('#cloud-config\n'), 'is base64'],
   ['user-data', '#!/bin/sh\r\ndate\r\n', 'CRLF'],
+  ['user-data', '{"ignition": {"version": "3.3.0"},}', 'not valid JSON'],
   ['user-data', '#cloud-config\na: b: c\n', 'line 2'],
   ['user-data', '#cloud-config\nruncmd: [a]\nruncmd: [b]\n', 'runcmd twice'],
   ['vendor-data', gzipSync('#'.repeat(1024 * 1024 + 1)), 'OpenStack leaves it out'],
@@ -57,7 +58,7 @@ test('a write and a host have the warnings, but only for senders that may read t
   const host = { addresses: [], cloudInit: { 'network-config': `version: 2\n${keys}` } };
   const written = await port.must('PUT /v1/hosts/web', host);
   const header = JSON.parse(written.headers.get('x-metad-warning') ?? '');
-  expect([header[1], header.at(-1)]).toEqual([
+  expect([header[0], header.at(-1)]).toEqual([
     expect.stringContaining('network-config: key0: '),
     expect.stringContaining('more warnings'),
   ]);

@@ -177,6 +177,7 @@ test.for<[string, string]>([
 test.for<[string, string]>([
   ['version: 2\nethernets: {all: {match: {name: "en*"}, dhcp4: true}}', 'no address is left'],
   [lan('adresses: [10.0.0.5/24]'), 'lan.adresses: netplan'],
+  ['version: 2\nethernet: {eth0: {dhcp4: true}}', 'ethernet: netplan'],
   ['version: 3', 'version: expected a number from 1 to 2'],
   ['auto eth0', 'must be YAML'],
   ['a: [', 'line 1'],

@@ -1,13 +1,17 @@
 import type { Steps } from '../steps.ts';
 import { MAX_PUBLIC_KEYS, publicKeysIn, readMetaData } from './files/meta-data.ts';
-import { findUserDataFault, MAX_UNPACKED_BYTES, unpackedText } from './files/user-data.ts';
+import {
+  findUserDataFault,
+  MAX_CHECKED_JSON_BYTES,
+  MAX_UNPACKED_BYTES,
+  unpackedText,
+} from './files/user-data.ts';
 import { isList, isMembers, keyOf, type Members, textOf } from './files/value.ts';
 import { translateNetwork } from './network/translation.ts';
 import { ec2Warnings } from './views/ec2.ts';
 import { isBlank, openStackWarnings } from './views/openstack.ts';
 
 const MAX_WARNINGS_PER_FILE = 50;
-const MAX_CHECKED_JSON_BYTES = 256 * 1024;
 
 type Files = (name: string) => Buffer | undefined;
 type Check = (bytes: Buffer, files: Files) => Iterable<string>;

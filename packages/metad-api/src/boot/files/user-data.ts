@@ -9,6 +9,7 @@ export const MAX_UNPACKED_BYTES = 1024 * 1024;
 /** Agents recognise a format by this many bytes. */
 const HEAD_BYTES = 4096;
 const MAX_CHECKED_TOKENS = 4000;
+export const MAX_CHECKED_JSON_BYTES = 256 * 1024;
 
 /** Returns the content of a gzip file, and any other file unchanged. */
 export function unpack(bytes: Buffer): Buffer | 'damaged' | 'tooLarge' {
@@ -43,6 +44,7 @@ export function findUserDataFault(bytes: Buffer): string | null {
   if (head.trim() === '' || /mime-version:/i.test(head) || isTalosConfig(content)) return null;
   if (/^(?:efbbbf|fffe|feff)/.test(content.toString('hex', 0, 3)))
     return 'starts with a byte order mark, so cloud-init ignores it; save it as UTF-8 without BOM';
+  if (/^\s*\{.*"ignition"/s.test(head)) return findIgnitionFault(content);
   if (OTHER_AGENTS.test(head)) return null;
   if (!isUtf8(content)) return 'is not UTF-8 text, so cloud-init ignores it';
   if (/^(?:I2Nsb3VkLWNvbmZpZ|IyEv|H4sI)/.test(head))
@@ -52,6 +54,17 @@ export function findUserDataFault(bytes: Buffer): string | null {
   if (/^#![^\n]*\r\n/.test(head))
     return 'is a script with CRLF line ends, which Linux does not run; save it with LF';
   return /^\s*#cloud-config\s/i.test(head) ? findConfigFault(content) : null;
+}
+
+function findIgnitionFault(content: Buffer): string | null {
+  if (content.length > MAX_CHECKED_JSON_BYTES) return null;
+  try {
+    JSON.parse(content.toString());
+    return null;
+  } catch {
+    // The parser's message would quote the file, which may have secrets.
+    return 'is not valid JSON, so Ignition stops the boot';
+  }
 }
 
 function findConfigFault(content: Buffer): string | null {

@@ -10,7 +10,7 @@ import {
   NO_DNS,
   type Route,
 } from './link.ts';
-import { Field, readAll, type Section } from './section.ts';
+import { Field, type Findings, readAll, type Section } from './section.ts';
 
 const READERS = new Map([
   ['ethernets', readEthernet],
@@ -19,6 +19,12 @@ const READERS = new Map([
 ]);
 
 const DEFAULTS = { renderer: 'networkd', optional: 'false', wakeonlan: 'false', critical: 'false' };
+
+/** Further keys at the top of the file that netplan knows. */
+const UNTRANSLATED_KINDS = new Set([
+  ...['bridges', 'tunnels', 'vrfs', 'wifis', 'modems'],
+  ...['dummy-devices', 'virtual-ethernets', 'nm-devices', 'openvswitch'],
+]);
 
 /** Further keys of a device that netplan knows. */
 const UNTRANSLATED_KEYS = new Set([
@@ -43,8 +49,9 @@ export function readVersion2(root: Section): Network {
     }
   }
   readRenderer(root);
-  for (const [, { key, value }] of root.rest()) {
-    if (!isMembers(value) || value.size > 0) root.findings.drop(key);
+  for (const [name, { key, value }] of root.rest()) {
+    if (!UNTRANSLATED_KINDS.has(name)) warnOfUnknown(key, root.findings);
+    else if (!isMembers(value) || value.size > 0) root.findings.drop(key);
   }
   return { links, dns: NO_DNS };
 }
@@ -126,12 +133,16 @@ function finishDevice(device: Section): void {
   const linkLocal = device.get('link-local');
   if (linkLocal.value !== undefined && jsonOf(linkLocal.value) !== '["ipv6"]') findings.gap(linkLocal.key);
   for (const name of device.unread()) {
-    if (UNTRANSLATED_KEYS.has(name) || name.endsWith('-offload')) continue;
-    findings.fault(device.get(name).key, 'netplan 1.1 refuses a file with this key; check its spelling');
-    // It may have been meant to give an address.
-    findings.isIncomplete = true;
+    const isKnown = UNTRANSLATED_KEYS.has(name) || name.endsWith('-offload');
+    if (!isKnown) warnOfUnknown(device.get(name).key, findings);
   }
   device.finish(DEFAULTS);
+}
+
+function warnOfUnknown(key: string, findings: Findings): void {
+  findings.fault(key, 'netplan 1.1 refuses a file with this key; check its spelling');
+  // It may have been meant to give an address.
+  findings.isIncomplete = true;
 }
 
 function readAddress(field: Field): Addressing['addresses'][number] | undefined {
