@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressOf, type Block } from '../../../examples/learner-capacity/fleet.ts';
+import { until } from '../cells.mjs';
 import { recordAnswer } from '../cluster.mjs';
-import { end, runJob, startBareHttp } from '../processes.mjs';
+import { cpuSeconds, end, runJob, startBareHttp } from '../processes.mjs';
 import type { FleetJob, FleetResult } from '../programs/fleet-load.ts';
 import { digits, printTable } from '../report.mjs';
 import { type Question, sourceOf } from './requests.ts';
@@ -25,6 +26,7 @@ export interface Row extends FleetResult {
 }
 
 const CONNECTIONS = 64;
+const IDLE_MS = 500;
 const NEW_HOSTS_PER_SECOND = 10;
 /** The hosts that are registered meanwhile have numbers beyond all others. */
 let nextNewHost = 2 ** 22;
@@ -47,6 +49,18 @@ export async function whileGrowing<T>(server: Server, work: () => Promise<T>): P
     isOver = true;
   });
   return (await Promise.all([worked, grow()]))[0];
+}
+
+/** Waits until the servers have finished the work that an import leaves, such as snapshots. Then gives each the same load. */
+export async function warmUp(servers: readonly Server[], work: Work): Promise<void> {
+  const used = (): number => servers.reduce((sum, { child: { pid } }) => sum + cpuSeconds({ pid }), 0);
+  const isIdle = async (): Promise<boolean> => {
+    const before = used();
+    await sleep(IDLE_MS);
+    return used() - before < (0.1 * IDLE_MS) / 1000;
+  };
+  await until(isIdle, { what: 'idle servers' });
+  for (const server of servers) await whileGrowing(server, () => ask(server, work));
 }
 
 /** Starts a node:http server that repeats what `server` answers to one host. */

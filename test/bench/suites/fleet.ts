@@ -1,6 +1,14 @@
 import { join } from 'node:path';
 import { type FleetHost, hostOf, nameOf, SHARED_PATH } from '../../../examples/learner-capacity/fleet.ts';
-import { ask, compare, printRows, type Row, repeated, type SuiteOptions } from '../fleet/comparison.ts';
+import {
+  ask,
+  compare,
+  printRows,
+  type Row,
+  repeated,
+  type SuiteOptions,
+  warmUp,
+} from '../fleet/comparison.ts';
 import { type Question, sourceOf } from '../fleet/requests.ts';
 import { FleetNode, SELF_AS_JSON, startPeers, urlOf } from '../fleet/servers.ts';
 import { measureStorm } from '../fleet/storm.ts';
@@ -42,7 +50,7 @@ async function measureSizes({ dir, seconds, passes, scale }: SuiteOptions): Prom
     const work = { hosts: { from: 0, count }, question: SELF_AS_JSON, seconds };
     for (const server of [node, ...peers]) await server.register?.(added);
     await ask(node, { ...work, seconds: null });
-    for (const server of [node, ...peers]) await ask(server, work);
+    await warmUp([node, ...peers], work);
     const same = repeated(passes, () => work);
     note(await compare(`${count} hosts`, [node, ...peers], same), size.atLeast);
   }
@@ -115,7 +123,7 @@ async function measureVariants({ dir, seconds, passes, scale }: SuiteOptions): P
     const work = { hosts: { from: i * count, count }, question, seconds };
     await node.register(work.hosts, describe);
     await ask(node, { ...work, seconds: null });
-    await ask(node, work);
+    await warmUp([node], work);
     const same = repeated(passes, () => work);
     rows.push(...(await compare(name, [node], same)));
   }
