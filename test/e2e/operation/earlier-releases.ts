@@ -42,7 +42,7 @@ export function buildRelease(release: Release): string {
   const metad = join(directory, 'packages', 'cluster-api', 'bin', 'metad.js');
   const bin = join(directory, 'node_modules', '.bin');
   // 0.1.0 does not know the settings of the tests.
-  const unset = release === '0.1.0' ? 'unset METAD_DRAIN_TIME\n' : '';
+  const unset = release === '0.1.0' ? 'unset METAD_DRAIN_TIME METAD_DISK_RESERVE\n' : '';
   const start = `${unset}PATH='${bin}${delimiter}${PATH}' exec node '${metad}' "$@"\n`;
   writeFileSync(join(part, 'metad.sh'), start);
   // Another test file may have built it meanwhile.
