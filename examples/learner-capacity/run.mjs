@@ -45,10 +45,12 @@ async function main(options) {
       clients.spread(ports, options.connections);
       return measure(clients, asked, options);
     };
+    await fillCache(clients, voter, options);
     const before = await askOf(voter);
 
     const learner = start(2, '--standby');
     const joining = await observe(clients, [voter], () => addLearner(voter, learner));
+    await fillCache(clients, learner, options);
 
     // In turns, because the speed of many machines varies over seconds.
     const one = [];
@@ -65,6 +67,12 @@ async function main(options) {
     budget.release();
     rmSync(dataDir, { recursive: true });
   }
+}
+
+/** After five random reads per host, 99 % of the hosts have their response in the node's cache. */
+async function fillCache(clients, { ports }, { hosts, connections }) {
+  clients.spread([ports.metadata], connections);
+  while (clients.failure === null && clients.answered(ports.metadata) < 5 * hosts) await pause(0.1);
 }
 
 async function measure(clients, nodes, { seconds }) {
