@@ -33,6 +33,7 @@ let http: MessagePort;
 let replica: ChannelReplica;
 let received: ToConsensus[];
 let applied: AppliedVersion;
+let notices: string[];
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'metad-port-'));
@@ -44,12 +45,15 @@ beforeEach(() => {
   consensus.on('message', (message: ToConsensus) => received.push(message));
   const status = { caughtUp: false, hasLeader: false };
   applied = new AppliedVersion();
+  notices = [];
   replica = new ChannelReplica({
     channel: http,
     state,
     status,
     appliedVersion: applied,
     maxEntryBytes: 200,
+    onStatus: () => notices.push('status'),
+    onDrain: () => notices.push('drain'),
     onStop: () => undefined,
     onReload: () => undefined,
   });
@@ -229,6 +233,15 @@ test('a read uses the replaced state file as soon as its version is known', asyn
   expect(replica.state.read((view) => [view.version(), view.value('data', '/a')])).toEqual([1, 'first']);
   expect(seen.map(({ changes }) => changes.length)).toEqual([0, 1]);
   expect(await next()).toEqual({ type: 'reopened' });
+});
+
+test('a status and a drain are announced, also when a read takes them from the channel', () => {
+  answer({ type: 'status', status: { caughtUp: true, hasLeader: true } });
+  answer({ type: 'drain' });
+  replaceState(replacedState('one', ['first']), 1);
+  replica.state.read((view) => view.version());
+  expect(notices).toEqual(['status', 'drain']);
+  expect(replica.status()).toEqual({ caughtUp: true, hasLeader: true, isStopping: true });
 });
 
 test('a subscriber reads the state of its batch, even when another replacement follows at once', async () => {

@@ -27,6 +27,8 @@ export class ChannelReplica implements Replica {
   readonly #channel: MessagePort;
   readonly #maxEntryBytes: number;
   readonly #appliedVersion: AppliedVersion;
+  readonly #onStatus: () => void;
+  readonly #onDrain: () => void;
   readonly #onStop: () => void;
   readonly #onReload: (settings: Reloaded) => void;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
@@ -53,6 +55,8 @@ export class ChannelReplica implements Replica {
     status: ReplicaStatus;
     appliedVersion: AppliedVersion;
     maxEntryBytes: number;
+    onStatus: () => void;
+    onDrain: () => void;
     onStop: () => void;
     onReload: (settings: Reloaded) => void;
   }) {
@@ -62,6 +66,8 @@ export class ChannelReplica implements Replica {
     this.#maxEntryBytes = options.maxEntryBytes;
     this.#appliedVersion = options.appliedVersion;
     this.#batchVersion = this.version();
+    this.#onStatus = options.onStatus;
+    this.#onDrain = options.onDrain;
     this.#onStop = options.onStop;
     this.#onReload = options.onReload;
   }
@@ -84,10 +90,12 @@ export class ChannelReplica implements Replica {
         return;
       case 'status':
         this.#status = { ...message.status, isStopping: this.#isStopping };
+        this.#onStatus();
         return;
       case 'drain':
         this.#isStopping = true;
         this.#status = { ...this.#status, isStopping: true };
+        this.#onDrain();
         return;
       case 'reload':
         this.#onReload(message);
@@ -130,6 +138,11 @@ export class ChannelReplica implements Replica {
   /** Whether the state has changes that subscribers were not told of. */
   get isAheadOfBatches(): boolean {
     return this.version() > this.#batchVersion;
+  }
+
+  /** Delivers those changes now. The event loop would first handle many more requests. */
+  takeChanges(): void {
+    this.#receiveWhile(() => this.isAheadOfBatches);
   }
 
   /** All calls of one turn of the event loop share one barrier, which begins after the last of them. */
@@ -192,13 +205,17 @@ export class ChannelReplica implements Replica {
     if (this.#isTakingReplacement) return;
     this.#isTakingReplacement = true;
     try {
-      while (this.#replacements !== this.#appliedVersion.replacements) {
-        const next: { message: ToHttp } | undefined = receiveMessageOnPort(this.#channel);
-        if (next === undefined) return;
-        this.receive(next.message);
-      }
+      this.#receiveWhile(() => this.#replacements !== this.#appliedVersion.replacements);
     } finally {
       this.#isTakingReplacement = false;
+    }
+  }
+
+  #receiveWhile(isBehind: () => boolean): void {
+    while (isBehind()) {
+      const next: { message: ToHttp } | undefined = receiveMessageOnPort(this.#channel);
+      if (next === undefined) return;
+      this.receive(next.message);
     }
   }
 

@@ -1,5 +1,5 @@
 import type { RequestListener } from 'node:http';
-import { type MessagePort, receiveMessageOnPort, workerData } from 'node:worker_threads';
+import { type MessagePort, workerData } from 'node:worker_threads';
 import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
 import { type Claimants, claimantAt, findServingProblem } from '@metad/metad-api';
 import { createMetadApps, type MetadApps } from '@metad/metad-api/internal';
@@ -144,6 +144,10 @@ function serveNode(
     status,
     appliedVersion: new AppliedVersion(data.appliedVersion),
     maxEntryBytes: entryBytesLimit(config),
+    onStatus: () => followStatus(),
+    onDrain: () => {
+      for (const port of Object.values(ports.open).flat()) port.drain();
+    },
     onStop: () => {
       demand.stop();
       apps.stop();
@@ -163,28 +167,19 @@ function serveNode(
     onChange: (isWatched) => replica.setWatched(isWatched),
   });
   /** Clients may take any answer of the metadata port for data. So it refuses connections while the node can't serve. */
-  const acceptClients = (): void => {
+  const followStatus = (): void => {
     const isServing = findServingProblem(replica.status()) === null;
     for (const port of ports.open.metadata)
       port
         .accept(isServing)
         .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
-  };
-  const receive = (message: ToHttp): void => {
-    if (message.type === 'drain') for (const port of Object.values(ports.open).flat()) port.drain();
-    replica.receive(message);
-    if (message.type === 'status') acceptClients();
     // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
     if (replica.status().quarantine) apps.stop();
   };
-  /** Cached answers count only while all changes are delivered. The event loop would first handle many more requests. */
+  /** Cached answers count only while all changes are delivered. */
   const takeChanges = (): void => {
     try {
-      while (replica.isAheadOfBatches) {
-        const next: { message: ToHttp } | undefined = receiveMessageOnPort(channel);
-        if (next === undefined) return;
-        receive(next.message);
-      }
+      replica.takeChanges();
     } catch (error) {
       post(faultOf(error));
     }
@@ -194,7 +189,7 @@ function serveNode(
       if (replica.isAheadOfBatches) outsideRequest(takeChanges);
       listener(request, response);
     });
-  acceptClients();
+  followStatus();
   post({ type: 'serving' });
   return {
     metadata: reading(apps.metadataListener),
@@ -203,7 +198,7 @@ function serveNode(
     ),
     manage: demand.noting(apps.manage.listener),
     claimants: apps.claimants,
-    receive,
+    receive: (message) => replica.receive(message),
   };
 }
 
