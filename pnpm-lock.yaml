@@ -15,6 +15,9 @@ catalogs:
     '@peculiar/x509':
       specifier: 3.1.0
       version: 3.1.0
+    '@tanstack/virtual-core':
+      specifier: 3.22.2
+      version: 3.22.2
     '@types/better-sqlite3':
       specifier: 9.6.0
       version: 9.6.0
@@ -33,6 +36,9 @@ catalogs:
     csv-stringify:
       specifier: 6.9.0
       version: 6.9.0
+    diff:
+      specifier: 10.0.1
+      version: 10.0.1
     fast-check:
       specifier: 4.11.0
       version: 4.11.0
@@ -42,6 +48,9 @@ catalogs:
     ipaddr.js:
       specifier: 2.5.0
       version: 2.5.0
+    jose:
+      specifier: 6.3.1
+      version: 6.3.1
     js-yaml:
       specifier: 5.6.1
       version: 5.6.1
@@ -57,12 +66,18 @@ catalogs:
     pino-pretty:
       specifier: 13.2.0
       version: 13.2.0
+    preact:
+      specifier: 11.3.0
+      version: 11.3.0
     prom-client:
       specifier: 15.1.3
       version: 15.1.3
     reflect-metadata:
       specifier: 0.2.2
       version: 0.2.2
+    uplot:
+      specifier: 1.6.32
+      version: 1.6.32
     vite:
       specifier: 8.4.4
       version: 8.4.4
@@ -76,7 +91,7 @@ catalogs:
       specifier: 4.6.7
       version: 4.6.7
 
-packageExtensionsChecksum: sha256-iwJAFuCe8B+YoAp1fjCX/XGDgWLIFIY8tgV1zi4hfpE=
+packageExtensionsChecksum: sha256-dxdYyqYEn0WlyMsVQp1hnR528W2V0PaX+3BcmNfqO+8=
 
 importers:
 
@@ -100,9 +115,15 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.5
+      axe-core:
+        specifier: 4.14.1
+        version: 4.14.1
       fast-check:
         specifier: 'catalog:'
         version: 4.11.0
+      playwright-core:
+        specifier: 1.66.1
+        version: 1.66.1
       rolldown:
         specifier: 1.5.0
         version: 1.5.0
@@ -149,6 +170,9 @@ importers:
       '@peculiar/x509':
         specifier: 'catalog:'
         version: 3.1.0(@peculiar/asn1-schema@3.1.0(asn1js@4.1.0))(asn1js@4.1.0)
+      '@tanstack/virtual-core':
+        specifier: 'catalog:'
+        version: 3.22.2
       better-sqlite3:
         specifier: 'catalog:'
         version: 13.2.0
@@ -161,9 +185,15 @@ importers:
       csv-stringify:
         specifier: 'catalog:'
         version: 6.9.0
+      diff:
+        specifier: 'catalog:'
+        version: 10.0.1
       hono:
         specifier: 'catalog:'
         version: 5.0.3
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
       js-yaml:
         specifier: 'catalog:'
         version: 5.6.1
@@ -176,12 +206,18 @@ importers:
       pino-pretty:
         specifier: 'catalog:'
         version: 13.2.0
+      preact:
+        specifier: 'catalog:'
+        version: 11.3.0
       prom-client:
         specifier: 'catalog:'
         version: 15.1.3
       reflect-metadata:
         specifier: 'catalog:'
         version: 0.2.2
+      uplot:
+        specifier: 'catalog:'
+        version: 1.6.32
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -192,6 +228,9 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.5
+      vite:
+        specifier: 'catalog:'
+        version: 8.4.4(@types/node@24.19.5)(yaml@2.9.1)
 
   packages/kv-store:
     dependencies:
@@ -580,6 +619,9 @@ packages:
   '@rolldown/pluginutils@1.1.1':
     resolution: {integrity: sha512-glFIJDvLNDtJhT9qrMFWLPbvS+skxgt4L0K8Ei2YtnhPysAJnsI7nyxSJxKj4ADeKX0OLjC4ntRkwpLOoS3rwA==}
 
+  '@tanstack/virtual-core@3.22.2':
+    resolution: {integrity: sha512-z/4l0ofpCPSTQPOlKp7BEzCr0ojvKwjJ1RYadtgILUqhTM15hsRPJ5nCKCWRiphZzqT9tBJjBD+Ol81FgK+PCg==}
+
   '@types/better-sqlite3@9.6.0':
     resolution: {integrity: sha512-ZEEwBSgMu7GYJOynoagg5X9JbxfL6dTJDsgViJIqh67jV44kyOr9RXfmFjLK5rzC4MWssP06t9hu/JwGDnUbCg==}
 
@@ -744,6 +786,10 @@ packages:
     resolution: {integrity: sha512-kNOjDqAh7px0XWNI+4QbzoiR/nTkHAWNud2uvnJquD1/x5a7EQZMJT0AczqK0Qn67oY/TTQ1LbUKajZpp3I9tQ==}
     engines: {node: '>=8.0.0'}
 
+  axe-core@4.14.1:
+    resolution: {integrity: sha512-FHfa+lmNjQZfJz1q8wKqIDwC6DExcHt/pkjNQb09a3NPjCKg2rhu5qb2S4r76ASyFNNtuFooJpZe37OgudVGtQ==}
+    engines: {node: '>=4'}
+
   better-sqlite3@13.2.0:
     resolution: {integrity: sha512-Z8Q/9x/uNyKxA1v4FNodyItRVRw1TeKBrmj32JhxhR0ceNcBY+wMobt/Bv7M7TzwPAXjnZRtNaEsATnUZSKWZQ==}
     engines: {node: '>=22'}
@@ -774,6 +820,9 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  diff@10.0.1:
+    resolution: {integrity: sha512-fWUzbsVHDNoW/++dd0s3nrRiidk2uU12VJYV+km5D1KrDmYeBytG2aNcdHQqB/M2dHGBtrKAV2/sFVCvk1392w==}
 
   end-of-stream@1.4.5:
     resolution: {integrity: sha512-ooEGc6HP26xXq/N+GCGOT0JKCLDGrq2bQUZrQ7gyrJiZANJ/8YDTxTpQBXGMn+WbIQXNVpyWymm7KYVICQnyOg==}
@@ -822,6 +871,9 @@ packages:
   ipaddr.js@2.5.0:
     resolution: {integrity: sha512-aq+t5NAc+cS6rZQQVWC2x98CPqGtKKTMDd4Gaodv0wShnItdKg/51djkGJ1hqH+Oy0ivDftCbSLCQob8zso01w==}
     engines: {node: '>= 10'}
+
+  jose@6.3.1:
+    resolution: {integrity: sha512-mk93iX+xGxYGLrE4ClUZQ7ejfBIr6BO8ZZJ0/sFHlMAA1lJJRkVTN1eOOf+OWHvX6d0yEAixxyPOE7P6oZhOEg==}
 
   joycon@3.1.1:
     resolution: {integrity: sha512-34wB/Y7MW7bzjKRjUKTa46I2Z7eV62Rkhva+KkopW7Qvv/OSWBqvkSY7vusOPrNuZcUG3tApvdVgNB8POj3SPw==}
@@ -994,9 +1046,22 @@ packages:
     resolution: {integrity: sha512-bk1ZMTwG/Vymx+zPoa28MhNzucFvXJWp3csrSuxuHPSMeUettaCoQ5Jvg07mtC4JGNpcfTwz41oVCnNgBK9+vA==}
     hasBin: true
 
+  playwright-core@1.66.1:
+    resolution: {integrity: sha512-lP5efAl+gYWinAxY57w9Nmrx84KG5xTxwNkMp+wygEFVXHLLjSIoVqRqW0DgJlLcTdr4qOKjyiyMb3tLHxJBAg==}
+    engines: {node: '>=20'}
+    hasBin: true
+
   postcss@8.5.35:
     resolution: {integrity: sha512-BcO2AITrmcLMT9E6ePMePF2b8zIO3bDQrwcojnCZFncJ0V5cdITS09TOST7mj1wm/lCCMPmwkYUX3kY5zdLifA==}
     engines: {node: ^10 || ^12 || >=14}
+
+  preact@11.3.0:
+    resolution: {integrity: sha512-wVrk8JgYg6prRFvdGssPI+ZDFNKc5sAlihtovQ/9ZiLYgqctQMGCzlXuPUeYuAO7WwjTPLhvsrD+xMrHZqdKfg==}
+    peerDependencies:
+      preact-render-to-string: '>=6.7.0'
+    peerDependenciesMeta:
+      preact-render-to-string:
+        optional: true
 
   process-warning@5.1.1:
     resolution: {integrity: sha512-oCkNVj4OKnKEcocVBcDfiIugN1/cE6rgfT3nCtzeqZPA8+rIxMaQ0xXzIkGP8Gj2qUaP1UR7uhJ1VD8lUCpzCg==}
@@ -1086,6 +1151,9 @@ packages:
 
   undici-types@7.24.6:
     resolution: {integrity: sha512-WRNW+sJgj5OBN4/0JpHFqtqzhpbnV0GuB+OozA9gCL7a993SmU+1JBZCzLNxYsbMfIeDL+lTsphD5jN5N+n0zg==}
+
+  uplot@1.6.32:
+    resolution: {integrity: sha512-KIMVnG68zvu5XXUbC4LQEPnhwOxBuLyW1AHtpm6IKTXImkbLgkMy+jabjLgSLMasNuGGzQm/ep3tOkyTxpiQIw==}
 
   vite@8.4.4:
     resolution: {integrity: sha512-UTXAyqEBRcwJNo562rfFirbxBDHRJg7RbYGBdSDsBp+UyZQqc3aOX39Mi0ga4gPT8T0/9w8lMTaDC/RTaJO+RQ==}
@@ -1446,6 +1514,8 @@ snapshots:
 
   '@rolldown/pluginutils@1.1.1': {}
 
+  '@tanstack/virtual-core@3.22.2': {}
+
   '@types/better-sqlite3@9.6.0':
     dependencies:
       '@types/node': 24.19.5
@@ -1544,6 +1614,8 @@ snapshots:
 
   atomic-sleep@1.0.0: {}
 
+  axe-core@4.14.1: {}
+
   better-sqlite3@13.2.0:
     dependencies:
       node-addon-api: 8.9.2
@@ -1563,6 +1635,8 @@ snapshots:
   dateformat@4.6.3: {}
 
   detect-libc@2.1.2: {}
+
+  diff@10.0.1: {}
 
   end-of-stream@1.4.5:
     dependencies:
@@ -1596,6 +1670,8 @@ snapshots:
   hono@5.0.3: {}
 
   ipaddr.js@2.5.0: {}
+
+  jose@6.3.1: {}
 
   joycon@3.1.1: {}
 
@@ -1749,11 +1825,15 @@ snapshots:
       sonic-boom: 4.2.1
       thread-stream: 4.2.1
 
+  playwright-core@1.66.1: {}
+
   postcss@8.5.35:
     dependencies:
       nanoid: 3.3.20
       picocolors: 1.1.1
       source-map-js: 1.3.0
+
+  preact@11.3.0: {}
 
   process-warning@5.1.1: {}
 
@@ -1864,6 +1944,8 @@ snapshots:
       '@typescript/typescript-win32-x64': 7.0.2
 
   undici-types@7.24.6: {}
+
+  uplot@1.6.32: {}
 
   vite@8.4.4(@types/node@24.19.5)(yaml@2.9.1):
     dependencies:

@@ -24,7 +24,9 @@ packageExtensions:
       "@metad/metad-api": workspace:*
       "@metad/raft-core": workspace:*
       "@types/node": "catalog:"
+      axe-core: 4.14.1
       fast-check: "catalog:"
+      playwright-core: 1.66.1
       rolldown: 1.5.0
       typescript: 7.0.2
       vite: "catalog:"
@@ -40,22 +42,27 @@ catalog:
   "@hono/node-server": 2.1.13
   "@hono/zod-openapi": 1.6.3
   "@peculiar/x509": 3.1.0
+  "@tanstack/virtual-core": 3.22.2
   "@types/better-sqlite3": 9.6.0
   "@types/node": 24.19.5
   better-sqlite3: 13.2.0
   commander: 15.1.0
   csv-parse: 7.0.3
   csv-stringify: 6.9.0
+  diff: 10.0.1
   fast-check: 4.11.0
   hono: 5.0.3
   ipaddr.js: 2.5.0
+  jose: 6.3.1
   js-yaml: 5.6.1
   lru-cache: 11.6.6
   msgpackr: 2.1.4
   pino: 10.4.0
   pino-pretty: 13.2.0
+  preact: 11.3.0
   prom-client: 15.1.3
   reflect-metadata: 0.2.2
+  uplot: 1.6.32
   vite: 8.4.4
   vitest: 5.1.2
   yaml: 2.9.1
