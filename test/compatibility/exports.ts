@@ -45,7 +45,7 @@ function publicEntries(checkout: string): { entry: string; file: string }[] {
     .flatMap((path) => {
       const { name, exports }: Manifest = JSON.parse(readFileSync(join(checkout, path), 'utf8'));
       return Object.entries(exports)
-        .filter(([subpath]) => subpath !== './internal')
+        .filter(([subpath]) => !subpath.startsWith('./internal'))
         .map(([subpath, target]) => ({
           entry: name + subpath.slice(1),
           file: join(checkout, dirname(path), typeof target === 'string' ? target : target['@metad/source']),

@@ -10,13 +10,19 @@ const SOURCES = fileURLToPath(new URL('../src/', import.meta.url));
 const TYPES_ONLY = /^(?:import|export) type [^;]*;/gm;
 
 /** All modules that a file loads, and the file itself. Files are relative to `src`, other modules are names. */
-function modulesFrom(file: string, seen = new Set<string>()): Set<string> {
+function modulesFrom(
+  file: string,
+  platform: 'node' | 'browser' = 'node',
+  seen = new Set<string>(),
+): Set<string> {
   const name = relative(SOURCES, file);
   if (seen.has(name)) return seen;
   seen.add(name);
   const code = readFileSync(file, 'utf8').replace(TYPES_ONLY, '');
   for (const [, specifier = ''] of code.matchAll(/(?:\bfrom|\bimport)\s*\(?\s*['"]([^'"]+)['"]/g)) {
-    if (specifier.startsWith('.')) modulesFrom(join(dirname(file), specifier), seen);
+    if (specifier.startsWith('.')) modulesFrom(join(dirname(file), specifier), platform, seen);
+    else if (specifier === '#platform')
+      modulesFrom(join(SOURCES, `client/${platform}-platform.ts`), platform, seen);
     else seen.add(specifier);
   }
   return seen;
@@ -27,6 +33,12 @@ test('the client loads only its own folder and Node.js', () => {
   expect(modules.filter((name) => name.startsWith('node:'))).toContain('node:http');
   expect(modules.filter((name) => !/^(?:node:|client\/)/.test(name))).toEqual([]);
   expect(modules.length).toBeGreaterThan(10);
+});
+
+test('in a browser, the client loads only its own folder', () => {
+  const modules = [...modulesFrom(join(SOURCES, 'client/index.ts'), 'browser')];
+  expect(modules).toContain('client/browser-platform.ts');
+  expect(modules.filter((name) => !name.startsWith('client/'))).toEqual([]);
 });
 
 test('the server also loads the store', () => {

@@ -135,6 +135,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { body: { default: 'reported', clients: { '10.0.0.1': 'off', '10.0.0.2': null } } },
       { body: { clients: { web: 'off' } }, status: 400 },
     ],
+    'GET /v1/whoami': [{}],
     'GET /v1/credentials': [{}],
     // The port of this test is open. See credentials.test.ts for one with a token.
     'PUT /v1/credentials/{name}': [

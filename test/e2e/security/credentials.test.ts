@@ -85,7 +85,9 @@ beforeAll(() => cluster.form(3, '--manage_token', OWN, '--cluster_token', OWN));
 function tableOf(title: string, operations: readonly Operation[]): string {
   const rows = new Map<string, string[]>();
   for (const { method, path, scopes, isLimited } of operations) {
-    const names = scopes.map((scope) => `\`${scope}\``).join(' or ') || 'none';
+    const names = SCOPES.every((scope) => scopes.includes(scope))
+      ? 'any'
+      : scopes.map((scope) => `\`${scope}\``).join(' or ') || 'none';
     const key = [`\`${path}\``, names, isLimited ? 'yes' : ''].join('|');
     rows.set(key, [...(rows.get(key) ?? []), method]);
   }

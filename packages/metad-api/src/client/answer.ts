@@ -1,3 +1,4 @@
+import { toBase64 } from '#platform';
 import type { NodeAnswer } from './exchange.ts';
 import { finalKind, MetadError } from './metad-error.ts';
 
@@ -100,7 +101,7 @@ export function bootFileOf({
   bytes = new Uint8Array(),
 }: NodeAnswer): MetadataValue | undefined {
   const type = headers['content-type'];
-  if (type === 'application/octet-stream') return { base64: Buffer.from(bytes).toString('base64') };
+  if (type === 'application/octet-stream') return { base64: toBase64(bytes) };
   return type === 'text/plain; charset=utf-8' ? text : undefined;
 }
 

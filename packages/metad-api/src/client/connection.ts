@@ -1,7 +1,6 @@
-import { setMaxListeners } from 'node:events';
-import http from 'node:http';
-import https from 'node:https';
-import { type ExchangeLimits, exchange, type NoAnswer, type NodeAnswer, type Outgoing } from './exchange.ts';
+import type https from 'node:https';
+import { createTransport } from '#platform';
+import type { ExchangeLimits, NoAnswer, NodeAnswer, Outgoing, Transport } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
 import { type Backoff, NodeRing, pauseAfterMs, type RingNode } from './node-ring.ts';
 import type { Session } from './session.ts';
@@ -37,8 +36,6 @@ const DEFAULT_CONNECT_TIMEOUT_MS = 3000;
 const DEFAULT_MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 const DEFAULT_FIRST_BACKOFF_MS = 200;
 const DEFAULT_MAX_BACKOFF_MS = 5000;
-/** Idle connections that are kept for later requests, per node. */
-const MAX_IDLE_CONNECTIONS = 8;
 /** Limit for `Retry-After`: a node that names a longer time is tried again after this one. */
 const MAX_RETRY_AFTER_MS = 30_000;
 
@@ -54,8 +51,7 @@ export class Connection {
   readonly #backoff: Backoff;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #session: Session | null;
-  readonly #plain = new http.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS });
-  readonly #encrypted: https.Agent;
+  readonly #transport: Transport;
   readonly #closing = new AbortController();
   /** The newest version in any answer so far. */
   #version = 0;
@@ -73,12 +69,7 @@ export class Connection {
       maxMs: options.maxBackoffMs ?? DEFAULT_MAX_BACKOFF_MS,
     };
     this.#headers = options.headers ?? {};
-    this.#encrypted = new https.Agent({
-      keepAlive: true,
-      maxFreeSockets: MAX_IDLE_CONNECTIONS,
-      ...options.tls,
-    });
-    expectManyListeners(this.closed);
+    this.#transport = createTransport(options);
   }
 
   /** Aborted when the client is closed. */
@@ -106,12 +97,10 @@ export class Connection {
   async ask(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<Attempt> {
     const node = this.#ring.next(performance.now());
     const options = { limits: this.#limits, signals: this.signals(signal) };
-    if (signal !== undefined) expectManyListeners(signal);
-    const agent = node.url.protocol === 'https:' ? this.#encrypted : this.#plain;
     const send = (request: Outgoing): Promise<NodeAnswer | NoAnswer> => {
       const target = node.url.pathname.replace(/\/$/, '') + request.target;
       const headers = { ...this.#headers, ...request.headers };
-      return exchange(agent, node.url, { ...request, target, headers }, options);
+      return this.#transport.exchange(node.url, { ...request, target, headers }, options);
     };
     return { node, result: await (this.#session?.ask(outgoing, send) ?? send(outgoing)) };
   }
@@ -142,14 +131,8 @@ export class Connection {
   /** Aborts every call and closes every connection. */
   close(): void {
     this.#closing.abort(new MetadError('unavailable', 'the client is closed'));
-    this.#plain.destroy();
-    this.#encrypted.destroy();
+    this.#transport.close();
   }
-}
-
-/** One signal may abort any number of calls. Node.js would warn of a leak at the eleventh. */
-function expectManyListeners(signal: AbortSignal): void {
-  setMaxListeners(Number.MAX_SAFE_INTEGER, signal);
 }
 
 /** Reads seconds only: metad never sends a date. */

@@ -37,6 +37,7 @@ export type {
   ManagedCredential,
   ManagedCredentials,
   NewCredential,
+  OwnCredential,
 } from './managed-credentials.ts';
 export type {
   BootFile,

@@ -1,5 +1,5 @@
-import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
+import { randomKey } from '#platform';
 import {
   bootFileOf,
   documentOf,
@@ -157,11 +157,11 @@ export class ManageCalls {
     options: WriteOptions,
     judge: (answer: NodeAnswer) => Judgement<T>,
   ): Promise<T> {
-    const { author = this.#author, idempotencyKey = randomUUID() } = options;
+    const { author = this.#author, idempotencyKey = randomKey() } = options;
     const headers = {
       accept: 'application/json',
       'idempotency-key': idempotencyKey,
-      ...(author === undefined ? {} : { 'x-metad-author': Buffer.from(author).toString('latin1') }),
+      ...(author === undefined ? {} : { 'x-metad-author': headerText(author) }),
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       ...conditionHeader(condition),
     };
@@ -187,6 +187,16 @@ export class ManageCalls {
     const outgoing = { method, target, headers: JSON_HEADERS, body: JSON.stringify(body) };
     const isWrite = method !== 'GET';
     return this.#call({ outgoing, isWrite, options, judge: judgeDocument, attemptTimeoutMs });
+  }
+
+  /** Reads a text about the node. It has no version. */
+  text(target: string, options: CallOptions): Promise<string> {
+    return this.#call({
+      outgoing: { method: 'GET', target, headers: { accept: 'application/json' } },
+      isWrite: false,
+      options,
+      judge: (answer) => (answer.status === 200 ? done(answer.text) : judgeProblem(answer)),
+    });
   }
 
   watch(
@@ -234,6 +244,11 @@ export class ManageCalls {
       signal: options.signal,
     });
   }
+}
+
+/** A header has one character for each byte of UTF-8. */
+function headerText(text: string): string {
+  return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
 }
 
 function conditionHeader(condition: WriteCondition | undefined): Record<string, string> {

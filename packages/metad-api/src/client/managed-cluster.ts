@@ -100,6 +100,11 @@ export class ManagedCluster {
     return { asked, others };
   }
 
+  /** Reads the metrics of one node, in the text format of Prometheus. */
+  metrics(options: CallOptions = {}): Promise<string> {
+    return this.#calls.text('/metrics', options);
+  }
+
   /** Makes this voter the leader. Null: the one with the most complete log. */
   transferLeader(to: number | null, options: CallOptions = {}): Promise<void> {
     return this.#change('transfer-leader', to, options);

@@ -1,3 +1,4 @@
+import { isRecord, isText } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import {
   expectDocument,
@@ -38,12 +39,31 @@ export interface NewCredential {
   readonly certificate?: boolean;
 }
 
+/** The sender of a request, as a node sees it. */
+export interface OwnCredential {
+  /** Null: the port is open, or the token is the port's own. */
+  readonly name: string | null;
+  readonly scopes: CredentialScopes;
+  /** The version of the node's state. */
+  readonly version: number;
+}
+
 /** Who may use the manage and the cluster port: `manage.credentials`. */
 export class ManagedCredentials {
   readonly #calls: ManageCalls;
 
   constructor(calls: ManageCalls) {
     this.#calls = calls;
+  }
+
+  /** Reads the name and the scopes of this client's own credential. Any credential may do that. */
+  async whoami({ consistency, ...options }: ManageReadOptions = {}): Promise<OwnCredential> {
+    const { document, version } = await this.#calls.read(
+      targetOf('/v1/whoami', '/', { consistency }),
+      options,
+    );
+    const { name, scopes } = expectDocument(document, isOwn, 'a name with scopes');
+    return { name, scopes, version };
   }
 
   async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedCredential[]> {
@@ -81,6 +101,10 @@ function targetOfName(name: string, keep?: 'newest'): string {
 function isCredential(document: unknown): document is ManagedCredential & { readonly token?: string } {
   if (typeof document !== 'object' || document === null) return false;
   return 'name' in document && 'scopes' in document && 'expires' in document;
+}
+
+function isOwn(document: unknown): document is Omit<OwnCredential, 'version'> {
+  return isRecord(document) && isText(document.name) && isRecord(document.scopes);
 }
 
 function isList(document: unknown): document is { readonly credentials: readonly ManagedCredential[] } {

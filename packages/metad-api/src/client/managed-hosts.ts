@@ -1,3 +1,4 @@
+import { toBase64 } from '#platform';
 import { isString } from './answer.ts';
 import { isList, isRecord } from './documents.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
@@ -174,7 +175,7 @@ function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): object {
   return Object.fromEntries(
     Object.entries(files).map(([name, content]) => [
       name,
-      content instanceof Uint8Array ? { base64: Buffer.from(content).toString('base64') } : content,
+      content instanceof Uint8Array ? { base64: toBase64(content) } : content,
     ]),
   );
 }

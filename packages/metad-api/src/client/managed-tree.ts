@@ -1,3 +1,4 @@
+import { toBase64 } from '#platform';
 import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
 import { isLeafPage, isMatchPage, isNamePage, type LeafPage } from './documents.ts';
@@ -275,5 +276,8 @@ export class ManagedTree {
 
 /** Returns the cursor of a page that ended with this path. */
 function cursorAfter(path: string): string {
-  return Buffer.from(path).toString('base64url');
+  return toBase64(new TextEncoder().encode(path))
+    .replaceAll('+', '-')
+    .replaceAll('/', '_')
+    .replaceAll('=', '');
 }

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import {
   ALL_SCOPES,
   type Credential,
+  type Identity,
   settingOfCertificate,
   settingOfToken,
   storedCredential,
@@ -22,6 +23,7 @@ import { compareUtf8 } from '../sort.ts';
 import type { Steps } from '../steps.ts';
 import {
   answerDocument,
+  documentAnswer,
   documentContent,
   FORMAT_QUERY,
   type ManageParts,
@@ -75,13 +77,38 @@ const SHOWN = {
 const LIST = z.object({ credentials: z.array(z.object(SHOWN).meta({ id: 'Credential' })) });
 const MADE = z.object({ ...SHOWN, token: z.string().optional() }).meta({ id: 'NewCredential' });
 
+const OWN = z.object({ name: z.string().nullable(), scopes: GIVEN_SCOPES }).meta({ id: 'OwnCredential' });
+
 const ONE = '/v1/credentials/:name{[^]+}';
 
 /** `/v1/credentials`: who may use the manage and the cluster port, and for what. */
 export function credentialRoutes(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean): void {
+  whoamiRoute(app, parts);
   listRoute(app, parts);
   makeRoute(app, parts, hasOwnToken);
   revokeRoute(app, parts);
+}
+
+function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/whoami',
+    operationId: 'whoami',
+    tags: ['credentials'],
+    summary: "Show the name and the scopes of the sender's own credential",
+    ...needs(ALL_SCOPES, { byPath: true }),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: {
+      200: response("The name is null for the port's own token, and on an open port", documentContent(OWN)),
+    },
+  });
+  app.openapi(route, async (c) => {
+    const { http, search, identity, form } = c.var;
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const document = record({ name: identity.name, scopes: scopesDocument(identity.scopes) });
+    return respond(c, documentAnswer(document, form, { version: feed.version }));
+  });
 }
 
 function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
@@ -269,15 +296,19 @@ function* listCredentials(view: StateView): Steps<Checked<Document>> {
 
 function membersOf({ setting, credential }: CredentialSetting): Record<string, Document> {
   const { name, scopes, createdAt = 0, expiresAt } = credential;
+  return {
+    name,
+    type: setting === settingOfCertificate(name) ? 'certificate' : 'token',
+    scopes: scopesDocument(scopes),
+    created: new Date(createdAt).toISOString(),
+    expires: expiresAt === null ? null : new Date(expiresAt).toISOString(),
+  };
+}
+
+function scopesDocument(scopes: Identity['scopes']): Document {
   const shown = Object.entries(scopes).map(([scope, paths]): [string, Document] => [
     scope,
     paths.includes(ROOT) || paths.map((path) => (scope === 'addresses' ? path.slice(1) : path)),
   ]);
-  return {
-    name,
-    type: setting === settingOfCertificate(name) ? 'certificate' : 'token',
-    scopes: new Map(shown),
-    created: new Date(createdAt).toISOString(),
-    expires: expiresAt === null ? null : new Date(expiresAt).toISOString(),
-  };
+  return new Map(shown);
 }

@@ -1,4 +1,7 @@
-import { type AccessRule, joinPath, ROOT, segmentsOf } from '@metad/kv-store';
+// The console runs this in a browser, to preview a change of rules.
+
+import type { AccessRule } from '@metad/kv-store';
+import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 
 /** A rule, or a target of a mapping. It decides about its path and everything below it. */
 export interface Ruling {

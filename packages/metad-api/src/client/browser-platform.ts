@@ -1,0 +1,69 @@
+// `#platform` in a browser. It has the exports of node-platform.ts.
+
+import type { ExchangeOptions, NoAnswer, NodeAnswer, Outgoing, Transport } from './exchange.ts';
+
+/** The browser owns the connections and their TLS, so `tls` and `connectTimeoutMs` have no effect. There are no downloads. */
+export function createTransport(): Transport {
+  return { exchange, close: () => undefined };
+}
+
+async function exchange(
+  node: URL,
+  { method, target, headers, body, timeLimitMs }: Outgoing,
+  { limits, signals }: ExchangeOptions,
+): Promise<NodeAnswer | NoAnswer> {
+  const timeout = AbortSignal.timeout(Math.ceil(timeLimitMs));
+  try {
+    const response = await fetch(node.origin + target, {
+      method,
+      headers,
+      body: body ?? null,
+      // Answers contain secrets, which must not reach the browser's disk.
+      cache: 'no-store',
+      // Like Node.js. The target of a redirect would get the token.
+      redirect: 'error',
+      signal: AbortSignal.any([...signals, timeout]),
+    });
+    const bytes = await collect(response, limits.maxResponseBytes);
+    // By default the decoder drops a byte order mark, which is a part of a boot file.
+    const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
+    return {
+      type: 'answer',
+      status: response.status,
+      headers: Object.fromEntries(response.headers),
+      text,
+      bytes,
+    };
+  } catch (cause) {
+    for (const signal of signals) signal.throwIfAborted();
+    const reason = timeout.aborted
+      ? `did not send a complete answer within ${Math.round(timeLimitMs)} ms`
+      : cause instanceof Error
+        ? cause.message
+        : String(cause);
+    // A browser does not tell whether it had a connection.
+    return { type: 'failed', reason, cause, mayHaveArrived: true, wasKeptConnection: false };
+  }
+}
+
+async function collect({ body }: Response, maxBytes: number): Promise<Uint8Array> {
+  if (body === null) return new Uint8Array();
+  let bytes = 0;
+  const limit = new TransformStream<Uint8Array, Uint8Array>({
+    transform(chunk, next) {
+      bytes += chunk.length;
+      if (bytes > maxBytes) throw new Error(`the answer is larger than maxResponseBytes (${maxBytes})`);
+      next.enqueue(chunk);
+    },
+  });
+  return new Uint8Array(await new Response(body.pipeThrough(limit)).arrayBuffer());
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+}
+
+/** `crypto.randomUUID` is missing on pages without TLS. */
+export function randomKey(): string {
+  return toBase64(crypto.getRandomValues(new Uint8Array(18)));
+}

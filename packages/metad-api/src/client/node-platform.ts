@@ -1,0 +1,161 @@
+// `#platform` in Node.js. A bundler for browsers takes browser-platform.ts instead; see package.json.
+
+import { randomUUID } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import http from 'node:http';
+import https from 'node:https';
+import { addAbortSignal, type Readable } from 'node:stream';
+import { TLSSocket } from 'node:tls';
+import type {
+  ExchangeOptions,
+  NoAnswer,
+  NodeAnswer,
+  Outgoing,
+  Signals,
+  Transport,
+  TransportOptions,
+} from './exchange.ts';
+
+/** Idle connections that are kept for later requests, per node. */
+const MAX_IDLE_CONNECTIONS = 8;
+/** Maximum pause within a download. */
+const SILENCE_MS = 60_000;
+
+/** The reason why the client itself gave up a request. */
+class ExchangeError extends Error {}
+
+export function createTransport({ tls }: TransportOptions): Transport {
+  const kept = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
+  const plain = new http.Agent(kept);
+  const encrypted = new https.Agent({ ...kept, ...tls });
+  return {
+    exchange(node, outgoing, options) {
+      // One signal may abort any number of calls. Node.js would warn of a leak at the eleventh.
+      setMaxListeners(Number.MAX_SAFE_INTEGER, ...options.signals);
+      return exchange(node.protocol === 'https:' ? encrypted : plain, node, outgoing, options);
+    },
+    close() {
+      plain.destroy();
+      encrypted.destroy();
+    },
+  };
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('base64');
+}
+
+export function randomKey(): string {
+  return randomUUID();
+}
+
+function exchange(
+  agent: http.Agent,
+  node: URL,
+  outgoing: Outgoing,
+  options: ExchangeOptions,
+): Promise<NodeAnswer | NoAnswer> {
+  const { limits, signals } = options;
+  const aborted = signals.find((signal) => signal.aborted);
+  if (aborted !== undefined) return Promise.reject(aborted.reason);
+  const request = open(agent, node, outgoing);
+  const ended = new AbortController();
+  const startedMs = performance.now();
+  let isConnected = false;
+  const giveUpAfter = (limitMs: number, reason: string): NodeJS.Timeout =>
+    setTimeout(
+      () => request.destroy(new ExchangeError(`${reason} within ${Math.round(limitMs)} ms`)),
+      limitMs,
+    );
+  let timer = giveUpAfter(
+    Math.min(limits.connectTimeoutMs, outgoing.timeLimitMs),
+    'did not accept a connection',
+  );
+  const connected = (): void => {
+    isConnected = true;
+    clearTimeout(timer);
+    const leftMs = outgoing.timeLimitMs - (performance.now() - startedMs);
+    timer = giveUpAfter(Math.max(leftMs, 1), 'did not send a complete answer');
+  };
+  return new Promise<NodeAnswer | NoAnswer>((resolve, reject) => {
+    for (const signal of signals) {
+      const abort = (): void => {
+        reject(signal.reason);
+        request.destroy();
+      };
+      signal.addEventListener('abort', abort, { once: true, signal: ended.signal });
+    }
+    request.on('socket', (socket) => {
+      if (request.reusedSocket) connected();
+      else socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', connected);
+    });
+    request.on('error', (cause) =>
+      resolve({
+        type: 'failed',
+        reason: reasonOf(cause),
+        cause,
+        mayHaveArrived: isConnected,
+        wasKeptConnection: request.reusedSocket && codeOf(cause) === 'ECONNRESET',
+      }),
+    );
+    request.on('response', (incoming) => {
+      if (outgoing.isDownload && incoming.statusCode === 200) {
+        const { headers } = incoming;
+        resolve({ type: 'answer', status: 200, headers, text: '', body: guarded(incoming, signals) });
+        return;
+      }
+      collect(incoming, limits.maxResponseBytes).then(resolve, (cause: unknown) => {
+        request.destroy();
+        const reason = `sent an incomplete answer: ${reasonOf(cause)}`;
+        resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasKeptConnection: false });
+      });
+    });
+    // With a string as the body, Node.js would encode the bytes of the headers as UTF-8 once more.
+    request.end(outgoing.body === undefined ? undefined : Buffer.from(outgoing.body));
+  }).finally(() => {
+    clearTimeout(timer);
+    ended.abort();
+  });
+}
+
+function open(agent: http.Agent, node: URL, { method, target, headers, body }: Outgoing): http.ClientRequest {
+  const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) };
+  const options = { agent, method, path: target, headers: { ...headers, ...length } };
+  return node.protocol === 'https:' ? https.request(node, options) : http.request(node, options);
+}
+
+/** Ends the body when a signal is aborted, or when the node sends nothing for a while. */
+function guarded(incoming: http.IncomingMessage, signals: Signals): Readable {
+  incoming.setTimeout(SILENCE_MS, () =>
+    incoming.destroy(new ExchangeError(`no data for ${SILENCE_MS / 1000} s`)),
+  );
+  return addAbortSignal(AbortSignal.any([...signals]), incoming);
+}
+
+async function collect(incoming: http.IncomingMessage, maxBytes: number): Promise<NodeAnswer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of incoming) {
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new ExchangeError(`it is larger than maxResponseBytes (${maxBytes})`);
+    chunks.push(chunk);
+  }
+  const whole = Buffer.concat(chunks);
+  return {
+    type: 'answer',
+    status: incoming.statusCode ?? 0,
+    headers: incoming.headers,
+    text: whole.toString(),
+    bytes: whole,
+  };
+}
+
+function reasonOf(cause: unknown): string {
+  if (!(cause instanceof Error)) return String(cause);
+  // When no address of a host name can be reached, Node.js reports an error without a message.
+  return cause.message || codeOf(cause) || cause.name;
+}
+
+function codeOf(cause: unknown): string | undefined {
+  return cause instanceof Error && 'code' in cause ? String(cause.code) : undefined;
+}
