@@ -81,6 +81,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
     words: ['--allowed_origins', 'https://panel.example.com'],
     metad: { allowedOrigins: ['https://panel.example.com'] },
   },
+  console: { words: ['--console=false'] },
   insecure: { words: ['--insecure'] },
   tls_cert: { words: ['--tls_cert', certFile, '--tls_key', keyFile] },
   tls_key: { words: ['--tls_cert', certFile, '--tls_key', keyFile] },

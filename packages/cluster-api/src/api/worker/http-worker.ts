@@ -13,6 +13,7 @@ import { saveCompiledCode } from '../../base/process/program.ts';
 import { reasonOf } from '../../base/process/reason.ts';
 import { clientNameOf, type ServerTls } from '../../base/tls/server.ts';
 import { Connections } from '../server/connections.ts';
+import { withConsole } from '../server/console-files.ts';
 import { listen, type PortOptions } from '../server/listener.ts';
 import { HttpMetrics } from '../server/metrics.ts';
 import { answerStarting, resetWhileStarting } from '../server/refusals.ts';
@@ -196,7 +197,9 @@ function serveNode(
     networks: new Map(
       config.networkListen?.map(({ network }) => [network, reading(apps.networkListener(network))]),
     ),
-    manage: demand.noting(apps.manage.listener),
+    manage: demand.noting(
+      config.console === false ? apps.manage.listener : withConsole(apps.manage.listener),
+    ),
     claimants: apps.claimants,
     receive: (message) => replica.receive(message),
   };

@@ -61,6 +61,8 @@ export interface NodeConfig {
   /** Host names that requests to the manage and the cluster port may use, in lower case. Includes the node's own names. */
   readonly allowedHosts: readonly string[];
   readonly allowedOrigins: readonly string[];
+  /** Whether the manage port serves the web console. Default: it does. */
+  readonly console?: boolean;
 
   readonly heartbeatIntervalMs: number;
   /** At least five times `heartbeatIntervalMs`. */

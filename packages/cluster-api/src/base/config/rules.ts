@@ -301,6 +301,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     xff: settings.xff,
     trustedProxies: settings.trusted_proxies ?? [],
     insecure: settings.insecure,
+    console: settings.console,
     allowedOrigins: settings.allowed_origins ?? [],
     allowedHosts: allowedHosts(settings, derived.advertiseCluster),
     heartbeatIntervalMs: settings.heartbeat_interval,

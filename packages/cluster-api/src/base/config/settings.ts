@@ -151,6 +151,12 @@ export const SETTINGS = z.object({
   neutron_secret_file: clients(path().nullable(), '<path>', null, 'File with the Neutron secret'),
   manage_token: secret(clients)(token().nullable(), '<token>', null, 'Secret of the manage port'),
   manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
+  console: clients(
+    flag(),
+    null,
+    'true',
+    'Serve the web console at /console/ on the manage port. It is on unless you give --console=false',
+  ),
   allowed_hosts: clients(
     hostNames().nullable(),
     '<names>',
