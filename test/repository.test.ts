@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** A package may depend only on packages before it in this list. */
 const CHAIN = ['raft-core', 'kv-store', 'metad-api', 'cluster-api'];
 /** A top folder of cluster-api may import only from folders before it in this list. */
-const LAYERS = ['base', 'peers', 'node', 'api', 'daemon', 'metadctl'];
+const LAYERS = ['base', 'peers', 'node', 'api', 'daemon', 'operator', 'metadctl'];
 const MAX_FILE_LINES = 500;
 
 interface SourceFile {
@@ -128,7 +128,8 @@ describe('the packages', () => {
     const manifest = JSON.parse(readFileSync(join(ROOT, 'packages', name, 'package.json'), 'utf8'));
     const declared = Object.keys(manifest.dependencies ?? {});
     const isKnown = (other: string): boolean =>
-      /^(\.|node:)/.test(other) || declared.some((known) => other === known || other.startsWith(`${known}/`));
+      /^(\.|#|node:)/.test(other) ||
+      declared.some((known) => other === known || other.startsWith(`${known}/`));
     expect(
       sourcesOf(name)
         .flatMap(importsOf)

@@ -21,9 +21,9 @@ import { Daemon as CurrentDaemon, type DaemonOptions as CurrentOptions } from '.
 import { backUp } from './metadctl/backups/backup.ts';
 import { CommandError, EXIT } from './metadctl/command/command-error.ts';
 import { ContextFile } from './metadctl/command/context-file.ts';
-import { formatBytes } from './metadctl/command/describe.ts';
 import type { ProgramOptions } from './metadctl/command/manage-command.ts';
 import { formatTable } from './metadctl/command/output.ts';
+import { formatBytes } from './operator/text.ts';
 import { readStart, sendRequest } from './peers/client-request.ts';
 
 /** @deprecated Use `configurationPage`. */

@@ -5,11 +5,12 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { forStream } from '../src/metadctl/command/output.ts';
-import { describeTails, valuesAt } from '../src/metadctl/data/data-changes.ts';
+import { describeTails } from '../src/metadctl/data/data-changes.ts';
 import { type FormatFlags, readDocument } from '../src/metadctl/files/document-file.ts';
-import { formatYaml } from '../src/metadctl/files/format-yaml.ts';
-import { Leaves } from '../src/metadctl/files/leaves.ts';
-import { parseTree } from '../src/metadctl/files/parse-tree.ts';
+import { formatYaml } from '../src/operator/files/format-yaml.ts';
+import { Leaves } from '../src/operator/files/leaves.ts';
+import { parseTree } from '../src/operator/files/parse-tree.ts';
+import { valuesAt } from '../src/operator/values.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'user-files-'));
 afterAll(() => rmSync(folder, { recursive: true }));

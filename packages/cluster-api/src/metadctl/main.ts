@@ -1,8 +1,8 @@
 import { StoreError } from '@metad/kv-store';
 import { CommanderError } from 'commander';
 import { exitNow } from '../base/process/exit.ts';
+import { FileError } from '../base/process/file-error.ts';
 import { reasonOf } from '../base/process/reason.ts';
-import { FileError } from '../base/process/user-file.ts';
 import { CommandError, EXIT } from './command/command-error.ts';
 import { withoutControls } from './command/output.ts';
 import { buildProgram } from './program.ts';

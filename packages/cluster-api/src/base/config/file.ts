@@ -1,5 +1,6 @@
 import { isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, Scalar, visit } from 'yaml';
-import { FileError, readUserText } from '../process/user-file.ts';
+import { FileError } from '../process/file-error.ts';
+import { readUserText } from '../process/user-file.ts';
 import { MAY_BE_EMPTY, ORIGINAL_NAMES } from './original.ts';
 import { describeOpenFile } from './secrets.ts';
 import { SECRET_NAMES, SETTING_NAMES } from './settings.ts';

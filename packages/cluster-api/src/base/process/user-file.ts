@@ -1,11 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { FileError, lineAt } from './file-error.ts';
 import { reasonOf } from './reason.ts';
-
-/** A user's file can't be read, or is invalid. The message names the file and the cause. */
-export class FileError extends Error {
-  override readonly name = 'FileError';
-}
 
 const MIB = 1024 * 1024;
 /** The highest `max_body_size` of a node. */
@@ -63,12 +59,4 @@ export function readUserText(file: string, maxBytes = MAX_FILE_BYTES): string {
 function encodingOf([a, b, c, d]: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((a === 0xff && b === 0xfe) || (a && b === 0 && c && d === 0)) return 'utf-16le';
   return (a === 0xfe && b === 0xff) || (a === 0 && b && c === 0 && d) ? 'utf-16be' : 'utf-8';
-}
-
-/** The number of the line that contains an offset, from 1. */
-export function lineAt(text: string, offset: number): number {
-  const breaks = /\r\n?|\n/g;
-  let line = 1;
-  while (breaks.test(text) && breaks.lastIndex <= offset) line += 1;
-  return line;
 }

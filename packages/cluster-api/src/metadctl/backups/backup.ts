@@ -9,8 +9,9 @@ import type { ManagedCluster } from '@metad/metad-api/client';
 import { reasonOf } from '../../base/process/reason.ts';
 import { isStream, openOutput, writerOf } from '../../node/backup-streams/descriptors.ts';
 import { withTemporaryCopy } from '../../node/backup-streams/temporary-copy.ts';
+import { formatBytes } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { backupLines, formatBytes } from '../command/describe.ts';
+import { backupLines } from '../command/describe.ts';
 
 export interface BackUpOptions {
   /** A file or a pipe. `-` is standard output. */

@@ -3,12 +3,12 @@ import { type SnapshotManifest, StoreError, verifyBackup, verifyDataDirectory } 
 import type { InitialState } from '@metad/raft-core';
 import { inputName, withBackupFile } from '../../node/backup-streams/backup-input.ts';
 import { QuarantineError, refuseQuarantined } from '../../node/membership/data-directory.ts';
+import { formatBytes } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import {
   backupLines,
   contentDigest,
   contentRows,
-  formatBytes,
   formatLogId,
   formatMembers,
   table,

@@ -1,9 +1,5 @@
-import {
-  type CallOptions,
-  type ClusterStatus,
-  type ManagedCluster,
-  MetadError,
-} from '@metad/metad-api/client';
+import { type CallOptions, type ManagedCluster, MetadError } from '@metad/metad-api/client';
+import { type ClusterView, viewOf } from '../../operator/cluster-view.ts';
 import { CommandError } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import type { Split } from '../command/one-cluster.ts';
@@ -13,64 +9,17 @@ const ANSWER_TIMEOUT_MS = 10_000;
 /** Longer than a node waits for the other members. It leaves time for the next endpoint if a node hangs. */
 const ATTEMPT_TIMEOUT_MS = 4_000;
 
-export interface Member {
-  readonly id: number;
-  readonly address: string;
-  /** `leader`, `follower`, `candidate`, `learner` or `quarantined`. If the member did not answer, also `voter`. */
-  readonly role: string;
-  readonly isVoter: boolean;
-  /** Whether the node that was asked has a connection to this member. */
-  readonly isConnected: boolean;
-  /** Null: the member did not answer. */
-  readonly status: ClusterStatus | null;
-  /** How many log entries the member has not applied yet. Null: unknown. */
-  readonly lag: number | null;
-}
-
-/** The cluster as one node sees it. It has asked the other members. */
-export interface ClusterView {
-  /** The node that answered. */
-  readonly asked: ClusterStatus;
-  /** Null: no member that answered leads. */
-  readonly leader: ClusterStatus | null;
-  readonly members: readonly Member[];
-  /** During a change of the voters, those that will vote after it. */
-  readonly voters: readonly number[];
-  /** Whether a change of the voters is in progress. */
-  readonly isChanging: boolean;
-  /** How many more voters may fail. */
-  readonly faultTolerance: number;
-}
-
 /** Asks one node for the members. Throws a CommandError when the node has no cluster yet. */
 export async function readCluster(cluster: ManagedCluster, options: CallOptions): Promise<ClusterView> {
   const { asked, others } = await cluster
     .members({ timeoutMs: ANSWER_TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS, ...options })
     .catch(explainNotFound);
-  const { configs, nodes } = asked.membership_config.membership;
-  const ids = Object.keys(nodes).map(Number);
-  if (ids.length === 0)
+  const view = viewOf(asked, others);
+  if (view.members.length === 0)
     throw new CommandError(
       `node ${asked.id} has no cluster: ${asked.waits_for ?? 'it waits to be added to one'}`,
     );
-  const statuses = [asked, ...others];
-  const leader = leaderAmong(statuses);
-  const voters = configs.at(-1) ?? [];
-  const members = ids.map((id) => {
-    const status = statuses.find((found) => found.id === id) ?? null;
-    const isVoter = configs.flat().includes(id);
-    return {
-      id,
-      address: nodes[id]?.addr ?? '',
-      role: roleOf({ id, status, isVoter, leads: leader === null && asked.current_leader === id }),
-      isVoter,
-      isConnected: id === asked.id || asked.links[id] === true,
-      status,
-      lag: lagOf(status, leader),
-    };
-  });
-  const faultTolerance = leader?.fault_tolerance ?? asked.fault_tolerance ?? 0;
-  return { asked, leader, members, voters, isChanging: configs.length > 1, faultTolerance };
+  return view;
 }
 
 export interface EndpointsView extends ClusterView {
@@ -84,55 +33,9 @@ export async function readEndpoints({ client, signal, findSplit }: ManageSession
   return { ...view, split: await findSplit() };
 }
 
-export function isStuck({ status }: Pick<Member, 'status'>): boolean {
-  return (status?.stuck_threads?.length ?? 0) > 0;
-}
-
 function explainNotFound(error: unknown): never {
   if (!(error instanceof MetadError && error.kind === 'notFound')) throw error;
   throw new CommandError(
     'this is not a manage port, or the node runs release 0.1.0; name only manage ports of upgraded nodes in --endpoints',
   );
-}
-
-/** Returns the leader with the highest term: an old leader may not know yet that there is a new one. */
-function leaderAmong(statuses: readonly ClusterStatus[]): ClusterStatus | null {
-  const leaders = statuses.filter(({ state }) => state === 'Leader');
-  return leaders.sort((a, b) => b.current_term - a.current_term)[0] ?? null;
-}
-
-function roleOf({
-  status,
-  isVoter,
-  leads,
-}: Pick<Member, 'id' | 'status' | 'isVoter'> & { readonly leads: boolean }): string {
-  if (status !== null) return status.state === 'Shutdown' ? 'quarantined' : status.state.toLowerCase();
-  if (leads) return 'leader';
-  return isVoter ? 'voter' : 'learner';
-}
-
-function lagOf(status: ClusterStatus | null, leader: ClusterStatus | null): number | null {
-  if (status === null || leader === null || isInferred(status)) return null;
-  return Math.max(0, leader.last_log_index - (status.last_applied?.index ?? 0));
-}
-
-/** Whether the member is connected but can't be asked: it runs release 0.1.0 with a cluster token. Its lag stays unknown. */
-function isInferred(status: ClusterStatus | null): boolean {
-  return status !== null && 'inferred' in status;
-}
-
-/** A member with writes in progress is always some entries behind. */
-const SMALL_LAG = 100;
-
-export function hasCaughtUp({ lag, status }: Member): boolean {
-  return lag === null ? isInferred(status) : lag <= SMALL_LAG;
-}
-
-export function describeTolerance({ faultTolerance }: ClusterView): string {
-  if (faultTolerance === 0) return 'the cluster stops if another voter fails';
-  return `the cluster can lose ${faultTolerance} more ${faultTolerance === 1 ? 'voter' : 'voters'}`;
-}
-
-export function listNodes(nodes: readonly { readonly id: number }[]): string {
-  return nodes.map(({ id }) => `node ${id}`).join(', ');
 }

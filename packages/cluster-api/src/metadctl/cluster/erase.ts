@@ -2,7 +2,8 @@ import { dataPathOf } from '@metad/kv-store/internal';
 import type { ErasePreview } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../base/config/values.ts';
-import { printable } from '../command/changes.ts';
+import { listNodes, type Member } from '../../operator/cluster-view.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import { flagOf } from '../command/flag.ts';
@@ -14,7 +15,7 @@ import {
 } from '../command/manage-command.ts';
 import { waitUntil } from '../command/progress.ts';
 import { expectLevel } from '../grants/level.ts';
-import { listNodes, type Member, readCluster } from './cluster-view.ts';
+import { readCluster } from './cluster-view.ts';
 
 const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 

@@ -1,14 +1,14 @@
-import { CommandError, EXIT } from '../command/command-error.ts';
-import type { ManageSession } from '../command/manage-command.ts';
-import { hideProgress, showProgress, waitUntil } from '../command/progress.ts';
 import {
   type ClusterView,
   describeTolerance,
   hasCaughtUp,
   listNodes,
   type Member,
-  readCluster,
-} from './cluster-view.ts';
+} from '../../operator/cluster-view.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { hideProgress, showProgress, waitUntil } from '../command/progress.ts';
+import { readCluster } from './cluster-view.ts';
 
 /** How long to wait for a leader, or for a new member that doesn't answer. */
 const PATIENCE_MS = 30_000;

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { SETTINGS } from '../../base/config/settings.ts';
-import { formatBytes } from '../command/describe.ts';
+import { formatBytes } from '../../operator/text.ts';
 import { flagOf } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { hideProgress } from '../command/progress.ts';

@@ -1,8 +1,14 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { printable } from '../command/changes.ts';
+import {
+  describeTolerance,
+  hasCaughtUp,
+  isStuck,
+  listNodes,
+  type Member,
+} from '../../operator/cluster-view.ts';
+import { formatBytes, printable } from '../../operator/text.ts';
 import { CommandError } from '../command/command-error.ts';
-import { formatBytes } from '../command/describe.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -12,15 +18,7 @@ import {
 import { describeSplit } from '../command/one-cluster.ts';
 import { formatDocument, formatTable } from '../command/output.ts';
 import { waitUntil } from '../command/progress.ts';
-import {
-  describeTolerance,
-  type EndpointsView,
-  hasCaughtUp,
-  isStuck,
-  listNodes,
-  type Member,
-  readEndpoints,
-} from './cluster-view.ts';
+import { type EndpointsView, readEndpoints } from './cluster-view.ts';
 
 const WATCH_MS = 2_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';

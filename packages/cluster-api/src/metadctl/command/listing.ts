@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { formatYaml } from '../files/format-yaml.ts';
+import { formatYaml } from '../../operator/files/format-yaml.ts';
 import type { ManageSession } from './manage-command.ts';
 
 /** One item in each form of output. */

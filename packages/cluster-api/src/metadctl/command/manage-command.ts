@@ -5,7 +5,7 @@ import { Command, Option } from 'commander';
 import { isLoopback, parseAddress } from '../../base/config/address.ts';
 import { readTokenFile } from '../../base/config/secrets.ts';
 import { reasonOf } from '../../base/process/reason.ts';
-import { printable } from './changes.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import {

@@ -1,5 +1,5 @@
 import type { MetadataValue } from '@metad/metad-api/client';
-import { formatYaml } from '../files/format-yaml.ts';
+import { formatYaml } from '../../operator/files/format-yaml.ts';
 
 /** `table` is for people. `value` has values without names, for scripts. */
 export const OUTPUT_FORMS = ['table', 'json', 'yaml', 'value'] as const;

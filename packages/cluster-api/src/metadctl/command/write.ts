@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Batch, BatchOperation, BatchPatch, WriteResult } from '@metad/metad-api/client';
 import type { Command } from 'commander';
-import { type Difference, formatDifferences, printable } from './changes.ts';
+import type { Difference } from '../../operator/differences.ts';
+import { printable } from '../../operator/text.ts';
+import { formatDifferences } from './changes.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';

@@ -1,26 +1,16 @@
 import { parentOf } from '@metad/kv-store';
-import type { BatchOperation, MetadataValue } from '@metad/metad-api/client';
-import type { Difference } from '../command/changes.ts';
+import type { BatchOperation } from '@metad/metad-api/client';
+import type { Difference } from '../../operator/differences.ts';
+import type { Leaves } from '../../operator/files/leaves.ts';
+import { branchesAbove } from '../../operator/files/tree.ts';
+import type { Values } from '../../operator/values.ts';
+import { differencesOf, documentOf, type PlaceChange } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type PlannedWrite, targetOf } from '../command/write.ts';
-import { Leaves } from '../files/leaves.ts';
-import { branchesAbove, type Parsed } from '../files/tree.ts';
-import type { Content, Values } from './selection.ts';
-
-/** The values at and below a path, before and after a command. */
-export interface PlaceChange {
-  readonly path: string;
-  readonly before: Values;
-  readonly after: Values;
-}
+import type { Content } from './selection.ts';
 
 /** Maximum number of operations in a batch. */
 const MAX_OPERATIONS = 1000;
-
-/** Returns the values that a document has when it is written to a path. Throws a FileError. */
-export function valuesAt(path: string, document: Parsed): Values {
-  return new Leaves().add(path, document).values;
-}
 
 /** Warns of each list whose old items stay behind the new ones. */
 export function describeTails({ lists, values, branches }: Leaves, before: Values): string[] {
@@ -85,15 +75,6 @@ export function planChanges(
   };
 }
 
-export function differencesOf({ before, after }: PlaceChange): Difference[] {
-  const set = [...after].map(([place, to]) => ({ place, from: before.get(place) ?? null, to }));
-  const removed = [...before].filter(([place]) => !after.has(place));
-  return [
-    ...set.filter(({ from, to }) => from !== to),
-    ...removed.map(([place, from]) => ({ place, from, to: null })),
-  ];
-}
-
 /** A merge has no limit for the number of places. */
 export function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
   const values = new Map(differences.map(({ place, to }) => [place, String(to)]));
@@ -114,12 +95,4 @@ function rewrite(changes: readonly PlaceChange[], { path, values }: Content): Ba
 function replacementOf(path: string, after: Values): BatchOperation {
   const target = targetOf('/v1/data', path);
   return after.size === 0 ? { delete: target } : { post: target, value: documentOf(path, after) };
-}
-
-/** The API accepts relative paths as names. */
-function documentOf(path: string, values: Values): MetadataValue {
-  const own = values.get(path);
-  if (own !== undefined) return own;
-  const start = path === '/' ? 1 : path.length + 1;
-  return Object.fromEntries([...values].map(([place, value]) => [place.slice(start), value]));
 }

@@ -1,7 +1,8 @@
 import { canonicalPath } from '@metad/kv-store';
 import type { MetadataValue } from '@metad/metad-api/client';
 import type { Command } from 'commander';
-import { contentText, printable } from '../command/changes.ts';
+import { printable } from '../../operator/text.ts';
+import { contentText } from '../command/changes.ts';
 import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { formatContent, formatTable, forStream, leavesOf } from '../command/output.ts';

@@ -1,12 +1,13 @@
 import { canonicalPath } from '@metad/kv-store';
 import { type Command, InvalidArgumentError } from 'commander';
+import { Leaves } from '../../operator/files/leaves.ts';
+import { asParsed, type Parsed } from '../../operator/files/tree.ts';
+import { valuesAt } from '../../operator/values.ts';
 import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../command/write.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
-import { Leaves } from '../files/leaves.ts';
-import { asParsed, type Parsed } from '../files/tree.ts';
-import { describeTails, hiddenBy, merge, planChanges, planUnread, valuesAt } from './data-changes.ts';
+import { describeTails, hiddenBy, merge, planChanges, planUnread } from './data-changes.ts';
 import { collectFilters, type Filter, isForbidden, select, valueAbove } from './selection.ts';
 
 interface DataFlags extends WriteFlags {

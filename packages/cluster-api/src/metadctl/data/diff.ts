@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs';
 import { canonicalPath } from '@metad/kv-store';
 import type { Diff, DiffQuery, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
-import { differencesIn, formatDifferences } from '../command/changes.ts';
+import { differencesIn } from '../../operator/differences.ts';
+import { type Values, valuesAt } from '../../operator/values.ts';
+import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { ContextFile } from '../command/context-file.ts';
 import {
@@ -13,9 +15,8 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
-import { valuesAt } from './data-changes.ts';
 import { parseVersion, treeOption } from './history.ts';
-import { readContent, type Values } from './selection.ts';
+import { readContent } from './selection.ts';
 
 /** Differences that a table shows. The API lists no more, either. */
 const MAX_SHOWN = 1000;

@@ -7,13 +7,14 @@ import { canonicalPath } from '@metad/kv-store';
 import type { MetadataValue } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { readUserText } from '../../base/process/user-file.ts';
+import { formatYaml } from '../../operator/files/format-yaml.ts';
+import { asParsed, type Parsed } from '../../operator/files/tree.ts';
+import { valuesAt } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type WriteFlags, write, writeCommand } from '../command/write.ts';
 import { parseDocument, withoutLastBreak } from '../files/document-file.ts';
-import { formatYaml } from '../files/format-yaml.ts';
-import { asParsed, type Parsed } from '../files/tree.ts';
-import { planChanges, valuesAt } from './data-changes.ts';
+import { planChanges } from './data-changes.ts';
 
 /** `edit`: changes a value or a branch in the user's editor. */
 export function editCommand(options: ProgramOptions): Command {

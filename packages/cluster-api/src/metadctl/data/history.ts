@@ -1,6 +1,8 @@
 import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { differencesIn, formatDifferences, placeOf, printable, reversed } from '../command/changes.ts';
+import { branchesOf, differencesIn, reversed } from '../../operator/differences.ts';
+import { printable } from '../../operator/text.ts';
+import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
@@ -49,10 +51,6 @@ function bodyOf(entry: HistoryEntry): string {
   const others = more.length === 0 ? '' : ` and ${more.length} more`;
   const line = `erased: the old value of ${printable(erased.path)}${others}`;
   return indent(differences.length === 0 ? line : `${formatDifferences(differences, MAX_SHOWN)}\n${line}`);
-}
-
-function branchesOf({ within = [] }: HistoryEntry): string {
-  return within.length === 0 ? '' : `, all in ${within.map(placeOf).map(printable).join(' and ')}`;
 }
 
 function indent(text: string): string {

@@ -1,11 +1,9 @@
 import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@metad/kv-store';
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
+import type { Values } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { statusOf } from '../command/write.ts';
-
-/** Values by path. */
-export type Values = ReadonlyMap<string, string>;
 
 /** The content of a part of the data. */
 export interface Content {

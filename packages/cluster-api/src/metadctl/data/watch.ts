@@ -4,6 +4,8 @@ import { canonicalPath } from '@metad/kv-store';
 import type { MetadataState, MetadataValue, WatchFailure } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { reasonOf } from '../../base/process/reason.ts';
+import { asParsed } from '../../operator/files/tree.ts';
+import { differencesOf, valuesAt } from '../../operator/values.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError } from '../command/command-error.ts';
 import {
@@ -13,8 +15,6 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatContent, formatDocument, type OutputForm } from '../command/output.ts';
-import { asParsed } from '../files/tree.ts';
-import { differencesOf, valuesAt } from './data-changes.ts';
 
 const NOTES = `
 Without COMMAND, the changes are printed. Otherwise COMMAND runs at the start and

@@ -1,8 +1,9 @@
 import type { MetadataValue } from '@metad/metad-api/client';
 import { Option } from 'commander';
-import { FileError, nameOfFile, readUserText } from '../../base/process/user-file.ts';
-import { type ParsedText, parseTree } from './parse-tree.ts';
-import { asParsed, type Parsed } from './tree.ts';
+import { FileError } from '../../base/process/file-error.ts';
+import { nameOfFile, readUserText } from '../../base/process/user-file.ts';
+import { type ParsedText, parseTree } from '../../operator/files/parse-tree.ts';
+import { asParsed, type Parsed } from '../../operator/files/tree.ts';
 
 /** How to read a file. Without either, its name and its content decide. */
 export interface FormatFlags {

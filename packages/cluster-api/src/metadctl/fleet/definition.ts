@@ -1,6 +1,6 @@
 import type { BootFile } from '@metad/metad-api/client';
-import { Leaves } from '../files/leaves.ts';
-import type { Grant } from '../grants/grant.ts';
+import { Leaves } from '../../operator/files/leaves.ts';
+import type { Grant } from '../../operator/grant.ts';
 import type { HostSettings, NetworkSettings } from './settings.ts';
 
 /** An omitted part stays as it is in the cluster. */

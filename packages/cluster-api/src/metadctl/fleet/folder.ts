@@ -1,9 +1,10 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import type { BootFile } from '@metad/metad-api/client';
+import { FileError } from '../../base/process/file-error.ts';
 import { reasonOf } from '../../base/process/reason.ts';
-import { FileError, readUserBytes, readUserText } from '../../base/process/user-file.ts';
-import { parseTree } from '../files/parse-tree.ts';
+import { readUserBytes, readUserText } from '../../base/process/user-file.ts';
+import { parseTree } from '../../operator/files/parse-tree.ts';
 import { CLOUD_INIT, Definition } from './definition.ts';
 import { addItem, addSection, BOOT_FILES, SECTIONS } from './read-sections.ts';
 import { addTable } from './read-table.ts';

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { segmentsOf } from '@metad/kv-store';
 import type { Grant as GrantDocument, ManagedHost } from '@metad/metad-api/client';
+import { formatYaml } from '../../operator/files/format-yaml.ts';
+import { treeOf } from '../../operator/files/tree.ts';
 import { matcherOf } from '../data/selection.ts';
-import { formatYaml } from '../files/format-yaml.ts';
-import { treeOf } from '../files/tree.ts';
 import { isHostName } from '../grants/names.ts';
 import { CLOUD_INIT } from './definition.ts';
 import { isFileName } from './folder.ts';

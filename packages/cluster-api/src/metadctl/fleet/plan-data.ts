@@ -1,11 +1,11 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
 import type { BatchOperation } from '@metad/metad-api/client';
-import type { Difference } from '../command/changes.ts';
+import type { Difference } from '../../operator/differences.ts';
+import { branchesAbove } from '../../operator/files/tree.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { targetOf } from '../command/write.ts';
 import { mergeOf } from '../data/data-changes.ts';
 import { matcherOf } from '../data/selection.ts';
-import { branchesAbove } from '../files/tree.ts';
 import type { Definition } from './definition.ts';
 import type { Present } from './present.ts';
 import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';

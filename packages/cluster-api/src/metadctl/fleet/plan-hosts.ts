@@ -1,10 +1,10 @@
 import { BlockList } from 'node:net';
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
-import { differencesBetween } from '../command/changes.ts';
+import { differencesBetween } from '../../operator/differences.ts';
+import { type Grant, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type PlannedWrite, targetOf } from '../command/write.ts';
-import { type Grant, grantOf, isEmpty, NO_GRANT } from '../grants/grant.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
 import { type BootChange, planChange, planRemoval } from '../hosts/host-changes.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn } from '../hosts/host-record.ts';

@@ -1,8 +1,8 @@
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
 import type { WriteResult } from '@metad/metad-api/client';
-import { type Difference, recordDifferences } from '../command/changes.ts';
+import { type Difference, recordDifferences } from '../../operator/differences.ts';
+import { grantOf, NO_GRANT } from '../../operator/grant.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { grantOf, NO_GRANT } from '../grants/grant.ts';
 import { planRange } from '../networks/range.ts';
 import { type Definition, withParts } from './definition.ts';
 import { planData } from './plan-data.ts';

@@ -1,7 +1,7 @@
 import { canonicalPath } from '@metad/kv-store';
 import { dataPathOf, MAX_HOST_ADDRESSES } from '@metad/kv-store/internal';
 import { CsvError, parse } from 'csv-parse/sync';
-import { FileError } from '../../base/process/user-file.ts';
+import { FileError } from '../../base/process/file-error.ts';
 import { parseAddress, parseHostName } from '../grants/names.ts';
 import type { Definition } from './definition.ts';
 import { parseName } from './read-sections.ts';

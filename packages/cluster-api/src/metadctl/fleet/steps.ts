@@ -1,5 +1,5 @@
 import type { Batch, BatchCondition, BatchOperation, BatchPatch } from '@metad/metad-api/client';
-import type { Difference } from '../command/changes.ts';
+import type { Difference } from '../../operator/differences.ts';
 
 /**
  * The order of a plan. If it stops midway, no client reads new data under its old rules, or removed data under its new ones.

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { canonicalClient, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
-import { printable } from '../command/changes.ts';
+import { printable } from '../../operator/text.ts';
 
 // Parsers for arguments. They return the spelling that the cluster stores.
 

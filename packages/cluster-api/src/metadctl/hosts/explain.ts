@@ -1,9 +1,10 @@
 import { styleText } from 'node:util';
-import { isAtOrBelow } from '@metad/kv-store';
-import type { ExplainedBranch, ExplainedLeaf, Explanation } from '@metad/metad-api/client';
+import type { ExplainedBranch, Explanation } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
-import { printable, ruleText } from '../command/changes.ts';
+import { allowedOutsideSelf, MAX_VALUES, pathText, reasonOf } from '../../operator/explanation.ts';
+import { type Grant, grantOf, isEmpty, targetsOf } from '../../operator/grant.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import {
   type ManageSession,
@@ -12,11 +13,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { type Grant, grantOf, isEmpty, targetsOf } from '../grants/grant.ts';
 import { type Client, differs, HOST_ARGUMENT, type Host, type Named, readNamed } from './host-record.ts';
-
-/** The most values that the API explains in one answer. */
-const MAX_VALUES = 1000;
 
 /** `explain`: what a host sees, and why. */
 export function explainCommand(options: ProgramOptions): Command {
@@ -91,19 +88,6 @@ async function readView(
   const coversAll = [...targetsOf(grant), ...allowed].includes('/');
   const hidesRest = path === undefined && !coversAll;
   return { name, address: own.address, range, grant, explanations, hidesRest };
-}
-
-/** The branches that rules allow, except those that the host sees at `/self`. */
-function allowedOutsideSelf({ mapping, rules }: Grant): string[] {
-  const targets = targetsOf({ mapping });
-  const allowed = (rules ?? [])
-    .filter(({ mode }) => mode === 1)
-    .map(({ path }) => path.replace(/\/\*(\/.*)?$/, '') || '/');
-  return [...new Set(allowed)].filter(
-    (path) =>
-      !targets.some((target) => isAtOrBelow(path, target)) &&
-      !allowed.some((other) => other !== path && isAtOrBelow(path, other)),
-  );
 }
 
 function visiblePaths({ explanations }: View): string[] {
@@ -192,12 +176,6 @@ function rowsOf({ path, data, leaves }: ExplainedBranch): string[][] {
     .sort(([, a = ''], [, b = '']) => (a < b ? -1 : 1));
 }
 
-function reasonOf({ rule, target, reason }: ExplainedLeaf): string {
-  if (rule !== undefined) return `rule ${rule.index + 1}: ${ruleText(rule)}`;
-  if (target !== undefined) return `mapping: ${pathText(`/self${target.key}`, target.path)}`;
-  return reason ?? '';
-}
-
 /** The part of a rule's path that lies below the branch. Only the depth counts, as a rule can contain `*`. */
 function belowBranch(branch: string, rule: string): string {
   const depth = branch === '/' ? 1 : branch.split('/').length;
@@ -206,8 +184,4 @@ function belowBranch(branch: string, rule: string): string {
 
 function join(path: string, below: string): string {
   return below === '' ? path : `${path === '/' ? '' : path}/${below}`;
-}
-
-function pathText(path: string, data: string): string {
-  return printable(path === data ? path : `${path} → ${data}`);
 }

@@ -1,10 +1,10 @@
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
 import type { Command } from 'commander';
+import { type Grant, isEmpty } from '../../operator/grant.ts';
+import { editGrant } from '../../operator/grant-edit.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
-import { type Grant, isEmpty } from '../grants/grant.ts';
-import { editGrant } from '../grants/grant-edit.ts';
 import { collect, parseAddress, parseHostName } from '../grants/names.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
 import { planChange } from './host-changes.ts';

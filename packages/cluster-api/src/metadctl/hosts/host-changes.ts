@@ -1,7 +1,14 @@
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
-import { type Difference, recordDifferences } from '../command/changes.ts';
+import { type Difference, recordDifferences } from '../../operator/differences.ts';
+import {
+  type Grant,
+  grantDifferences,
+  grantDocument,
+  isEmpty,
+  isSame,
+  NO_GRANT,
+} from '../../operator/grant.ts';
 import { type PlannedWrite, targetOf } from '../command/write.ts';
-import { type Grant, grantDifferences, grantDocument, isEmpty, isSame, NO_GRANT } from '../grants/grant.ts';
 import { type Client, differs, firstGrant, type Host } from './host-record.ts';
 
 /** The parts of a host that all its addresses share. An omitted one stays. */

@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
-import { printable } from '../command/changes.ts';
+import type { Grant } from '../../operator/grant.ts';
+import { editGrant } from '../../operator/grant-edit.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
-import type { Grant } from '../grants/grant.ts';
-import { editGrant, REMOVE_RULE } from '../grants/grant-edit.ts';
+import { REMOVE_RULE } from '../grants/grant-edit.ts';
 import { parseAddress } from '../grants/names.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
 import { planChange } from './host-changes.ts';

@@ -1,11 +1,12 @@
 import { MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
 import type { SessionMode } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
-import { printable } from '../command/changes.ts';
+import type { GrantFlags } from '../../operator/grant-edit.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import type { WriteFlags } from '../command/write.ts';
-import { addGrantOptions, type GrantFlags, hasLayers } from '../grants/grant-edit.ts';
+import { addGrantOptions, hasLayers } from '../grants/grant-edit.ts';
 import { needsUpgrade } from '../grants/level.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
 import type { Settings } from './host-changes.ts';

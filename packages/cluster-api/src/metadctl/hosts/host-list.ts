@@ -1,7 +1,8 @@
 import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { printable } from '../command/changes.ts';
+import { grantOf } from '../../operator/grant.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing, parseLimit } from '../command/listing.ts';
 import {
@@ -10,7 +11,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
-import { GRANT_HEADINGS, grantCells, grantOf } from '../grants/grant.ts';
+import { GRANT_HEADINGS, grantCells } from '../grants/grant.ts';
 import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn, readMappings } from './host-record.ts';

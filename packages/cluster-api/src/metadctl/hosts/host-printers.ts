@@ -1,9 +1,9 @@
 import { segmentsOf } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { stringify } from 'csv-stringify/sync';
+import { formatYaml } from '../../operator/files/format-yaml.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { withoutControls } from '../command/output.ts';
-import { formatYaml } from '../files/format-yaml.ts';
 import { isHostName } from '../grants/names.ts';
 
 /** A host with the addresses to list. */

@@ -1,9 +1,9 @@
 import type { BatchCondition, HostListOptions, ManagedHost } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
-import { printable } from '../command/changes.ts';
+import { type Grant, grantOf, isEmpty, isSame, NO_GRANT, type Target } from '../../operator/grant.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { type Grant, grantOf, isEmpty, isSame, NO_GRANT, type Target } from '../grants/grant.ts';
 import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
 
 /** An address, with everything that decides what it sees. */

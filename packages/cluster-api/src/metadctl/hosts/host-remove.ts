@@ -1,6 +1,7 @@
 import { dataPathOf } from '@metad/kv-store/internal';
 import type { Command } from 'commander';
-import { printable } from '../command/changes.ts';
+import { grantOf } from '../../operator/grant.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { leavesOf } from '../command/output.ts';
@@ -11,7 +12,6 @@ import {
   writeCommand,
   writeRetrying,
 } from '../command/write.ts';
-import { grantOf } from '../grants/grant.ts';
 import { planChange, planRemoval } from './host-changes.ts';
 import { HOST_ARGUMENT, type Named, nameIn, readExisting, readHost } from './host-record.ts';
 

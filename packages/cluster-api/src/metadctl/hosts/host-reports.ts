@@ -3,7 +3,7 @@ import type { HostReport } from '@metad/metad-api/client';
 import { addressOf, canonicalClient } from '@metad/metad-api/internal';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../base/config/values.ts';
-import { printable } from '../command/changes.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { flagOf } from '../command/flag.ts';
 import {

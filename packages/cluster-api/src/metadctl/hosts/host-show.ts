@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { printable } from '../command/changes.ts';
+import { printable } from '../../operator/text.ts';
 import {
   type ManageSession,
   manageCommand,

@@ -1,6 +1,6 @@
 import type { WriteResult } from '@metad/metad-api/client';
 import { Command } from 'commander';
-import { printable } from '../command/changes.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import {
   type ManageSession,

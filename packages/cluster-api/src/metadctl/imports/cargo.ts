@@ -4,8 +4,8 @@ import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import type { AccessRule } from '@metad/metad-api/client';
 import { canonicalClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { z } from 'zod';
+import { branchesAbove } from '../../operator/files/tree.ts';
 import { CommandError } from '../command/command-error.ts';
-import { branchesAbove } from '../files/tree.ts';
 import { Definition } from '../fleet/definition.ts';
 
 const MAX_KEYS = 2_000_000;

@@ -1,6 +1,7 @@
 import { z } from 'zod';
-import { FileError, nameOfFile, readUserText } from '../../base/process/user-file.ts';
-import { parseTree } from '../files/parse-tree.ts';
+import { FileError } from '../../base/process/file-error.ts';
+import { nameOfFile, readUserText } from '../../base/process/user-file.ts';
+import { parseTree } from '../../operator/files/parse-tree.ts';
 import type { Cargo } from './cargo.ts';
 
 const ENTRY = z.object({ key: z.string(), value: z.base64(), flags: z.string().default('0') });

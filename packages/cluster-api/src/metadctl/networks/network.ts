@@ -1,6 +1,7 @@
 import type { ManagedNetwork, NetworkSettings, SessionMode } from '@metad/metad-api/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { printable, recordDifferences } from '../command/changes.ts';
+import { recordDifferences } from '../../operator/differences.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing } from '../command/listing.ts';
 import {

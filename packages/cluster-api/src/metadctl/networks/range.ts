@@ -1,5 +1,14 @@
 import { Command } from 'commander';
-import { printable } from '../command/changes.ts';
+import {
+  type Grant,
+  grantDifferences,
+  grantDocument,
+  grantOf,
+  isEmpty,
+  NO_GRANT,
+} from '../../operator/grant.ts';
+import { editGrant, type GrantFlags } from '../../operator/grant-edit.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing } from '../command/listing.ts';
 import {
@@ -15,19 +24,8 @@ import {
   writeCommand,
   writeRetrying,
 } from '../command/write.ts';
-import {
-  formatGrant,
-  GRANT_HEADINGS,
-  type Grant,
-  grantCells,
-  grantDifferences,
-  grantDocument,
-  grantOf,
-  isEmpty,
-  NO_GRANT,
-  shownGrant,
-} from '../grants/grant.ts';
-import { addGrantOptions, editGrant, type GrantFlags, REMOVE_RULE } from '../grants/grant-edit.ts';
+import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../grants/grant.ts';
+import { addGrantOptions, REMOVE_RULE } from '../grants/grant-edit.ts';
 import { expectLevel } from '../grants/level.ts';
 import { parseNetwork, parseRange } from '../grants/names.ts';
 

@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander';
-import { printable } from '../command/changes.ts';
+import { printable } from '../../operator/text.ts';
 import { ContextFile } from '../command/context-file.ts';
 import { type ManageSession, manageCommand, withClient } from '../command/manage-command.ts';
 

@@ -1,5 +1,5 @@
-import { canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
-import { FileError } from '../../base/process/user-file.ts';
+import { canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { FileError } from '../../base/process/file-error.ts';
 import { addBranchesAbove, type Parsed, type Tree } from './tree.ts';
 
 /** Limits the memory of repeated paths. A node allows far less. */

@@ -10,7 +10,7 @@ import {
   type SequenceEvent,
   YAMLException,
 } from 'js-yaml';
-import { FileError, lineAt } from '../../base/process/user-file.ts';
+import { FileError, lineAt } from '../../base/process/file-error.ts';
 import { isMembers, newMembers, type Parsed, type Tree } from './tree.ts';
 import { eventsOf, indentClosers, MAX_DEPTH } from './yaml-events.ts';
 

@@ -1,0 +1,52 @@
+import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
+import type { AccessRule } from '@metad/metad-api/client';
+import { type Grant, type Target, targetsOf } from './grant.ts';
+
+/** A null target removes the key. */
+export type Key = readonly [key: string, target: Target | null];
+
+/** The options that change a mapping and its rules. */
+export interface GrantFlags {
+  readonly path?: readonly Key[];
+  readonly allow?: readonly string[];
+  readonly forbid?: readonly string[];
+  readonly remove_rule?: readonly string[];
+}
+
+/** A new target gets a rule that allows it. A target that no key has any more loses that rule. */
+export function editGrant(grant: Grant, flags: GrantFlags): Grant {
+  const { path = [], allow = [], forbid = [], remove_rule: removed = [] } = flags;
+  const mapping = new Map(grant.mapping);
+  for (const [key, target] of path) {
+    for (const present of mapping.keys())
+      if (present !== key && isAtOrBelow(present, key)) mapping.delete(present);
+    if (target === null) mapping.delete(key);
+    else mapping.set(key, target);
+  }
+  // Without rules, a client may read the targets of its mapping. Its first rule ends that.
+  if (grant.rules === null && allow.length + forbid.length === 0) return { mapping, rules: null };
+  const before = new Set(targetsOf(grant).map(canonicalPath));
+  const after = new Set(targetsOf({ mapping }).map(canonicalPath));
+  const given = [...new Map(path).values()].flatMap((target) => target ?? []).map(canonicalPath);
+  const added = new Map<string, AccessRule['mode']>([
+    ...[...given, ...allow].map((allowed) => [allowed, 1] as const),
+    ...forbid.map((forbidden) => [forbidden, 0] as const),
+  ]);
+  const current = grant.rules ?? [...before].map((target): AccessRule => ({ path: target, mode: 1 }));
+  const isLost = (rule: AccessRule) => rule.mode === 1 && before.has(rule.path) && !after.has(rule.path);
+  const kept = current.filter((rule) =>
+    added.has(rule.path) ? added.get(rule.path) === rule.mode : !isLost(rule),
+  );
+  for (const rule of kept) added.delete(rule.path);
+  const rules = [...kept, ...[...added].map(([to, mode]) => ({ path: to, mode }))];
+  return { mapping, rules: rules.filter((rule) => !removed.includes(rule.path)) };
+}
+
+/** Reads `KEY=PATH`, `KEY=/A,/B` or `KEY=`. Returns null for any other text. */
+export function parseKey(text: string): Key | null {
+  const [, key, target] = /^\/?([^=/]+)=(\/.*|)$/.exec(text) ?? [];
+  if (key === undefined || target === undefined) return null;
+  // Only a comma before a slash separates layers, as names may contain commas.
+  const layers = target.split(/,(?=\/)/);
+  return [`/${key}`, layers.length > 1 ? layers : target || null];
+}

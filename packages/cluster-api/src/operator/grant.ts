@@ -1,0 +1,67 @@
+import type { AccessRule, Grant as GrantDocument, Mapping } from '@metad/metad-api/client';
+import { type Difference, differencesBetween } from './differences.ts';
+
+/** A path, or layers of which later ones win. */
+export type Target = string | readonly string[];
+
+/** The mapping and the rules of an address or a range. */
+export interface Grant {
+  /** Targets by key: `/node` leads to `/nodes/web-1`. */
+  readonly mapping: ReadonlyMap<string, Target>;
+  readonly rules: readonly AccessRule[] | null;
+}
+
+export const NO_GRANT: Grant = { mapping: new Map(), rules: null };
+
+export function grantOf({ mapping, rules }: GrantDocument): Grant {
+  return { mapping: new Map(keysOf(mapping, '')), rules };
+}
+
+function keysOf(node: Mapping[string], path: string): [key: string, target: Target][] {
+  if (typeof node === 'string' || Array.isArray(node)) return [[path, node]];
+  return Object.entries(node).flatMap(([name, member]) => keysOf(member, `${path}/${name}`));
+}
+
+/** The form in which the API takes a grant. */
+export function grantDocument({ mapping, rules }: Grant) {
+  return {
+    mapping: nested([...mapping].map(([key, target]) => [key.split('/').slice(1), target])),
+    rules: rules?.map(({ path, mode }) => ({ path, mode })) ?? null,
+  };
+}
+
+function nested(keys: readonly (readonly [names: readonly string[], target: Target])[]): Mapping {
+  const groups = [...Map.groupBy(keys, ([[first]]) => first)].map(([name, members]) => {
+    const own = members.find(([names]) => names.length === 1);
+    return [name, own?.[1] ?? nested(members.map(([names, target]) => [names.slice(1), target]))];
+  });
+  return Object.fromEntries(groups);
+}
+
+export function isEmpty({ mapping, rules }: Grant): boolean {
+  return mapping.size === 0 && rules === null;
+}
+
+export function isSame(one: Grant, other: Grant): boolean {
+  return grantDifferences('', one, other).length === 0;
+}
+
+/** All paths that the mapping leads to, each once. */
+export function targetsOf({ mapping }: Pick<Grant, 'mapping'>): string[] {
+  return [...new Set([...mapping.values()].flat())];
+}
+
+/** `owner` is the address, host or range that has the grant. */
+export function grantDifferences(owner: string, before: Grant, after: Grant): Difference[] {
+  const mapped = differencesBetween(textsOf(before), textsOf(after), `mapping of ${owner}`);
+  const hasNewRules = JSON.stringify(before.rules) !== JSON.stringify(after.rules);
+  const rules = { place: `rules of ${owner}`, from: before.rules, to: after.rules };
+  return hasNewRules ? [...mapped, rules] : mapped;
+}
+
+/** Layers are written as in the history. */
+function textsOf({ mapping }: Grant): Map<string, string> {
+  return new Map(
+    [...mapping].map(([key, target]) => [key, typeof target === 'string' ? target : JSON.stringify(target)]),
+  );
+}
