@@ -8,7 +8,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { json, type Reply } from '../harness/http.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { LONG_ONLY, skipFor } from '../skips.ts';
 import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 import { agreedContent } from './load/agreement.ts';
 import { Load } from './load/load.ts';
@@ -68,7 +68,8 @@ async function nextRefusal(id: number): Promise<Reply> {
 async function expectService(): Promise<void> {
   for (const id of IDS) {
     expect(cluster.process(id).exit, `node ${id} runs`).toBeNull();
-    expect((await cluster.manage(id, 'GET', '/ready')).status).toBe(200);
+    // A node is not ready while the leadership moves to a disk with more room.
+    await cluster.ready(id);
     expect(await cluster.read(id, 'bulk/0')).toBe(VALUE);
     const refused = await nextRefusal(id);
     expect([refused.status, refused.headers['retry-after']]).toEqual([507, '30']);
@@ -121,7 +122,7 @@ describe('nodes with disks filled by another program', skipFor(missing), () => {
     await waitUntil(async () => (await put(3, '/more')) === 200, 'a write');
   });
 
-  test('do not affect the cluster if only one disk is full, and catch up later', async () => {
+  test('do not affect the cluster if only one disk is full, and catch up later', LONG_ONLY, async () => {
     for (const disk of disks.values()) disk.resize('256m');
     const load = await Load.start(cluster, 'load');
     const full = await cluster.leader();

@@ -1,5 +1,5 @@
 import { writeOf } from '@metad/kv-store';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SCOPES, settingOfToken } from '../src/credentials/credential.ts';
 import type { AuditEntry } from '../src/http/observer.ts';
 import { ManagePort } from './manage-port.ts';
@@ -85,11 +85,13 @@ describe('a credential', () => {
   });
 
   test('stops working when it expires, and is removed when the name gets a new token', async () => {
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
     const { node, admin, make } = guarded();
-    const soon = new Date(Date.now() + 300).toISOString();
-    const short = await make('ci', { read: true }, { expires: soon });
+    const short = await make('ci', { read: true }, { expires: '1h' });
     expect(await statusOf(short('GET', '/v1/data'))).toBe(200);
-    await expect.poll(() => statusOf(short('GET', '/v1/data'))).toBe(401);
+    vi.setSystemTime(Date.now() + 3_601_000);
+    expect(await statusOf(short('GET', '/v1/data'))).toBe(401);
     await make('ci', { read: true }, { expires: '1y' });
     expect(node.replica.state.read((view) => view.settings('')).length).toBe(1);
     const { credentials } = (await admin('GET', '/v1/credentials')).body as {
