@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { type Reply, send, versionOf } from '../harness/http.ts';
 import { waitUntil } from '../harness/wait-until.ts';
-import { skipFor } from '../skips.ts';
+import { LONG_ONLY, skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { datingError, WallClocks } from './causes/wall-clocks.ts';
 import { SHORT_LOG } from './kill-loop.ts';
@@ -84,33 +84,32 @@ test(
   },
 );
 
-test(
-  'clocks that jump by hours cause no election, no wrong answer and no early end of a wait',
-  skipFor(missing),
-  async () => {
-    const load = await Load.start(cluster, 'clock');
+test('clocks that jump by hours cause no election, no wrong answer and no early end of a wait', {
+  ...skipFor(missing),
+  ...LONG_ONLY,
+}, async () => {
+  const load = await Load.start(cluster, 'clock');
+  await load.moreWrites();
+  const leader = await cluster.leader();
+  const followers = cluster.ids.filter((id) => id !== leader);
+  const { current_term } = (await cluster.metrics(leader)).Ok;
+  for (const [ofLeader, ofFollowers] of [
+    [5, 0],
+    [5, -7],
+    [-100, 100],
+    [0, 0],
+  ] as const) {
+    const started = performance.now();
+    const waiting = cluster.metadata(leader, `/nothing?wait=true&timeout=${WAIT_S}`, READER_IP);
+    setClock(leader, ofLeader);
+    for (const id of followers) setClock(id, ofFollowers);
+    await waitUntil(async () => (await shownHours(leader)) === ofLeader, 'the new time in an answer');
     await load.moreWrites();
-    const leader = await cluster.leader();
-    const followers = cluster.ids.filter((id) => id !== leader);
-    const { current_term } = (await cluster.metrics(leader)).Ok;
-    for (const [ofLeader, ofFollowers] of [
-      [5, 0],
-      [5, -7],
-      [-100, 100],
-      [0, 0],
-    ] as const) {
-      const started = performance.now();
-      const waiting = cluster.metadata(leader, `/nothing?wait=true&timeout=${WAIT_S}`, READER_IP);
-      setClock(leader, ofLeader);
-      for (const id of followers) setClock(id, ofFollowers);
-      await waitUntil(async () => (await shownHours(leader)) === ofLeader, 'the new time in an answer');
-      await load.moreWrites();
-      await waiting;
-      expect(performance.now() - started, 'the wait must not end early').toBeGreaterThanOrEqual(
-        WAIT_S * 1000 - 50,
-      );
-    }
-    expect((await cluster.metrics(leader)).Ok.current_term, 'no election').toBe(current_term);
-    expect(await load.problems()).toEqual([]);
-  },
-);
+    await waiting;
+    expect(performance.now() - started, 'the wait must not end early').toBeGreaterThanOrEqual(
+      WAIT_S * 1000 - 50,
+    );
+  }
+  expect((await cluster.metrics(leader)).Ok.current_term, 'no election').toBe(current_term);
+  expect(await load.problems()).toEqual([]);
+});

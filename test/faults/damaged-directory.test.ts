@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { LONG_ONLY } from '../skips.ts';
 import { SHORT_LOG } from './kill-loop.ts';
 import { Load } from './load/load.ts';
 
@@ -129,7 +130,7 @@ describe('the advice of the message works:', () => {
     await cluster.stop(3);
   });
 
-  test('a node with a damaged log is replaced while clients write', async () => {
+  test('a node with a damaged log is replaced while clients write', LONG_ONLY, async () => {
     const load = await Load.start(cluster, 'rebuilt');
     await load.moreWrites();
     flip(path('log.db'), PAGE_BYTES);

@@ -28,11 +28,15 @@ beforeAll(async () => {
   await cluster.form(3);
 });
 
-/** packages/kv-store/test/durability.test.ts covers a failed sync of the state, too. */
+/** packages/kv-store/test/durability.test.ts covers failures of the state, too. */
 const FAILURES = [
   ['sync', 'log.db'],
-  ['write', 'state'],
-  ...(isLong ? [['sync', 'state'] as const] : []),
+  ...(isLong
+    ? ([
+        ['write', 'state'],
+        ['sync', 'state'],
+      ] as const)
+    : []),
 ] as const;
 
 test.for(FAILURES)(

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
+import { LONG_ONLY } from '../skips.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { SHORT_LOG } from './kill-loop.ts';
 import { Load } from './load/load.ts';
@@ -68,7 +69,7 @@ describe('under clients of every node', () => {
     await heal(load);
   });
 
-  test('a broken connection between followers changes neither leader nor term', async () => {
+  test('a broken connection between followers changes neither leader nor term', LONG_ONLY, async () => {
     const load = await Load.start(cluster, 'bridge');
     await load.moreWrites();
     const { leader, others } = await roles();
@@ -87,7 +88,7 @@ describe('under clients of every node', () => {
     expect(await views()).toMatchObject(unchanged);
   });
 
-  test('three isolated nodes acknowledge nothing, and agree after they reconnect', async () => {
+  test('three isolated nodes acknowledge nothing, and agree after they reconnect', LONG_ONLY, async () => {
     const load = await Load.start(cluster, 'parted');
     await load.moreWrites();
     network.part(...cluster.ids.map((id) => [id]));

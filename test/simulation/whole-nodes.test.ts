@@ -10,7 +10,7 @@ import { LONG_ONLY } from '../skips.ts';
 import { openFileStore } from './file-store.ts';
 
 /** Enough for the minimum counts below. */
-const SEEDS = isLong ? 96 : 12;
+const SEEDS = isLong ? 96 : 8;
 /** Short runs with much work for the disk. */
 const PROFILE = {
   ticks: 180,

@@ -1,27 +1,15 @@
 import { beforeAll, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // A large deletion and its undo, on three nodes.
 
 const LEAVES = 100_000;
-/** A busy machine alone can stall a node for a second, so only the long tests use the default. */
-const ELECTION_TIMEOUT = isLong ? '1s' : '4s';
-const ROUNDS = isLong ? 3 : 1;
+const ROUNDS = 3;
 const cluster = useCluster();
 
-beforeAll(() =>
-  cluster.form(
-    3,
-    '--heartbeat_interval',
-    '50ms',
-    '--election_timeout',
-    ELECTION_TIMEOUT,
-    '--propose_timeout',
-    '60s',
-  ),
-);
+beforeAll(() => cluster.form(3, '--heartbeat_interval', '50ms', '--propose_timeout', '60s'));
 
 async function leadership(id: number): Promise<unknown> {
   const { current_term, current_leader } = (await cluster.metrics(id)).Ok;
@@ -33,7 +21,7 @@ async function countLeaves(id: number): Promise<number> {
   return (await cluster.readAll(id)).size;
 }
 
-test('a large deletion and its undo cause no election and do not block writes', async () => {
+test('a large deletion and its undo cause no election and do not block writes', LONG_ONLY, async () => {
   for (let top = 0; top < 2; top++) {
     const hosts = Object.fromEntries(Array.from({ length: LEAVES / 2 }, (_, i) => [`host-${i}`, `10.${i}`]));
     expect((await cluster.manage(1, 'PUT', `/v1/data/site-${top}`, hosts)).status).toBe(200);

@@ -5,6 +5,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { metadctlFailure } from '../../harness/metadctl.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // A node that has applied other entries than the other nodes quarantines itself, and can be rebuilt.
 
@@ -91,21 +92,25 @@ test('a follower with different state quarantines itself until it is rebuilt', a
   expect(await metric(odd, 'metad_digest_mismatch_total')).toBe(0);
 });
 
-test('a leader with different state is quarantined too, and the others continue without it', async () => {
-  const [odd = 0, ...rest] = cluster.ids;
-  await cluster.stop(odd);
-  forgeDigest(odd);
-  // The node may win an election before any digests are compared. The others must not adopt its state.
-  await Promise.all(rest.map((id) => cluster.stop(id)));
-  for (const id of cluster.ids) cluster.launch(id);
-  await expectQuarantined(odd);
-  const leader = await cluster.leader(rest);
-  await cluster.write(leader, 'goes/on', 'without the leader');
-  for (const id of rest) {
-    expect(await cluster.read(id, 'goes/on')).toBe('without the leader');
-    expect(await metric(id, 'metad_quarantined')).toBe(0);
-  }
-  await cluster.stop(odd);
-  await rebuild(odd, leader);
-  expect(await cluster.read(odd, 'goes/on')).toBe('without the leader');
-});
+test(
+  'a leader with different state is quarantined too, and the others continue without it',
+  LONG_ONLY,
+  async () => {
+    const [odd = 0, ...rest] = cluster.ids;
+    await cluster.stop(odd);
+    forgeDigest(odd);
+    // The node may win an election before any digests are compared. The others must not adopt its state.
+    await Promise.all(rest.map((id) => cluster.stop(id)));
+    for (const id of cluster.ids) cluster.launch(id);
+    await expectQuarantined(odd);
+    const leader = await cluster.leader(rest);
+    await cluster.write(leader, 'goes/on', 'without the leader');
+    for (const id of rest) {
+      expect(await cluster.read(id, 'goes/on')).toBe('without the leader');
+      expect(await metric(id, 'metad_quarantined')).toBe(0);
+    }
+    await cluster.stop(odd);
+    await rebuild(odd, leader);
+    expect(await cluster.read(odd, 'goes/on')).toBe('without the leader');
+  },
+);

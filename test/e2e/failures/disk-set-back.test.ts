@@ -4,6 +4,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // A disk that was set back in time (to a snapshot of its machine, or an old copy) has forgotten entries that
 // its node has acknowledged. The node learns this from its peers and quarantines itself.
@@ -85,7 +86,7 @@ test('a follower that was set back by one write is quarantined, and the write is
   for (const id of cluster.ids) expect(await cluster.read(id, 'acknowledged')).toBe('by all');
 });
 
-test('a leader that was killed and set back is quarantined', async () => {
+test('a leader that was killed and set back is quarantined', LONG_ONLY, async () => {
   const leader = await cluster.leader();
   await cluster.kill9(leader);
   const setBack = copyDisk(leader);
@@ -105,7 +106,7 @@ test('a leader that was killed and set back is quarantined', async () => {
   await rebuild(leader);
 });
 
-test('a disk that was set back while all nodes were down is detected at the start', async () => {
+test('a disk that was set back while all nodes were down is detected at the start', LONG_ONLY, async () => {
   await cluster.stop(2);
   const setBack = copyDisk(2);
   await cluster.start(2);
@@ -122,7 +123,7 @@ test('a disk that was set back while all nodes were down is detected at the star
   await rebuild(2);
 });
 
-test('no write is lost if only a stopped node still has it', async () => {
+test('no write is lost if only a stopped node still has it', LONG_ONLY, async () => {
   await cluster.stop(2);
   const setBack = copyDisk(2);
   await cluster.start(2);
@@ -165,38 +166,42 @@ test('healthy disks are never refused, after kills, long absence and moves', asy
   }
 });
 
-test('a healthy node survives a majority that has lost committed entries, and its data can be backed up', async () => {
-  await cluster.stop(3);
-  await cluster.stop(2);
-  const setBack = copyDisk(2);
-  await cluster.start(2);
-  // The others use the same terms again. If they reached the index of its last entry in one of them, the logs would seem to match.
-  for (let count = 0; count < 20; count += 1) await cluster.write(1, 'only/here', 'acknowledged');
-  await cluster.stop(2);
-  // A stopping leader hands over, which begins another term.
-  const { current_term: lastTerm } = (await cluster.metrics(1)).Ok;
-  await cluster.stop(1);
-  setBack();
-  // Neither node can detect the loss: one disk has forgotten the entry, the other never had it.
-  await Promise.all([2, 3].map((id) => cluster.start(id)));
-  // In an earlier term than that of node 1, they would follow node 1, and lose what they have written instead.
-  while ((await cluster.metrics(2)).Ok.current_term <= lastTerm) {
-    await cluster.kill9(2, 3);
+test(
+  'a healthy node survives a majority that has lost committed entries, and its data can be backed up',
+  LONG_ONLY,
+  async () => {
+    await cluster.stop(3);
+    await cluster.stop(2);
+    const setBack = copyDisk(2);
+    await cluster.start(2);
+    // The others use the same terms again. If they reached the index of its last entry in one of them, the logs would seem to match.
+    for (let count = 0; count < 20; count += 1) await cluster.write(1, 'only/here', 'acknowledged');
+    await cluster.stop(2);
+    // A stopping leader hands over, which begins another term.
+    const { current_term: lastTerm } = (await cluster.metrics(1)).Ok;
+    await cluster.stop(1);
+    setBack();
+    // Neither node can detect the loss: one disk has forgotten the entry, the other never had it.
     await Promise.all([2, 3].map((id) => cluster.start(id)));
-  }
-  for (const key of ['x', 'y', 'z', 'and/more']) await cluster.write(3, key, 'instead');
+    // In an earlier term than that of node 1, they would follow node 1, and lose what they have written instead.
+    while ((await cluster.metrics(2)).Ok.current_term <= lastTerm) {
+      await cluster.kill9(2, 3);
+      await Promise.all([2, 3].map((id) => cluster.start(id)));
+    }
+    for (const key of ['x', 'y', 'z', 'and/more']) await cluster.write(3, key, 'instead');
 
-  cluster.launch(1);
-  const reason =
-    /quarantined, because the leader's log contradicts committed entry \d+.* metadctl backup --local/;
-  await waitUntil(
-    () => reason.test(cluster.process(1).log),
-    'node 1 to report that the others have lost entries',
-  );
-  expect(cluster.runningIds).toEqual([1, 2, 3]);
-  const backup = join(cluster.scratch('backup'), 'of-node-1');
-  await metadctlOk('backup', backup, '--local', ...cluster.endpoints(1));
-  await cluster.add(9);
-  await cluster.start(9, '--restore', backup);
-  expect(await cluster.read(9, 'only/here')).toBe('acknowledged');
-});
+    cluster.launch(1);
+    const reason =
+      /quarantined, because the leader's log contradicts committed entry \d+.* metadctl backup --local/;
+    await waitUntil(
+      () => reason.test(cluster.process(1).log),
+      'node 1 to report that the others have lost entries',
+    );
+    expect(cluster.runningIds).toEqual([1, 2, 3]);
+    const backup = join(cluster.scratch('backup'), 'of-node-1');
+    await metadctlOk('backup', backup, '--local', ...cluster.endpoints(1));
+    await cluster.add(9);
+    await cluster.start(9, '--restore', backup);
+    expect(await cluster.read(9, 'only/here')).toBe('acknowledged');
+  },
+);

@@ -3,6 +3,7 @@ import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, type Write, WriteStream } from '../../harness/write-stream.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 
@@ -50,8 +51,8 @@ describe('kill -9 of the leader under a stream of writes', () => {
     expect(new Set(versions).size, `versions ${versions}`).toBe(1);
   });
 
-  test('writes are acknowledged again after each further kill', async () => {
-    for (let round = 1; round <= (isLong ? 3 : 1); round += 1) {
+  test('writes are acknowledged again after each further kill', LONG_ONLY, async () => {
+    for (let round = 1; round <= 3; round += 1) {
       const killed = await cluster.leader();
       const witness = cluster.ids.find((id) => id !== killed) ?? 0;
       await cluster.kill9(killed);

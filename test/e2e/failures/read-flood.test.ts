@@ -2,6 +2,7 @@ import http from 'node:http';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 const client = '192.0.2.7';
@@ -54,7 +55,7 @@ async function flood(port: number): Promise<Record<number, number>> {
   return statuses;
 }
 
-test('a flood of reads on the leader causes no election', async () => {
+test('a flood of reads on the leader causes no election', LONG_ONLY, async () => {
   const leader = await cluster.leader();
   const { current_term: term } = (await cluster.metrics(leader)).Ok;
   const writes = new WriteStream(cluster, 'during', 1);

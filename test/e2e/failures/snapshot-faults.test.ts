@@ -4,10 +4,10 @@ import net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 const proxies: PeerProxy[] = [];
@@ -94,32 +94,37 @@ test('a snapshot transfer continues after a broken connection', async () => {
   await remove(2);
 });
 
-test('a receiver killed at any stage of the transfer gets the whole snapshot in the end', async () => {
-  await cluster.add(3);
-  const { dataDir } = cluster.node(3);
-  const received = () => bytesOf(join(dataDir, 'snapshots'), /^received/);
-  const isInstalling = () => readdirSync(dataDir).filter((name) => /^state.*\.db$/.test(name)).length > 1;
-  const stages = [
-    () => received() > STATE_BYTES / 2,
-    isInstalling,
-    ...(isLong ? [() => received() > 0, () => received() >= STATE_BYTES] : []),
-  ];
-  cluster.launch(3, '--standby', ...SHORT_LOG);
-  await cluster.listening(3);
-  const added = cluster.addLearner(1, 3);
-  for (const [number, isThere] of stages.entries()) {
-    await until(() => isThere() || cluster.process(3).log.includes('installed a snapshot'));
-    await cluster.kill9(3);
-    await cluster.write(1, 'after/kill', `${number}`);
-    await compacted();
-    cluster.launch(3, ...SHORT_LOG);
-  }
-  await added;
-  await cluster.ready(3);
-  const { content } = await agreedState(cluster);
-  expect(content.get('after/kill')).toBe(`${stages.length - 1}`);
-  await remove(3);
-});
+test(
+  'a receiver killed at any stage of the transfer gets the whole snapshot in the end',
+  LONG_ONLY,
+  async () => {
+    await cluster.add(3);
+    const { dataDir } = cluster.node(3);
+    const received = () => bytesOf(join(dataDir, 'snapshots'), /^received/);
+    const isInstalling = () => readdirSync(dataDir).filter((name) => /^state.*\.db$/.test(name)).length > 1;
+    const stages = [
+      () => received() > STATE_BYTES / 2,
+      isInstalling,
+      () => received() > 0,
+      () => received() >= STATE_BYTES,
+    ];
+    cluster.launch(3, '--standby', ...SHORT_LOG);
+    await cluster.listening(3);
+    const added = cluster.addLearner(1, 3);
+    for (const [number, isThere] of stages.entries()) {
+      await until(() => isThere() || cluster.process(3).log.includes('installed a snapshot'));
+      await cluster.kill9(3);
+      await cluster.write(1, 'after/kill', `${number}`);
+      await compacted();
+      cluster.launch(3, ...SHORT_LOG);
+    }
+    await added;
+    await cluster.ready(3);
+    const { content } = await agreedState(cluster);
+    expect(content.get('after/kill')).toBe(`${stages.length - 1}`);
+    await remove(3);
+  },
+);
 
 test('a wait on a node that installs a snapshot returns the new state and version', async () => {
   await cluster.add(4);

@@ -5,6 +5,7 @@ import { agreedState, type ShownLogId, useCluster } from '../../harness/cluster.
 import { json } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 
@@ -87,7 +88,7 @@ test('POST /snapshot takes a snapshot of everything that the node has applied', 
   }
 });
 
-test('a damaged snapshot is detected, and a new one is taken and sent', async () => {
+test('a damaged snapshot is detected, and a new one is taken and sent', LONG_ONLY, async () => {
   const leader = await cluster.leader();
   const follower = [1, 2, 3].find((id) => id !== leader) ?? 0;
   await cluster.kill9(follower);
@@ -104,7 +105,7 @@ test('a damaged snapshot is detected, and a new one is taken and sent', async ()
   await agreedState(cluster);
 });
 
-test("the log's disk use is bounded under endless overwrites", async () => {
+test("the log's disk use is bounded under endless overwrites", LONG_ONLY, async () => {
   const leader = await cluster.leader();
   const size = () => statSync(join(cluster.node(leader).dataDir, 'log.db')).size;
   await compacted(leader, 320);

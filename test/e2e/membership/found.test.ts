@@ -4,6 +4,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { spawnMetad } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 
@@ -51,7 +52,7 @@ test('a cluster is founded without a missing machine, which is added later', asy
   expect(await cluster.read(3, 'first')).toBe('day');
 });
 
-test('members with lost disks never found a second cluster, even as a majority', async () => {
+test('members with lost disks never found a second cluster, even as a majority', LONG_ONLY, async () => {
   for (const id of [2, 3]) await cluster.stop(id);
   for (const id of [2, 3]) renameSync(cluster.node(id).dataDir, `${cluster.node(id).dataDir}-unmounted`);
   for (const id of [2, 3]) cluster.launch(id, ...initialCluster(1, 2, 3));

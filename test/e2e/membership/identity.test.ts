@@ -5,6 +5,7 @@ import { type ShownMembership, useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { type ScriptProcess, spawnMetad } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // A node or a disk that is not the expected member is refused, with a message that says what to do. Each test
 // follows that advice, after which the cluster works again. join.test.ts covers a voter with an empty disk.
@@ -163,51 +164,59 @@ describe('a node that was removed', () => {
   });
 });
 
-test("a node of another cluster is refused, at a member's address and as a new member", async () => {
-  await cluster.stop(3);
-  const foreign = spawnMetad(words(3, { '--data_dir': cluster.scratch('foreign') }));
-  await says(foreign, /caught up/);
-  await says(cluster.process(1), /node 3 runs on another data directory than its membership record says/);
-  await foreign.end('SIGKILL');
-  await cluster.start(3);
-  await expectWhole('after/foreign');
+test(
+  "a node of another cluster is refused, at a member's address and as a new member",
+  LONG_ONLY,
+  async () => {
+    await cluster.stop(3);
+    const foreign = spawnMetad(words(3, { '--data_dir': cluster.scratch('foreign') }));
+    await says(foreign, /caught up/);
+    await says(cluster.process(1), /node 3 runs on another data directory than its membership record says/);
+    await foreign.end('SIGKILL');
+    await cluster.start(3);
+    await expectWhole('after/foreign');
 
-  const { addr, dataDir } = await cluster.add(5);
-  await cluster.start(5);
-  const refused = await cluster.post(1, '/add-learner', [5, addr]);
-  expect(json(refused)).toMatchObject({ Err: { APIError: expect.anything() } });
-  expect(refused.text).toMatch(/node 5 at .* belongs to another cluster: start it with .*empty data dir/);
-  await cluster.stop(5);
-  rmSync(dataDir, { recursive: true });
-  await joinAs(5);
-  await expectWhole('after/stranger');
-  expect((await cluster.post(1, '/remove-learner', 5)).status).toBe(200);
-  await cluster.stop(5);
-});
+    const { addr, dataDir } = await cluster.add(5);
+    await cluster.start(5);
+    const refused = await cluster.post(1, '/add-learner', [5, addr]);
+    expect(json(refused)).toMatchObject({ Err: { APIError: expect.anything() } });
+    expect(refused.text).toMatch(/node 5 at .* belongs to another cluster: start it with .*empty data dir/);
+    await cluster.stop(5);
+    rmSync(dataDir, { recursive: true });
+    await joinAs(5);
+    await expectWhole('after/stranger');
+    expect((await cluster.post(1, '/remove-learner', 5)).status).toBe(200);
+    await cluster.stop(5);
+  },
+);
 
-test("a node that was down while another one's disk was replaced follows the new disk", async () => {
-  await joinAs(4);
-  await promote(1, 2, 3, 4);
-  await cluster.stop(2);
-  await cluster.stop(3);
-  // A decision needs three of the four voters until node 3 is removed, so node 3 must run once more.
-  await cluster.start(3);
-  expect(await cluster.changeMembership(1, [1, 2, 4])).toHaveProperty('Ok');
-  await cluster.stop(3);
-  rmSync(cluster.node(3).dataDir, { recursive: true });
-  await joinAs(3);
-  expect(await cluster.changeMembership(1, [1, 2, 3, 4])).toHaveProperty('Ok');
-  await waitUntil(async () => {
-    await cluster.post(1, '/transfer-leader', 3);
-    return (await cluster.leader()) === 3;
-  }, 'node 3 to lead');
-  await cluster.write(1, 'while/away', 'written');
+test(
+  "a node that was down while another one's disk was replaced follows the new disk",
+  LONG_ONLY,
+  async () => {
+    await joinAs(4);
+    await promote(1, 2, 3, 4);
+    await cluster.stop(2);
+    await cluster.stop(3);
+    // A decision needs three of the four voters until node 3 is removed, so node 3 must run once more.
+    await cluster.start(3);
+    expect(await cluster.changeMembership(1, [1, 2, 4])).toHaveProperty('Ok');
+    await cluster.stop(3);
+    rmSync(cluster.node(3).dataDir, { recursive: true });
+    await joinAs(3);
+    expect(await cluster.changeMembership(1, [1, 2, 3, 4])).toHaveProperty('Ok');
+    await waitUntil(async () => {
+      await cluster.post(1, '/transfer-leader', 3);
+      return (await cluster.leader()) === 3;
+    }, 'node 3 to lead');
+    await cluster.write(1, 'while/away', 'written');
 
-  await cluster.start(2);
-  expect(await cluster.read(2, 'while/away')).toBe('written');
-  expect((await cluster.metrics(2)).Ok.current_leader, 'under the same leader').toBe(3);
-  // The node remembers the new disk after a restart.
-  await cluster.stop(2);
-  await cluster.start(2);
-  await expectWhole('after/all');
-});
+    await cluster.start(2);
+    expect(await cluster.read(2, 'while/away')).toBe('written');
+    expect((await cluster.metrics(2)).Ok.current_leader, 'under the same leader').toBe(3);
+    // The node remembers the new disk after a restart.
+    await cluster.stop(2);
+    await cluster.start(2);
+    await expectWhole('after/all');
+  },
+);

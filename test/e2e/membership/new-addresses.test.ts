@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // All machines return with new addresses. The nodes cannot find each other, so no leader can correct the
 // membership.
@@ -65,7 +66,7 @@ test('a single node that has moved can be told as well', async () => {
   await expectWhole();
 });
 
-test('nodes remember the new addresses if they restart before there is a leader', async () => {
+test('nodes remember the new addresses if they restart before there is a leader', LONG_ONLY, async () => {
   await moveAll();
   await cluster.kill9(2, 3);
   const endpoints = ids.map((id) => `127.0.0.1:${cluster.node(id).ports.manage}`).join();

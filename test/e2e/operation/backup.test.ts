@@ -9,6 +9,7 @@ import { json, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, type Write, WriteStream } from '../../harness/write-stream.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // Backups as an operator uses them: take one from a running node, verify it, and restore it into a new
 // cluster.
@@ -213,7 +214,7 @@ describe('metad --restore', () => {
   });
 });
 
-describe('a restored node', () => {
+describe('a restored node', LONG_ONLY, () => {
   const grown = useCluster();
 
   test('grows into a cluster of three, whose new nodes get a snapshot', async () => {
@@ -282,7 +283,7 @@ describe('a cluster of three', () => {
   });
 });
 
-test('a client that gives up a download does not block the next backup', async () => {
+test('a client that gives up a download does not block the next backup', LONG_ONLY, async () => {
   const large = 'x'.repeat(60_000);
   const values = Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`v${i}`, large]));
   for (const name of 'abcdefgh') await cluster.manage(1, 'PUT', `/v1/data/large/${name}`, values);

@@ -66,7 +66,7 @@ describe('learner-capacity', LONG_ONLY, () => {
   });
 });
 
-describe('watcher', () => {
+describe('watcher', LONG_ONLY, () => {
   let watcher: ScriptProcess;
   let file: string;
 

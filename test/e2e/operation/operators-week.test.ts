@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { metadctlWith } from '../../harness/metadctl.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 // The tasks of an operator's week. Each takes one command, and any node will do.
 
@@ -28,7 +29,7 @@ async function run(...args: readonly string[]): Promise<string> {
   return output;
 }
 
-test('add a host', async () => {
+test('add a host', LONG_ONLY, async () => {
   await run('host', 'add', 'web-77', '10.0.0.77');
   expect(json(await cluster.metadata(1, '/self/node', '10.0.0.77'))).toEqual({
     ntp: '10.0.0.8',
@@ -36,7 +37,7 @@ test('add a host', async () => {
   });
 });
 
-test('change 50 hosts', async () => {
+test('change 50 hosts', LONG_ONLY, async () => {
   await run('put', '/nodes/*/ntp', '10.0.0.10', '--where', 'role=db', '--yes');
   const { data } = cluster.client();
   const changed = (await run('find', '10.0.0.10', '/nodes', '-o', 'value')).trim().split('\n');
@@ -44,18 +45,18 @@ test('change 50 hosts', async () => {
   expect(await data.get('/nodes/web-50/ntp')).toMatchObject({ value: '10.0.0.8' });
 });
 
-test('find a value', async () => {
+test('find a value', LONG_ONLY, async () => {
   expect(await run('find', 'db-49')).toContain('/nodes/db-49');
 });
 
-test('find out who changed a value', async () => {
+test('find out who changed a value', LONG_ONLY, async () => {
   await cluster.client().data.merge('/nodes/web-77/ntp', '10.0.0.9', { author: 'ann' });
   expect(await run('history', '/nodes/web-77/ntp', '--limit', '1')).toMatch(
     /^Version \d+ .+ ann \(127\.0\.0\.1\)\n {2}~ \/nodes\/web-77\/ntp {2}10\.0\.0\.8 → 10\.0\.0\.9\n/,
   );
 });
 
-test('see what a host sees, and why', async () => {
+test('see what a host sees, and why', LONG_ONLY, async () => {
   expect(await run('explain', 'web-77')).toBe(`web-77 (10.0.0.77)
         PATH                        VALUES  DECIDED BY
 sees    /self/node → /nodes/web-77  2       rule 1: allow /nodes/web-77
@@ -63,7 +64,7 @@ hidden  all other paths                     nothing allows them
 `);
 });
 
-test('undo a deletion of 20,000 values', async () => {
+test('undo a deletion of 20,000 values', LONG_ONLY, async () => {
   const { data } = cluster.client();
   const before = await data.get('/nodes');
   await data.delete('/nodes');
@@ -73,7 +74,7 @@ test('undo a deletion of 20,000 values', async () => {
   expect(await data.get('/nodes')).toMatchObject({ found: true, value: before.found && before.value });
 });
 
-test('replace a dead node, and hand over the lead', async () => {
+test('replace a dead node, and hand over the lead', LONG_ONLY, async () => {
   await cluster.kill9(3);
   expect(await run('member', 'replace', '3', '4', cluster.node(4).addr)).toContain(
     'node 4 has replaced node 3',

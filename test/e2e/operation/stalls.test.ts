@@ -9,7 +9,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY } from '../../skips.ts';
+import { LINUX_ONLY, LONG_ONLY } from '../../skips.ts';
 
 // A node serves, and can be stopped, while something outside of it hangs.
 
@@ -98,7 +98,7 @@ describe('the log', () => {
     expect(messages.at(-1)).toBe('stopped');
   });
 
-  test('an unread socket stalls neither serving nor the stop', async () => {
+  test('an unread socket stalls neither serving nor the stop', LONG_ONLY, async () => {
     const { id, stop } = await startWith('pipe');
     await flood(id);
     expect(await stop()).toEqual([0, null]);

@@ -6,6 +6,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, type Write, WriteStream } from '../../harness/write-stream.ts';
+import { LONG_ONLY } from '../../skips.ts';
 
 const cluster = useCluster();
 const client = '192.0.2.7';
@@ -76,20 +77,24 @@ test('all nodes stop at once during writes, and restart with the same data and v
   expect(new Set(versions).size, `versions ${versions}`).toBe(1);
 });
 
-test('a rolling restart answers every request of clients that reconnect when the server closes', async () => {
-  for (const id of cluster.ids) {
-    const { metadata, manage } = cluster.node(id).ports;
-    const clients = [
-      ...Array.from({ length: 4 }, () => new LeavingClient(metadata, 'GET', '/waited')),
-      ...Array.from({ length: 4 }, () => new LeavingClient(metadata, 'GET', '/waited?wait=true&timeout=1')),
-      ...Array.from({ length: 4 }, (_, n) => new LeavingClient(manage, 'PUT', `/v1/data/bound/${id}/${n}`)),
-    ];
-    await waitUntil(() => clients.every(({ answered }) => answered > 1), 'answers for every client');
-    expect(await cluster.stop(id)).toEqual({ code: 0, signal: null });
-    for (const client of clients) expect(await client.left, client.name).toEqual([200]);
-    await cluster.start(id);
-  }
-});
+test(
+  'a rolling restart answers every request of clients that reconnect when the server closes',
+  LONG_ONLY,
+  async () => {
+    for (const id of cluster.ids) {
+      const { metadata, manage } = cluster.node(id).ports;
+      const clients = [
+        ...Array.from({ length: 4 }, () => new LeavingClient(metadata, 'GET', '/waited')),
+        ...Array.from({ length: 4 }, () => new LeavingClient(metadata, 'GET', '/waited?wait=true&timeout=1')),
+        ...Array.from({ length: 4 }, (_, n) => new LeavingClient(manage, 'PUT', `/v1/data/bound/${id}/${n}`)),
+      ];
+      await waitUntil(() => clients.every(({ answered }) => answered > 1), 'answers for every client');
+      expect(await cluster.stop(id)).toEqual({ code: 0, signal: null });
+      for (const client of clients) expect(await client.left, client.name).toEqual([200]);
+      await cluster.start(id);
+    }
+  },
+);
 
 test('SIGHUP reads the tokens and the log level again, and wrong settings change nothing', async () => {
   const token = join(cluster.scratch('token'), 'token');

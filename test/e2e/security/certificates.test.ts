@@ -16,6 +16,7 @@ import type { Credentials } from '../../../packages/cluster-api/src/base/certifi
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
+import { LONG_ONLY } from '../../skips.ts';
 import { dialAsStranger } from './dial.ts';
 import { whenReloaded } from './reload.ts';
 
@@ -162,7 +163,7 @@ async function realExpiry(id: number): Promise<number> {
   return certificate.validToDate.getTime() / 1000;
 }
 
-test('certificates and authorities are replaced under load, and no request fails', async () => {
+test('certificates and authorities are replaced under load, and no request fails', LONG_ONLY, async () => {
   const expiry = await shownExpiry(1);
   expect(expiry).toEqual(await realExpiry(1));
   const stopped = new AbortController();

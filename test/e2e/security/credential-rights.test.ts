@@ -110,19 +110,6 @@ describe('a revocation', () => {
     const undone = await ask(OWN, 'POST /v1/undo', { version: versionOf(revoked) });
     expect(json(undone)).toMatchObject({ code: 409, message: expect.stringContaining('credentials') });
   });
-
-  test('cuts downloads', async () => {
-    // More than the buffers of a connection hold.
-    for (const part of [1, 2, 3, 4])
-      await written(OWN, `PUT /v1/data/bulk/${part}`, values(70, 'x'.repeat(100_000)));
-    for (const line of ['GET /v1/cluster/backup', 'GET /backup', 'GET /read-all']) {
-      const [response] = await once(open(await make('thief', { admin: true }), line).end(), 'response');
-      expect(response.statusCode).toBe(200);
-      await revoke('thief');
-      await expect(text(response).then(({ length }) => length)).rejects.toThrow('aborted');
-    }
-    expect(cluster.process(1).log).not.toContain('"level":"error"');
-  });
 });
 
 describe('a credential for some paths', () => {
@@ -144,7 +131,7 @@ describe('a credential for some paths', () => {
     expect(output).toContain('changed more than the credential may write');
     const history = await metadctlOk('history', ...flags);
     expect(history).toContain('/ci/b');
-    expect(output + history).not.toMatch(/payroll|bulk/);
+    expect(output + history).not.toMatch(/payroll|watched/);
   });
 
   test('undoes without the right to read', async () => {
@@ -200,4 +187,18 @@ describe('a credential for some paths', () => {
     await ask(OWN, 'PUT /v1/data/team/web', '1');
     expect(await statusOf(ci, 'PUT /v1/data/team/ci/a', '1')).toBe(200);
   });
+});
+
+// The last test: its data would slow down the large writes of the others.
+test('a revocation cuts downloads', async () => {
+  // More than the buffers of a connection hold.
+  for (const part of [1, 2, 3, 4])
+    await written(OWN, `PUT /v1/data/bulk/${part}`, values(70, 'x'.repeat(100_000)));
+  for (const line of ['GET /v1/cluster/backup', 'GET /backup', 'GET /read-all']) {
+    const [response] = await once(open(await make('thief', { admin: true }), line).end(), 'response');
+    expect(response.statusCode).toBe(200);
+    await revoke('thief');
+    await expect(text(response).then(({ length }) => length)).rejects.toThrow('aborted');
+  }
+  expect(cluster.process(1).log).not.toContain('"level":"error"');
 });

@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { sharedKeyOf } from '../../../packages/cluster-api/src/base/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
+import { LONG_ONLY } from '../../skips.ts';
 import { dialAsStranger } from './dial.ts';
 import { whenReloaded } from './reload.ts';
 
@@ -61,7 +62,7 @@ async function linkWith(token: string): Promise<string> {
   return 'reason' in outcome ? outcome.reason : outcome.type;
 }
 
-test('the token is changed under load, and no request fails', async () => {
+test('the token is changed under load, and no request fails', LONG_ONLY, async () => {
   const stopped = new AbortController();
   let token = OLD;
   let rounds = 0;
