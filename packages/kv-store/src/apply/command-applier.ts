@@ -1,3 +1,4 @@
+import { type Membership, voters } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../commands/combine-commands.ts';
 import {
@@ -5,12 +6,14 @@ import {
   type ContentCommand,
   isUndo,
   type Obstacle,
+  type Setting,
   type TreeName,
   type UndoCommand,
   type WriteCommand,
   type WriteResult,
 } from '../commands/command.ts';
 import { HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
+import { isIssuerCommand } from '../commands/issuer.ts';
 import {
   ERASED_SETTING,
   type HostConflict,
@@ -26,6 +29,7 @@ import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history-tabl
 import { HostEdits } from './host-edits.ts';
 import { HostPlan } from './host-plan.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './kept-values.ts';
+import { settingsAfter, withdrawals } from './key-set.ts';
 import { LARGE_LIMITS, type LargeLimits } from './large-edits.ts';
 import type { Effect, Position } from './position.ts';
 import { Preconditions } from './preconditions.ts';
@@ -56,6 +60,9 @@ export const STATE_LIMITS: StateLimits = {
 
 /** A host with its indexes. One key of a mapping can make one. */
 const ROWS_PER_HOST = 5;
+
+/** For the history. */
+const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
 
 interface ContentChange extends ChangedRows {
   /** Whether restored rows have kept their old versions. */
@@ -154,6 +161,13 @@ export class CommandApplier {
     }
   }
 
+  /** Withdraws the keys of the nodes that a new membership has no more as voters. Those nodes may be gone for good. */
+  applyMembership(membership: Membership, before: Position): Effect {
+    const staying: ReadonlySet<number> = voters(membership);
+    const gone = this.#settings.keySet().keys.filter(({ node }) => !staying.has(node));
+    return this.#setSettings(withdrawals(gone), VOTERS_CHANGED, { time: before.time, before });
+  }
+
   #raiseLevel(level: number, before: Position): Effect {
     const featureLevel = Math.max(level, before.featureLevel);
     // Release 0.1.0 has not recorded which versions set the rules, so they count as set by the newest one.
@@ -211,10 +225,14 @@ export class CommandApplier {
     return { type: 'preconditionFailed', version: before.version, precondition: failing };
   }
 
-  /** Applies a report or an erase. Returns null for other writes. */
+  /** Applies a command that stands alone. Returns null for other writes. */
   #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
     const [only] = write.operations;
     if (only === undefined || !standsAlone(only)) return null;
+    if (isIssuerCommand(only)) {
+      const moment = { time, voters: voters(before.membership.membership) };
+      return this.#setSettings(settingsAfter(this.#settings.keySet(), only, moment), write, { time, before });
+    }
     if (only.type !== 'erase') {
       this.#records.reports.apply(only, time);
       return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
@@ -224,11 +242,16 @@ export class CommandApplier {
       kept: this.#kept,
       requests: this.#requests,
     });
-    return this.#record(write, { time, before }, (recording) =>
-      this.#execute(
-        [{ type: 'setSettings', settings: [[ERASED_SETTING, String(recording.version)]] }],
-        recording,
-      ),
+    return this.#setSettings([[ERASED_SETTING, String(before.version + 1)]], write, { time, before });
+  }
+
+  #setSettings(
+    settings: readonly Setting[],
+    write: Pick<WriteCommand, 'author' | 'undoBytes'>,
+    at: { readonly time: number; readonly before: Position },
+  ): Effect {
+    return this.#record(write, at, (recording) =>
+      this.#execute([{ type: 'setSettings', settings }], recording),
     );
   }
 
@@ -252,14 +275,15 @@ export class CommandApplier {
       return { ...withoutChange({ ...result, version: before.version }), moves: { time } };
     };
     if (!isUndo(operations)) {
-      const plan = hosts === null ? operations : new HostPlan(hosts, this.#settings).expand(operations);
+      const plan =
+        hosts === null ? operations : new HostPlan(hosts, this.#settings).expand(operations, write);
       return 'cause' in plan
         ? refused(plan)
         : record((recording) => this.#execute(plan, recording, hosts !== null));
     }
     const [undo] = operations;
     const effect = this.#undo.withKept(undo.version, () => {
-      const verdict = this.#conflicts.judge(undo, before.versionFloor);
+      const verdict = this.#conflicts.judge(undo, before.versionFloor, write);
       if ('cause' in verdict || verdict.type !== 'clear') return refused(verdict);
       return record((recording) => this.#restore(undo, verdict, hosts, recording));
     });
@@ -279,7 +303,7 @@ export class CommandApplier {
 
   /** Runs `change` and makes a version of it, unless it changes nothing. */
   #record(
-    { author, undoBytes }: WriteCommand,
+    { author, undoBytes }: Pick<WriteCommand, 'author' | 'undoBytes'>,
     { time, before }: { readonly time: number; readonly before: Position },
     change: (recording: Recording) => ContentChange,
   ): Effect {

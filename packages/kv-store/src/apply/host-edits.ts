@@ -176,13 +176,18 @@ export class HostEdits {
   }
 
   #reindex(name: string, before: string | null, after: string | null): void {
-    for (const [kind, key] of indexKeys(before)) this.records.mark(kind, indexName(key, name), false);
-    for (const [kind, key] of indexKeys(after)) this.records.mark(kind, indexName(key, name), true);
+    for (const [kind, row] of indexRows(name, before)) this.records.mark(kind, row, false);
+    for (const [kind, row] of indexRows(name, after)) this.records.mark(kind, row, true);
   }
 }
 
-function indexKeys(text: string | null): (readonly [IndexKind, string])[] {
+function indexRows(name: string, text: string | null): (readonly [IndexKind, string])[] {
   if (text === null) return [];
-  const { id, instanceId, networks }: HostRecord = JSON.parse(text);
-  return [['id', id], ['instance', instanceId], ...networks.map((network) => ['member', network] as const)];
+  const { id, instanceId, networks, identity }: HostRecord = JSON.parse(text);
+  return [
+    ['id', indexName(id, name)],
+    ['instance', indexName(instanceId, name)],
+    ...networks.map((network) => ['member', indexName(network, name)] as const),
+    ...(identity === undefined ? [] : [['identity', name] as const]),
+  ];
 }

@@ -1,5 +1,5 @@
 import { unreachable } from '@metad/raft-core';
-import type { ContentCommand } from '../commands/command.ts';
+import type { ContentCommand, WriteCommand } from '../commands/command.ts';
 import {
   CLIENT_MODE_SETTING,
   DEFAULT_NETWORK,
@@ -17,6 +17,7 @@ import {
   SESSION_STAMP_SETTING,
 } from '../commands/registry.ts';
 import { type HostEdits, NO_GRANT } from './host-edits.ts';
+import { findGuardedHost, needsAdmin } from './identity-guard.ts';
 import { PlannedGrants } from './planned-grants.ts';
 import type { SettingsTable } from './settings-table.ts';
 
@@ -39,7 +40,10 @@ export class HostPlan {
   }
 
   /** Returns the commands to apply in place of the operations. Changes no row. */
-  expand(operations: readonly ContentCommand[]): readonly ContentCommand[] | HostConflict {
+  expand(
+    operations: readonly ContentCommand[],
+    { isByAdmin }: Pick<WriteCommand, 'isByAdmin'>,
+  ): readonly ContentCommand[] | HostConflict {
     for (const operation of operations) {
       if (!isRegistryCommand(operation)) {
         this.#grants.commands.push(operation);
@@ -48,6 +52,8 @@ export class HostPlan {
       const conflict = this.#plan(operation);
       if (conflict !== null) return conflict;
     }
+    const guarded = isByAdmin ? null : findGuardedHost(this.#hosts, this.#grants);
+    if (guarded !== null) return needsAdmin(guarded);
     return [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
   }
 
@@ -76,6 +82,10 @@ export class HostPlan {
       case 'addReport':
       case 'deleteReport':
       case 'erase':
+      case 'setIssuer':
+      case 'addKey':
+      case 'retireKeys':
+      case 'withdrawKey':
         return null;
       default:
         return unreachable(command);
@@ -150,7 +160,10 @@ export class HostPlan {
     this.#moveModes(name, host, { added, removed, session: change.session });
     const instanceId = change.instanceId ?? this.#presentInstanceId(name, host);
     if (change.files !== undefined) this.#setFiles(name, change.files);
-    const followsSeed = host.followsSeed && change.instanceId === undefined && !change.files?.length;
+    const identity = change.identity === undefined ? host.identity : (change.identity ?? undefined);
+    // Neutron finds a host by its instance id. So a write of data must not decide which machine gets an identity.
+    const followsSeed =
+      host.followsSeed && change.instanceId === undefined && !change.files?.length && identity === undefined;
     const tenant = change.tenant ?? host.tenant;
     this.#hosts.save(name, {
       ...host,
@@ -161,6 +174,7 @@ export class HostPlan {
       addresses,
       networks,
       parked,
+      identity,
     });
     return null;
   }

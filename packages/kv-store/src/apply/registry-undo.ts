@@ -1,9 +1,10 @@
 import type Database from 'better-sqlite3';
-import type { ContentCommand, Obstacle, UndoCommand } from '../commands/command.ts';
+import type { ContentCommand, Obstacle, UndoCommand, WriteCommand } from '../commands/command.ts';
 import { type HostConflict, type HostRecord, RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 import { type ClientRows, clientSql, hostNamedBy } from './client-rows.ts';
 import type { HostEdits } from './host-edits.ts';
+import { needsAdmin } from './identity-guard.ts';
 import { RegistryView } from './registry-view.ts';
 
 interface KeptRecord {
@@ -31,9 +32,14 @@ export class RegistryUndo {
   }
 
   /** No flag overrides a HostConflict. */
-  judge({ version, overwrites }: UndoCommand): HostConflict | Obstacle | null {
+  judge(
+    { version, overwrites }: UndoCommand,
+    { isByAdmin }: Pick<WriteCommand, 'isByAdmin'>,
+  ): HostConflict | Obstacle | null {
     const records = this.#statements.records.all(version);
     const hosts = records.filter(({ kind }) => kind === 'host');
+    const guarded = isByAdmin ? undefined : this.#findGuardedHost(version, hosts);
+    if (guarded !== undefined) return needsAdmin(guarded);
     for (const kept of hosts) {
       const conflict = this.#judgeHost(kept, version);
       if (conflict !== null) return conflict;
@@ -73,6 +79,17 @@ export class RegistryUndo {
       ...paths.map((path): ContentCommand => ({ type: 'deleteValue', tree: 'mapping', path })),
       { type: 'deleteRules', hosts: laterRules.all({ version, client }) },
     ];
+  }
+
+  /** A host that the undo changes, and that has an identity before or after it. */
+  #findGuardedHost(version: Version, hosts: readonly KeptRecord[]): string | undefined {
+    const restored = hosts.find(({ before }) => hostIn(before)?.identity !== undefined);
+    if (restored !== undefined || this.#stored.names('identity', { limit: 1 }).length === 0)
+      return restored?.name;
+    const owners = this.#statements.clients
+      .all({ version })
+      .flatMap((client) => this.#stored.binding(client)?.host ?? []);
+    return [...hosts.map(({ name }) => name), ...owners].find((name) => this.#stored.row('identity', name));
   }
 
   #judgeHost(kept: KeptRecord, version: Version): HostConflict | null {

@@ -15,8 +15,9 @@ import type { Version } from '../commands/version.ts';
 /**
  * Records that follow from the others, and have no history. `address`: the Binding of a client. `id`, `instance` and
  * `member`: the hosts by `indexName`. `unnamed`: the clients that have a mapping or rules, and no host. `empty`: the reverse.
+ * `identity`: the hosts that have one.
  */
-export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty';
+export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty' | 'identity';
 export type RowKind = RecordKind | IndexKind | 'report';
 
 export interface RecordRow {

@@ -1,16 +1,23 @@
 import type Database from 'better-sqlite3';
-import type { ContentCommand } from '../commands/command.ts';
+import type { ContentCommand, Setting } from '../commands/command.ts';
+import { type KeySet, readKeySet } from './key-set.ts';
 
 export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;
 
 /** The writing side of the settings that all nodes share. Must run inside a transaction. */
 export class SettingsTable {
   readonly #get: Database.Statement<[name: string], string>;
+  readonly #range: Database.Statement<[from: string, to: string], Setting>;
   readonly #set: Database.Statement<[name: string, value: string]>;
   readonly #remove: Database.Statement<[name: string]>;
 
   constructor(db: Database.Database) {
     this.#get = db.prepare<[name: string], string>('SELECT value FROM settings WHERE name = ?').pluck();
+    this.#range = db
+      .prepare<[from: string, to: string], Setting>(
+        'SELECT name, value FROM settings WHERE name >= ? AND name < ? ORDER BY name',
+      )
+      .raw();
     this.#set = db.prepare('INSERT OR REPLACE INTO settings (name, value) VALUES (?, ?)');
     this.#remove = db.prepare('DELETE FROM settings WHERE name = ?');
   }
@@ -18,6 +25,13 @@ export class SettingsTable {
   /** Empty if it is not set. */
   get(name: string): string {
     return this.#get.get(name) ?? '';
+  }
+
+  keySet(): KeySet {
+    return readKeySet({
+      setting: (name) => this.#get.get(name),
+      settings: (prefix) => this.#range.all(prefix, `${prefix}\u{10ffff}`),
+    });
   }
 
   /** Applies commands in order. Returns whether any setting changed. */

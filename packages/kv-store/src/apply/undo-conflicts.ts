@@ -1,5 +1,12 @@
 import type Database from 'better-sqlite3';
-import type { AccessRule, ChangeKind, Obstacle, TreeName, UndoCommand } from '../commands/command.ts';
+import type {
+  AccessRule,
+  ChangeKind,
+  Obstacle,
+  TreeName,
+  UndoCommand,
+  WriteCommand,
+} from '../commands/command.ts';
 import {
   canonicalPath,
   isAtOrBelow,
@@ -39,7 +46,11 @@ export class UndoConflicts {
   }
 
   /** Returns the first obstacle that the command does not override. `versionFloor` is that of the position. */
-  judge(undo: UndoCommand, versionFloor: Version): HostConflict | Obstacle | UndoAreas {
+  judge(
+    undo: UndoCommand,
+    versionFloor: Version,
+    write: Pick<WriteCommand, 'isByAdmin'>,
+  ): HostConflict | Obstacle | UndoAreas {
     const { version, overwrites, exposes } = undo;
     const others = asideTables(this.#db, version).map(
       ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
@@ -48,7 +59,7 @@ export class UndoConflicts {
     this.#db.exec(`CREATE TEMP VIEW kept AS
       SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
     try {
-      const refusal = this.#registry.judge(undo);
+      const refusal = this.#registry.judge(undo, write);
       if (refusal !== null) return refusal;
       const undone = { version, floor: versionFloor };
       const changed = overwrites ? null : this.#findLaterChange(undone);

@@ -111,7 +111,10 @@ export function decodeCommand(bytes: Uint8Array): Command {
     case FIRST_LEVEL_FORMAT: {
       const start = fieldsOffset(bytes[0]);
       if (bytes.byteLength < start) throw new CommandFormatError('the write is cut off');
-      return readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
+      const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
+      if (write.isByAdmin && bytes[0] !== HOSTS_FORMAT)
+        throw new CommandFormatError('a write has 4 fields, not 5');
+      return write;
     }
     case BARE_FORMAT:
       return readContent(unpack(bytes, BARE_FIELDS_OFFSET, MAX_BARE_DEPTH));
@@ -248,8 +251,11 @@ function readContent(value: unknown): ContentCommand | FeatureLevelCommand {
 
 /** The fields of a write without its stamp. */
 function writeFields(write: WriteCommand): Plain[] {
-  return [write.author, write.idempotencyKey, ...contentOf(write)];
+  return [write.author, write.idempotencyKey, ...contentOf(write), ...(write.isByAdmin ? [BY_ADMIN] : [])];
 }
+
+/** Follows the operations. Only `HOSTS_FORMAT` can have it. */
+const BY_ADMIN = 1;
 
 /** The preconditions and operations of a write. Equal requests have equal content, whoever sends them and when. */
 export function contentOf({ preconditions, operations }: WriteCommand): [Plain[][], Plain[][]] {
@@ -259,7 +265,9 @@ export function contentOf({ preconditions, operations }: WriteCommand): [Plain[]
 
 function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
   const [author, key, preconditions, operations, ...rest] = readList(value);
-  if (rest.length > 0) throw new CommandFormatError(`a write has 4 fields, not ${4 + rest.length}`);
+  const isByAdmin = rest.length === 1 && rest[0] === BY_ADMIN;
+  if (rest.length > 0 && !isByAdmin)
+    throw new CommandFormatError(`a write has 4 fields, not ${4 + rest.length}`);
   if (!Number.isSafeInteger(time) || time < 0) throw new CommandFormatError(`invalid time: ${time}`);
   if (undoBytes !== null && (!Number.isSafeInteger(undoBytes) || undoBytes < 0))
     throw new CommandFormatError(`invalid number of undo bytes: ${undoBytes}`);
@@ -269,6 +277,7 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
     undoBytes,
     author: readAuthor(author),
     idempotencyKey: readKey(key),
+    ...(isByAdmin && { isByAdmin }),
     preconditions: readList(preconditions).map(readCondition),
     operations: readOperations(readList(operations)),
   };
@@ -280,7 +289,9 @@ function readOperations(values: readonly unknown[]): Operations {
   if (isUndoing && values.length === 1) return [readUndo(first)];
   const operations = values.map(readOperation);
   if (operations.length > 1 && operations.some(standsAlone))
-    throw new CommandFormatError('a report or an erase must be the only operation of its write');
+    throw new CommandFormatError(
+      'a report, an erase or a command on the issuer must be the only operation of its write',
+    );
   return operations;
 }
 

@@ -101,6 +101,8 @@ export interface WriteCommand {
    * the history, as in release 0.1.0.
    */
   readonly undoBytes: number | null;
+  /** Allows changes of hosts that have an identity. Needs feature level 3. A retry may differ in this. */
+  readonly isByAdmin?: true;
   readonly preconditions: readonly Precondition[];
   /** Applied in this order. */
   readonly operations: Operations;
@@ -131,7 +133,7 @@ export const MAX_KEY_BYTES = 255;
 /** A write that the leader has not stamped yet. */
 export function writeOf(
   operations: Operations,
-  conditions: Partial<Pick<WriteCommand, 'author' | 'idempotencyKey' | 'preconditions'>> = {},
+  conditions: Partial<Pick<WriteCommand, 'author' | 'idempotencyKey' | 'isByAdmin' | 'preconditions'>> = {},
 ): WriteCommand {
   return {
     type: 'write',

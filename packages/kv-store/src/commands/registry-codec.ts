@@ -11,10 +11,13 @@ import {
   readRules,
   readText,
 } from './fields.ts';
+import { isIssuerCommand } from './issuer.ts';
+import { issuerFields, readIssuerFields } from './issuer-codec.ts';
 import type { Plain } from './message-pack.ts';
 import {
   clientAt,
   type Grant,
+  type HostIdentity,
   hasLayers,
   isRegistryCommand,
   REPORT_PARTS,
@@ -41,6 +44,7 @@ const OPCODE = {
 const NONE = 0;
 
 export function registryFields(command: RegistryCommand): Plain[] {
+  if (isIssuerCommand(command)) return issuerFields(command);
   const code = OPCODE[command.type];
   switch (command.type) {
     case 'putHost': {
@@ -56,6 +60,7 @@ export function registryFields(command: RegistryCommand): Plain[] {
         instanceId,
         tenant,
         session,
+        identity,
       } = command;
       const parts = [
         addresses,
@@ -66,6 +71,7 @@ export function registryFields(command: RegistryCommand): Plain[] {
         instanceId,
         tenant,
         session,
+        identity && [String(identity.audiences.length), ...identity.audiences, ...identity.claims.flat()],
       ];
       return [
         code,
@@ -132,6 +138,7 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
         instanceId: readPart(next(), readText),
         tenant: readPart(next(), readText),
         session: readPart(next(), readSession),
+        identity: readPart(next(), readHostIdentity),
       };
     case OPCODE.deleteHost:
       return { type: 'deleteHost', name: readName(next()) };
@@ -174,7 +181,7 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
     case OPCODE.erase:
       return { type: 'erase', path: readPath(next()) };
     default:
-      return null;
+      return readIssuerFields(code, next);
   }
 }
 
@@ -212,6 +219,20 @@ function readSession(value: unknown): SessionMode | null {
   return mode;
 }
 
+/** One flat list: the number of audiences, the audiences, and the names and values of the claims. */
+function readHostIdentity(value: unknown): HostIdentity | null {
+  if (value === NONE) return null;
+  const [first, ...texts] = readList(value).map(readText);
+  const audiences = texts.slice(0, Number(first));
+  if (audiences.length === 0 || String(audiences.length) !== first)
+    throw new CommandFormatError('an identity has a wrong number of audiences');
+  const claims = readPairs(
+    texts.slice(audiences.length),
+    (name, text) => [readText(name), readText(text)] as const,
+  );
+  return { audiences, claims };
+}
+
 function readReportPart(value: unknown): ReportPart {
   const part = REPORT_PARTS.find((one) => one === value);
   if (part === undefined) throw new CommandFormatError('unknown part of a report');
@@ -219,8 +240,9 @@ function readReportPart(value: unknown): ReportPart {
 }
 
 /** Whether release 0.2.0 could not read a write, or would give it another meaning. */
-export function needsHostsLevel({ preconditions, operations }: WriteCommand): boolean {
+export function needsHostsLevel({ preconditions, operations, isByAdmin }: WriteCommand): boolean {
   return (
+    isByAdmin === true ||
     preconditions.some(({ tree, path }) => (tree === 'mapping' ? path.startsWith('/@') : tree !== 'data')) ||
     operations.some(isNew)
   );

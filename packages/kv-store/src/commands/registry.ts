@@ -1,4 +1,5 @@
 import type { AccessRule, Leaf, Operations, Setting } from './command.ts';
+import { type IssuerCommand, isIssuerCommand } from './issuer.ts';
 import type { Version } from './version.ts';
 
 /**
@@ -33,6 +34,12 @@ export interface Grant {
   readonly rules: readonly AccessRule[] | null;
 }
 
+/** What the identity tokens of a host may say. */
+export interface HostIdentity {
+  readonly audiences: readonly string[];
+  readonly claims: readonly (readonly [name: string, value: string])[];
+}
+
 export interface HostRecord {
   /** Of this life. No other host ever gets it. */
   readonly id: string;
@@ -51,6 +58,8 @@ export interface HostRecord {
   readonly networks: readonly string[];
   /** For the next address, while the host has none. */
   readonly parked: Grant | null;
+  /** With this, only a write that `isByAdmin` may change the host. */
+  readonly identity?: HostIdentity | undefined;
 }
 
 /** The owner of an address. */
@@ -81,6 +90,7 @@ export interface PutHost {
   readonly instanceId?: string | undefined;
   readonly tenant?: string | undefined;
   readonly session?: SessionMode | null | undefined;
+  readonly identity?: HostIdentity | null | undefined;
 }
 
 /** `boot` is cloud-init's `phone_home`; `password` is the encrypted one of Windows. */
@@ -121,15 +131,17 @@ export interface EraseCommand {
 /** The version of the last erase. */
 export const ERASED_SETTING = 'erase/version';
 
+type LoneCommand = ReportCommand | EraseCommand | IssuerCommand;
+
 /** Whether this must be the only operation of its write. */
-export function standsAlone(operation: Operations[number]): operation is ReportCommand | EraseCommand {
-  return operation.type === 'addReport' || operation.type === 'deleteReport' || operation.type === 'erase';
+export function standsAlone(operation: Operations[number]): operation is LoneCommand {
+  const { type } = operation;
+  return type === 'addReport' || type === 'deleteReport' || type === 'erase' || isIssuerCommand(operation);
 }
 
 export type RegistryCommand =
   | PutHost
-  | ReportCommand
-  | EraseCommand
+  | LoneCommand
   | { readonly type: 'deleteHost'; readonly name: string }
   | {
       readonly type: 'bindAddress';
@@ -162,7 +174,7 @@ const REGISTRY_TYPES = new Set<string>([
 ] satisfies RegistryCommand['type'][]);
 
 export function isRegistryCommand(operation: Operations[number]): operation is RegistryCommand {
-  return REGISTRY_TYPES.has(operation.type);
+  return REGISTRY_TYPES.has(operation.type) || isIssuerCommand(operation);
 }
 
 export function isRecordKind(kind: string): kind is RecordKind {
@@ -190,6 +202,8 @@ export const CONFLICT_CAUSES = [
   'tooManyRows',
   /** An undo: `host` has since lost an address, or ended. */
   'movedOn',
+  /** `host` has an identity, or would get one, and the write is not an admin's. */
+  'needsAdmin',
 ] as const;
 
 /** Why the hosts in the state forbid a write. */

@@ -324,7 +324,8 @@ export class StateMachine {
     for (const entry of entries) {
       const command = this.#readCommand(entry, position);
       if (stopsAtLarge && command !== null && this.#commands.isLarge(command)) break;
-      const effect = command === null ? unchanged(position) : this.#commands.apply(command, position);
+      const effect =
+        command === null ? this.#applyOther(entry, position) : this.#commands.apply(command, position);
       changes.push(...effect.changes);
       results.push(effect.result);
       position = advance(position, entry, effect.moves);
@@ -332,6 +333,12 @@ export class StateMachine {
     this.#savePosition.run(...encodePosition(position));
     const { applied } = position;
     return [position, { batch: { applied, version: position.version, changes }, results }];
+  }
+
+  #applyOther({ payload }: Entry, before: Position): Effect {
+    return payload.type === 'membership'
+      ? this.#commands.applyMembership(payload.membership, before)
+      : unchanged(before);
   }
 
   /** Null for an entry without a command. */

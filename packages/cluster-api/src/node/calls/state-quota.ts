@@ -68,6 +68,10 @@ export function isRemoval(command: Command): boolean {
     case 'setSettings':
     case 'initSettings':
     case 'setNetwork':
+    case 'setIssuer':
+    case 'addKey':
+    case 'retireKeys':
+    case 'withdrawKey':
       return true;
     case 'setRange':
       return command.grant === null;
