@@ -13,10 +13,14 @@ export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './ht
 export { NodeExchange } from './http/node-http.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';
+export { HOST_IDENTITY } from './identity/host-identity.ts';
+export { CONFIGURATION_PATH, KEY_SET_PATH, keysInLine, noticeMs } from './identity/issuer.ts';
+export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from './identity/token-claims.ts';
 export { HEALTH, UP } from './manage/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write.ts';
 // The main entry wraps these in deprecated.ts, which would make each thread and metadctl load the whole package.
 export { createMetadApps, type MetadApps } from './metad-apps.ts';
+export { clusterTimeOf } from './replica.ts';
 export type { RequestVariables } from './routes/context.ts';
 export { withdrawalBetween } from './routes/guard.ts';
 export { parseJsonBody } from './routes/json-body.ts';

@@ -7,11 +7,13 @@ import { Budget, type BudgetUse } from './http/budget.ts';
 import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
+import type { TokenSigner } from './identity/token-claims.ts';
 import { createManageApp, type ManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/node-routes.ts';
 import { type Claimants, createClaimants } from './metadata/claimants.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GuestReports } from './metadata/guest-reports.ts';
+import { IdentityTokens } from './metadata/identity-tokens.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
 import { PermittedAnswers } from './metadata/permitted-answers.ts';
 import { StreamOpener } from './metadata/stream-opener.ts';
@@ -63,6 +65,8 @@ export interface BudgetsInUse {
 export interface MetadDependencies {
   readonly replica: Replica;
   readonly settings: MetadSettings;
+  /** Signs identity tokens. Default: there are none. */
+  readonly signer?: TokenSigner;
   /** Returns a new unique request ID. */
   readonly requestId?: () => string;
   /** The content of `/metrics` on the manage port. */
@@ -147,6 +151,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const metadata = new MetadataApi({
     ...parts,
     reports,
+    tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
     deliveries,
     waiters,
     streams: opener,
@@ -211,7 +216,7 @@ function followProfiles(feed: ChangeFeed, settings: MetadSettings): ClientProfil
 function listenerOf(metadata: MetadataApi, { ofRequest }: Claimants, network?: string): RequestListener {
   return (incoming, outgoing) => {
     const exchange = new NodeExchange(incoming, outgoing, ofRequest, network);
-    // The body of a POST may be a report. If not, it is dropped after the answer.
+    // The body of a POST may be a report, or ask for a token. If not, it is dropped after the answer.
     if (exchange.method !== 'POST') exchange.dropBody();
     metadata.handle(exchange, exchange);
   };

@@ -18,6 +18,12 @@ export interface Replica {
   /** Calls `listener` for each applied batch, in log order, until the returned function is called. */
   subscribe(listener: (batch: AppliedBatch) => void): () => void;
   status(): ReplicaStatus;
+  /** The cluster's time in milliseconds since 1970, as of the last read barrier. Default: this node's clock. */
+  clusterTime?(): number;
+}
+
+export function clusterTimeOf(replica: Replica): number {
+  return replica.clusterTime?.() ?? Date.now();
 }
 
 export type ProposeOutcome =
@@ -62,6 +68,8 @@ export interface ReplicaStatus {
   readonly isStopping?: boolean;
   /** Whether the consensus thread does not answer. Local reads still work, but may be stale. Default: false. */
   readonly isStuck?: boolean;
+  /** Whether this node votes, as far as it knows. Default: false. */
+  readonly isVoter?: boolean;
   /** Whether a leader is known. */
   readonly hasLeader: boolean;
   /** Why this node is no longer a member of its cluster, and what to do. Null or absent if it is a member. */

@@ -17,6 +17,7 @@ export type {
   RecordChange,
   RuleSets,
 } from './documents.ts';
+export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,
   ManageReadOptions,
@@ -41,6 +42,7 @@ export type {
 } from './managed-credentials.ts';
 export type {
   BootFile,
+  HostIdentity,
   HostListOptions,
   HostPatch,
   HostSettings,
@@ -49,6 +51,14 @@ export type {
   ManagedHosts,
   UnnamedClient,
 } from './managed-hosts.ts';
+export type {
+  Discovery,
+  IdentityState,
+  IssuerSettings,
+  ManagedIdentity,
+  ManagedKey,
+  SigningAlgorithm,
+} from './managed-identity.ts';
 export type {
   Grant,
   ManagedList,

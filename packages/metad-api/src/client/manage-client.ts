@@ -27,6 +27,7 @@ import {
 import { ManagedCluster } from './managed-cluster.ts';
 import { ManagedCredentials } from './managed-credentials.ts';
 import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './managed-hosts.ts';
+import { ManagedIdentity } from './managed-identity.ts';
 import {
   ManagedList,
   type ManagedNetwork,
@@ -93,6 +94,7 @@ export class MetadManageClient {
   readonly clients: ManagedList<UnnamedClient>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
   readonly networks: ManagedRecords<ManagedNetwork, NetworkSettings>;
+  readonly identity: ManagedIdentity;
   readonly credentials: ManagedCredentials;
   readonly cluster: ManagedCluster;
   readonly #calls: ManageCalls;
@@ -108,6 +110,7 @@ export class MetadManageClient {
     this.clients = new ManagedList(this.#calls, { name: 'clients', isItem: isUnnamedClient });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedRecords(this.#calls, NETWORKS);
+    this.identity = new ManagedIdentity(this.#calls);
     this.credentials = new ManagedCredentials(this.#calls);
     this.cluster = new ManagedCluster(this.#calls);
   }

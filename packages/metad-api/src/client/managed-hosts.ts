@@ -16,6 +16,14 @@ import type { JsonValue, TreeWriteOptions } from './managed-tree.ts';
 
 export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-config' | 'network_data.json';
 
+/** What the identity tokens of a host may say. Only an admin may change a host that has this. */
+export interface HostIdentity {
+  /** The host may ask for a token for each of these. */
+  readonly audiences: readonly string[];
+  /** Further claims of its tokens. */
+  readonly claims: Readonly<Record<string, string>>;
+}
+
 /** A machine. Its mapping and rules are those of its first address. */
 export interface ManagedHost extends Grant {
   readonly name: string;
@@ -25,6 +33,7 @@ export interface ManagedHost extends Grant {
   readonly instanceId: string;
   readonly tenant?: string;
   readonly session?: SessionMode;
+  readonly identity?: HostIdentity;
   /** `10.0.0.5`, or `10.0.0.5@red`. */
   readonly addresses: readonly string[];
   readonly networks: readonly string[];
@@ -52,6 +61,8 @@ export interface HostPatch {
   readonly tenant?: string | undefined;
   /** Null: the mode of the network, or else the default. */
   readonly session?: SessionMode | null | undefined;
+  /** Null: the host gets no identity tokens. */
+  readonly identity?: (Pick<HostIdentity, 'audiences'> & Partial<HostIdentity>) | null | undefined;
   /** Takes the addresses from their owners. Without it, a taken address fails with status 409. */
   readonly takeOver?: boolean | undefined;
 }
@@ -185,9 +196,14 @@ function isHost(host: unknown): host is ManagedHost {
     isGrant(host) &&
     [host.name, host.id, host.instanceId].every(isString) &&
     [host.addresses, host.networks, host.files].every((list) => isList(list, isString)) &&
+    (host.identity === undefined || isIdentity(host.identity)) &&
     isRecord(host.differs) &&
     Object.values(host.differs).every(isGrant)
   );
+}
+
+function isIdentity(identity: unknown): identity is HostIdentity {
+  return isRecord(identity) && isList(identity.audiences, isString) && isRecord(identity.claims);
 }
 
 export function isUnnamedClient(client: unknown): client is UnnamedClient {

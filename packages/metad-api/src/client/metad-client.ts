@@ -2,6 +2,7 @@ import { judgeState, type MetadataState } from './answer.ts';
 import { type CallOptions, call } from './call.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { targetOf } from './exchange.ts';
+import { type IdentityToken, type IdentityTokenOptions, IdentityTokens } from './identity-tokens.ts';
 import { Session } from './session.ts';
 import { type WatchOptions, watch } from './watch.ts';
 
@@ -33,12 +34,14 @@ export class MetadClient {
   readonly #connection: Connection;
   readonly #timeoutMs: number;
   readonly #attemptTimeoutMs: number;
+  readonly #tokens: IdentityTokens;
 
   /** Throws a TypeError when an endpoint is not a URL. */
   constructor(options: MetadClientOptions) {
     this.#connection = new Connection(options, options.sessionTokens ? new Session() : null);
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.#attemptTimeoutMs = options.attemptTimeoutMs ?? DEFAULT_ATTEMPT_TIMEOUT_MS;
+    this.#tokens = new IdentityTokens(this.#connection, this.#attemptTimeoutMs);
   }
 
   /** The newest version in any answer so far. 0 before the first answer. */
@@ -83,6 +86,15 @@ export class MetadClient {
    */
   watch(path: string, options: WatchOptions = {}): AsyncGenerator<MetadataState, void, undefined> {
     return watch(this.#connection, path, { attemptTimeoutMs: this.#attemptTimeoutMs, ...options });
+  }
+
+  /**
+   * Returns a token that proves this machine's identity to an audience. Call it before each use: the token is kept, and renewed
+   * after half of its lifetime. While no node can sign, the kept one is returned until it expires. Rejects with a `MetadError`:
+   * `forbidden`, `invalid` or `unavailable`.
+   */
+  identityToken(audience: string, options: IdentityTokenOptions = {}): Promise<IdentityToken> {
+    return this.#tokens.get(audience, { ...options, timeoutMs: options.timeoutMs ?? this.#timeoutMs });
   }
 
   /** Aborts every call and watch, and closes every connection. */

@@ -79,6 +79,9 @@ export function unavailable(message: string): Problem {
   return { reason: 'unavailable', message };
 }
 
+/** The sender may be the new owner, at a node that was behind. It would take a 404 for an answer about its own data. */
+export const REASSIGNED: Problem = unavailable('this address got a new owner during the request; try again');
+
 /** This client uses too much. Other clients are still served. */
 export function tooManyRequests(message: string): Problem {
   return { reason: 'tooManyRequests', message };

@@ -16,6 +16,7 @@ import { credentialRoutes } from './credential-routes.ts';
 import { eraseRoutes } from './erase-route.ts';
 import { historyRoutes } from './history-routes.ts';
 import { hostRoutes } from './host-routes.ts';
+import { identityRoutes } from './identity-routes.ts';
 import { networkRoutes } from './network-routes.ts';
 import { type MetricsPage, nodeRoutes } from './node-routes.ts';
 import { rangeRoutes } from './range-routes.ts';
@@ -80,6 +81,7 @@ export function createManageApp(options: {
   eraseRoutes(app, parts);
   networkRoutes(app, parts);
   sessionRoutes(app, parts);
+  identityRoutes(app, parts);
   credentialRoutes(app, parts, () => tokens.length > 0);
   nodeRoutes(app, parts, metrics);
   return {

@@ -127,7 +127,7 @@ const NOT_YET: Problem = {
 const CHANGED_SETTINGS: Problem = {
   reason: 'conflict',
   message:
-    "this version changed credentials or session settings, which can't be undone, or it was an erase; make a new credential, or change the settings again",
+    "this version changed credentials, session settings or the issuer and its keys, which can't be undone, or it was an erase; make a new credential, or change the settings again",
 };
 
 /** An undo changes the same paths as the version did. An unknown version may have changed everything. */

@@ -12,7 +12,7 @@ import {
   type WriteCommand,
   writeOf,
 } from '@metad/kv-store';
-import { dataPathOf } from '@metad/kv-store/internal';
+import { dataPathOf, HOSTS_LEVEL, isRegistryCommand } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
@@ -116,8 +116,9 @@ export async function propose(c: PortContext, plan: Plan, parts: ManageParts): P
       : ok({ operations, warnings: [] });
   if (reviewed.type === 'problem') return reviewed.problem;
   const author = authorOf(request, headers['x-metad-author']);
+  const conditions = { author, idempotencyKey, preconditions: plan.preconditions ?? [] };
   const outcome = await parts.replica.propose(
-    writeOf(reviewed.value.operations, { author, idempotencyKey, preconditions: plan.preconditions ?? [] }),
+    writeOf(reviewed.value.operations, { ...conditions, ...adminMark(operations, request.identity, parts) }),
   );
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, request.identity);
@@ -141,6 +142,19 @@ export async function propose(c: PortContext, plan: Plan, parts: ManageParts): P
     version,
     headers: marks,
   });
+}
+
+/** Lets the write change hosts that have an identity. There are none below the level, and older nodes can't read the mark. */
+function adminMark(
+  operations: Operations,
+  identity: Identity,
+  { feed }: ManageParts,
+): Pick<WriteCommand, 'isByAdmin'> {
+  const isMarked =
+    isAdministrative(operations) &&
+    allows(identity, 'admin') &&
+    (operations.some(isRegistryCommand) || feed.read((view) => view.featureLevel()) >= HOSTS_LEVEL);
+  return isMarked ? { isByAdmin: true } : {};
 }
 
 /** Proxies refuse responses whose headers have more than 4 KiB. */

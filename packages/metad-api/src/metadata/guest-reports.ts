@@ -1,6 +1,5 @@
 import { type StateView, writeOf } from '@metad/kv-store';
 import { networkNameOf, type ReportPart } from '@metad/kv-store/internal';
-import { BoundedCache } from '../bounded-cache.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Networks, readNetwork } from '../hosts/networks.ts';
 import {
@@ -18,6 +17,7 @@ import {
   NOT_FOUND,
   ok,
   type Problem,
+  REASSIGNED,
   refuse,
   tooManyRequests,
   unavailable,
@@ -28,7 +28,7 @@ import type { Freshness } from '../read/freshness.ts';
 import type { Replica } from '../replica.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { REASSIGNED } from './reply.ts';
+import { Pace } from './pace.ts';
 
 const BOOT_PATH = '/phone-home';
 const PASSWORD_PATH = /^\/openstack\/(?:latest|\d{4}-\d\d-\d\d)\/password$/;
@@ -47,7 +47,6 @@ const BODIES = {
 /** A host may post this often at once, and then once per interval. cloud-init repeats a post every three seconds. */
 const BURST_POSTS = 10;
 const POST_INTERVAL_MS = 3000;
-const MAX_PACED_HOSTS = 10_000;
 
 export const REPORTS_OFF: Problem = {
   ...methodNotAllowed('GET, HEAD'),
@@ -88,11 +87,11 @@ interface ReportParts {
 /** Takes the reports of guests. They have no version, so no cache may hold them. */
 export class GuestReports {
   readonly #parts: ReportParts;
-  /** By host, the time at which it has its whole burst again. */
-  readonly #restedAt = new BoundedCache<number>({ maxWeight: MAX_PACED_HOSTS });
+  readonly #pace: Pace;
 
   constructor(parts: ReportParts) {
     this.#parts = parts;
+    this.#pace = new Pace(parts.clock, { burst: BURST_POSTS, intervalMs: POST_INTERVAL_MS });
   }
 
   /** Null if the caller may not report, as far as this node knows. */
@@ -121,7 +120,7 @@ export class GuestReports {
     const { callers, transfers } = this.#parts;
     const isOwn = caller.via === 'neutron' || callers.isOwnRequest(request, caller);
     if (!isOwn || request.header('origin') !== undefined) return refuse(RELAYED);
-    if (!this.#mayPost(reporter.host)) return refuse(TOO_OFTEN);
+    if (!this.#pace.allows(reporter.host)) return refuse(TOO_OFTEN);
     const { maxBytes, read } = BODIES[part];
     const body = await readBody(request, { maxBytes, budget: transfers.received });
     // Like Nova: Neutron's proxy can't pass on a 413.
@@ -169,14 +168,6 @@ export class GuestReports {
         now.host === first.host && now.tenure === first.tenure && now.instanceId === first.instanceId;
       return isSame ? ok(view.registry().report(now.host)?.[part]?.value ?? null) : refuse(REASSIGNED);
     });
-  }
-
-  #mayPost(host: string): boolean {
-    const now = this.#parts.clock.now();
-    const restedAt = Math.max(this.#restedAt.get(host) ?? now, now) + POST_INTERVAL_MS;
-    if (restedAt - now > BURST_POSTS * POST_INTERVAL_MS) return false;
-    this.#restedAt.set(host, restedAt);
-    return true;
   }
 }
 

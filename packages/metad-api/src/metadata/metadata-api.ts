@@ -33,6 +33,7 @@ import {
 } from '../http/query-options.ts';
 import { parseTarget, type Target } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
+import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
 import type { Freshness, Verdict } from '../read/freshness.ts';
@@ -46,6 +47,7 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitEnd, WaitListener, WaitOptions } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
+import type { IdentityTokens } from './identity-tokens.ts';
 import type { PermittedAnswers } from './permitted-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
@@ -69,6 +71,7 @@ interface MetadataParts {
   readonly streams: StreamOpener;
   readonly callers: Callers;
   readonly reports: GuestReports;
+  readonly tokens: IdentityTokens;
   readonly sessions: Sessions;
   readonly passes: OpenPasses;
   readonly transfers: Transfers;
@@ -159,7 +162,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const reported = part && this.#answerReport(reply, caller, part, form);
     if (reported) return reported;
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return this.#answerOther(request, caller, target, form);
+      return this.#answerOther(reply, caller, target, form);
     if (target.type === 'problem') return this.#problem(target.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
@@ -194,16 +197,24 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const result = isPost
       ? reports.take(request, { caller, reporter, part })
       : reports.password(request, reporter);
-    return result.then((done) =>
-      done.type === 'ok'
-        ? answerOf({ form: PLAIN_TEXT, body: done.value, version: null, headers: NO_STORE })
-        : this.#problem(done.problem, form),
-    );
+    return this.#answerSecret(result, form);
+  }
+
+  async #answerSecret(result: Promise<Checked<string>>, form: Form): Promise<Answer> {
+    const done = await result;
+    return done.type === 'ok'
+      ? answerOf({ form: PLAIN_TEXT, body: done.value, version: null, headers: NO_STORE })
+      : this.#problem(done.problem, form);
   }
 
   /** Answers a request that reads nothing. */
-  #answerOther(request: ApiRequest, caller: Caller, target: Checked<Target>, form: Form): Answer {
+  #answerOther(reply: Reply, caller: Caller, target: Checked<Target>, form: Form): Answer | Promise<Answer> {
+    const { request } = reply;
     const { method } = request;
+    if (method === 'POST' && target.type === 'ok' && target.value.path === IDENTITY_PATH) {
+      reply.countAsIdentityRequest();
+      return this.#answerSecret(this.#parts.tokens.issue(request, caller), form);
+    }
     if (method === 'OPTIONS' && this.#crossOriginFields(request).length > 0) return PREFLIGHT;
     const isForToken = method === 'PUT' && target.type === 'ok' && target.value.path === TOKEN_PATH;
     // A node without the newest state may not know yet that there are tokens.

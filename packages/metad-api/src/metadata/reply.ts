@@ -5,8 +5,16 @@ import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import { CACHE_HEADERS, ERROR_HEADER } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
-import { INTERNAL_ERROR, NOT_FOUND, type Problem, STATUS_OF, unavailable } from '../http/problem.ts';
+import {
+  INTERNAL_ERROR,
+  NOT_FOUND,
+  type Problem,
+  REASSIGNED,
+  STATUS_OF,
+  unavailable,
+} from '../http/problem.ts';
 import type { Transfers } from '../http/transfers.ts';
+import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
 import { PASS_ENDED, type Pass, type PassEnd, type Sessions } from '../sessions/sessions.ts';
@@ -40,7 +48,7 @@ export class Reply {
   #isWatched = false;
   readonly #writer: ResponseWriter;
   readonly #exchange: Exchange;
-  readonly #route: string;
+  #route: string;
   readonly #context: ReplyContext;
 
   constructor(
@@ -65,6 +73,11 @@ export class Reply {
     this.#exchange.client = client ?? undefined;
     this.#isForNeutron = via === 'neutron';
     this.#form = form;
+  }
+
+  /** Counts the request as one for an identity token. Refusals of these are audited. */
+  countAsIdentityRequest(): void {
+    this.#route = IDENTITY_PATH;
   }
 
   /** From now on, the request ends when its address changes hands. */
@@ -150,6 +163,13 @@ export class Reply {
     const admitted = problem === null ? made : errorAnswer(problem, made.version);
     const answer = this.#isForNeutron ? forNeutron(admitted) : admitted;
     this.#exchange.end(this.#route, answer.status);
+    if (this.#route === IDENTITY_PATH && isDenial(answer))
+      this.#exchange.audit({
+        name: null,
+        address: this.#exchange.client ?? null,
+        path: IDENTITY_PATH,
+        status: answer.status,
+      });
     this.#writer.answer(withFields(answer, fieldsFor(this.request)), this.#exchange.requestId);
     this.#hasBegun = true;
   }
@@ -163,8 +183,6 @@ export class Reply {
 const PLAIN_TEXT = { format: 'text', pretty: false } as const;
 
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
-/** The sender may be the new owner, at a node that was behind. It would take a 404 for an answer about its own data. */
-export const REASSIGNED = unavailable('this address got a new owner during the request; try again');
 
 /** Neutron's proxy raises an exception for the statuses on the left. */
 const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
@@ -177,6 +195,10 @@ const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
   [STATUS_OF.pathTooLong, { reason: 'badRequest', message: 'the path is too long' }],
   [STATUS_OF.tooManyRequests, unavailable('this client has too many requests')],
 ]);
+
+function isDenial({ status }: Answer): boolean {
+  return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;
+}
 
 function forNeutron(answer: Answer): Answer {
   const substitute = NEUTRON_SUBSTITUTES.get(answer.status);

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { HostRecord, RecordKind } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
+import { identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record, type Scalar } from '../../render/document.ts';
 import { grantDocument } from '../../render/grant-document.ts';
 
@@ -25,11 +26,20 @@ export function recordDocument(kind: RecordKind, text: string): Document {
 }
 
 /** The mappings and rules of its addresses are changes of their own. */
-function hostDocument({ id, instanceId, tenant, addresses, networks, parked }: HostRecord): Document {
+function hostDocument({
+  id,
+  instanceId,
+  tenant,
+  identity,
+  addresses,
+  networks,
+  parked,
+}: HostRecord): Document {
   return record({
     id,
     instanceId,
     ...(tenant === '' ? {} : { tenant }),
+    ...(identity && { identity: identityDocument(identity) }),
     addresses,
     networks,
     ...(parked === null ? {} : grantDocument(parked)),

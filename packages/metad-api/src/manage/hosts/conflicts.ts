@@ -41,6 +41,11 @@ export function describeConflict(
       return tooLarge(
         `one write can give addresses at most ${MAX_HOST_ROWS} mapping keys and rules, or ${MAX_HOST_CHARACTERS / 1024 / 1024} MiB; send several writes`,
       );
+    case 'needsAdmin':
+      return {
+        reason: 'forbidden',
+        message: `only the scope "admin" may give a host an identity, or change one that has it${mayRead ? `, such as ${name}` : ''}`,
+      };
     case 'movedOn':
       return {
         reason: 'conflict',

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
+import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
 import { checkDocument, findOtherName } from '../../routes/invalid.ts';
 import type { JsonValue } from '../../routes/json-body.ts';
 import type { Steps } from '../../steps.ts';
@@ -45,6 +46,7 @@ const HOST_BODY = z.strictObject({
     .regex(/^\P{C}{0,255}$/u, 'expected up to 255 printable characters')
     .optional(),
   session: z.enum(SESSION_MODES).nullish(),
+  identity: HOST_IDENTITY.nullish(),
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
 });
 
@@ -59,6 +61,11 @@ export const HOST_INPUT = HOST_BODY.extend({
     .describe(`Replaces the boot files ${BOOT_FILES.join(', ')}. Each is a text, or {"base64": "…"}`),
   instanceId: z.string().optional(),
   tenant: z.string().optional().describe('The OpenStack project; empty for none'),
+  identity: IDENTITY_SHAPE.partial({ claims: true })
+    .nullish()
+    .describe(
+      'Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one',
+    ),
 });
 
 /** A host that was read can be written back: the members that only the server sets are ignored. */
@@ -123,6 +130,7 @@ export function* putHost(
     rules: rules.value,
     tenant: body.tenant,
     session: body.session,
+    identity: body.identity && storedIdentity(body.identity),
     ...boot.value,
   };
   if (body.data === undefined) return ok([host]);

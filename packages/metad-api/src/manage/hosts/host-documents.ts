@@ -2,6 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import type { Grant } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
+import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record } from '../../render/document.ts';
 import { grantDocument } from '../../render/grant-document.ts';
 import { MODE } from '../../sessions/policy.ts';
@@ -17,6 +18,7 @@ export const HOST = z
     instanceId: z.string(),
     tenant: z.string().optional(),
     session: MODE.optional(),
+    identity: IDENTITY_SHAPE.optional(),
     addresses: z.array(z.string()),
     networks: z.array(z.string()),
     ...GRANT,
@@ -57,7 +59,7 @@ export class HostReader {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
-    const { id, tenant, addresses, networks } = host;
+    const { id, tenant, identity, addresses, networks } = host;
     let first = host.parked;
     const differs = new Map<string, Document>();
     for (const address of addresses) {
@@ -76,6 +78,7 @@ export class HostReader {
         instanceId: registry.instanceIdOf(host),
         ...(tenant !== '' && { tenant }),
         ...(session && { session }),
+        ...(identity && { identity: identityDocument(identity) }),
         addresses,
         networks,
         ...grantDocument(first ?? { mapping: [], rules: null }),

@@ -10,7 +10,8 @@ import {
 import { unreachable } from '@metad/raft-core';
 import type { Need } from '../../credentials/permission.ts';
 
-// Each part of a host needs the scope that the same change needs outside of /v1/hosts.
+// Each part of a host needs the scope that the same change needs outside of /v1/hosts. A host with an identity needs
+// `admin` as well, which the state machine checks.
 
 const RULES: Need = { scopes: ['rules'], path: ROOT };
 const ADMIN: Need = { scopes: ['admin'], path: ROOT };
@@ -43,6 +44,10 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'erase':
     case 'setNetwork':
     case 'initSettings':
+    case 'setIssuer':
+    case 'addKey':
+    case 'retireKeys':
+    case 'withdrawKey':
       return [ADMIN];
     default:
       return unreachable(command);

@@ -1,0 +1,110 @@
+import { documentOf, done, type Judgement, judgeProblem, unusable } from './answer.ts';
+import { type CallOptions, call } from './call.ts';
+import type { Connection } from './connection.ts';
+import { isRecord } from './documents.ts';
+import type { NodeAnswer } from './exchange.ts';
+import type { SigningAlgorithm } from './managed-identity.ts';
+import { MetadError } from './metad-error.ts';
+
+export interface IdentityTokenOptions extends CallOptions {
+  /** Default: the first one that the cluster allows. */
+  readonly algorithm?: SigningAlgorithm | undefined;
+}
+
+export interface IdentityToken {
+  /** A JWT. */
+  readonly token: string;
+  readonly expires: Date;
+}
+
+interface Fetched extends IdentityToken {
+  readonly lifetimeMs: number;
+  /** By this machine's clock, which may differ from the cluster's. Unlike a monotonic one, it counts a suspension. */
+  readonly askedAt: number;
+}
+
+/** Keeps a token for each audience, and renews it after half of its lifetime. */
+export class IdentityTokens {
+  readonly #connection: Connection;
+  readonly #attemptTimeoutMs: number;
+  /** Both by the body of the request. */
+  readonly #tokens = new Map<string, Fetched>();
+  readonly #renewals = new Map<string, Promise<Fetched>>();
+
+  constructor(connection: Connection, attemptTimeoutMs: number) {
+    this.#connection = connection;
+    this.#attemptTimeoutMs = attemptTimeoutMs;
+  }
+
+  async get(
+    audience: string,
+    { algorithm, signal, timeoutMs }: IdentityTokenOptions & { readonly timeoutMs: number },
+  ): Promise<IdentityToken> {
+    signal?.throwIfAborted();
+    const body = JSON.stringify({ audience, algorithm });
+    let kept = this.#tokens.get(body);
+    if (kept === undefined || leftMs(kept) < kept.lifetimeMs / 2) {
+      // Callers share a renewal, so the signal of one must not end it.
+      const renewal =
+        this.#renewals.get(body) ?? this.#renew(body, timeoutMs).finally(() => this.#renewals.delete(body));
+      this.#renewals.set(body, renewal);
+      kept = await unlessAborted(renewal, signal);
+    }
+    return { token: kept.token, expires: kept.expires };
+  }
+
+  async #renew(body: string, timeoutMs: number): Promise<Fetched> {
+    const old = this.#tokens.get(body);
+    const spareMs = old === undefined ? 0 : leftMs(old) - old.lifetimeMs / 10;
+    const askedAt = Date.now();
+    const headers = { 'content-type': 'application/json' };
+    try {
+      const fetched = await call(this.#connection, {
+        outgoing: {
+          method: 'POST',
+          target: '/identity/token',
+          headers,
+          body,
+          timeLimitMs: this.#attemptTimeoutMs,
+        },
+        isWrite: false,
+        timeoutMs: spareMs > 0 ? Math.min(timeoutMs, spareMs) : timeoutMs,
+        signal: undefined,
+        judge: (answer) => judgeToken(answer, askedAt),
+      });
+      this.#tokens.set(body, fetched);
+      return fetched;
+    } catch (error) {
+      const isOutage = error instanceof MetadError && error.kind === 'unavailable';
+      if (isOutage && old !== undefined && leftMs(old) > 0) return old;
+      this.#tokens.delete(body);
+      throw error;
+    }
+  }
+}
+
+/** 0 if the clock was set back. */
+function leftMs({ askedAt, lifetimeMs }: Fetched): number {
+  const age = Date.now() - askedAt;
+  return age < 0 ? 0 : lifetimeMs - age;
+}
+
+function judgeToken(answer: NodeAnswer, askedAt: number): Judgement<Fetched> {
+  if (answer.status !== 200) return judgeProblem(answer);
+  const token = answer.text;
+  const payload = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token)?.[1] ?? '';
+  const claims = documentOf({ text: Buffer.from(payload, 'base64url').toString() });
+  if (!isRecord(claims) || typeof claims.exp !== 'number' || typeof claims.iat !== 'number')
+    return unusable('sent a body that is not a JWT');
+  // `iat` is rounded down to whole seconds.
+  const lifetimeMs = (claims.exp - claims.iat - 1) * 1000;
+  return done({ token, expires: new Date(claims.exp * 1000), lifetimeMs, askedAt });
+}
+
+function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal?.reason);
+    signal?.addEventListener('abort', abort);
+    void work.then(resolve, reject).finally(() => signal?.removeEventListener('abort', abort));
+  });
+}

@@ -1,0 +1,110 @@
+import { isString } from './answer.ts';
+import { isList, isRecord } from './documents.ts';
+import { targetOf } from './exchange.ts';
+import {
+  expectDocument,
+  type ManageCalls,
+  type ManageReadOptions,
+  type WriteOptions,
+  type WriteResult,
+} from './manage-call.ts';
+
+export type SigningAlgorithm = 'RS256' | 'ES256';
+
+export interface IssuerSettings {
+  /** The claim `iss`: the URL below which verifiers find `/.well-known/`. */
+  readonly issuer: string;
+  /** A host may ask for each of these. The first one is the default. Default: RS256. */
+  readonly algorithms?: readonly SigningAlgorithm[] | undefined;
+  /** Of a token, in seconds. Default: 300. */
+  readonly lifetime?: number | undefined;
+  /** Seconds for which a key signs. Default: 30 days. */
+  readonly rotation?: number | undefined;
+}
+
+/** The public half of a voter's key. The times are in ISO 8601. */
+export interface ManagedKey {
+  readonly id: string;
+  readonly node: number;
+  readonly algorithm: SigningAlgorithm;
+  readonly state: 'next' | 'signing' | 'retired';
+  readonly published: string;
+  readonly signsUntil: string;
+  /** When it leaves the key set. */
+  readonly expires: string;
+}
+
+export interface IdentityState {
+  /** Null: identity is off. */
+  readonly settings: { readonly [name in keyof IssuerSettings]-?: NonNullable<IssuerSettings[name]> } | null;
+  readonly keys: readonly ManagedKey[];
+}
+
+/** The two documents with which others verify tokens. */
+export interface Discovery {
+  readonly configuration: { readonly issuer: string; readonly [member: string]: unknown };
+  readonly keySet: { readonly keys: readonly Readonly<Record<string, unknown>>[] };
+}
+
+const ROUTE = '/v1/identity';
+
+/** The issuer of identity tokens, and its keys: `manage.identity`. */
+export class ManagedIdentity {
+  readonly #calls: ManageCalls;
+
+  constructor(calls: ManageCalls) {
+    this.#calls = calls;
+  }
+
+  async get({ consistency, ...options }: ManageReadOptions = {}): Promise<IdentityState> {
+    const { document } = await this.#calls.read(targetOf(ROUTE, '/', { consistency }), options);
+    return expectDocument(document, isIdentityState, 'the state of identity');
+  }
+
+  /** Turns identity on, or replaces all its settings. The voters publish their keys within seconds. */
+  put(settings: IssuerSettings, options: WriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.write({ method: 'PUT', target: ROUTE, body: settings }, options);
+  }
+
+  /** Turns identity off, and withdraws all keys. Hosts keep their audiences. */
+  delete(options: WriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.write({ method: 'DELETE', target: ROUTE }, options);
+  }
+
+  /** Replaces all keys. The present ones sign for `after` more seconds (default: 60), and their tokens stay valid. */
+  rotate({
+    after,
+    ...options
+  }: WriteOptions & { readonly after?: number | undefined } = {}): Promise<WriteResult> {
+    return this.#calls.write({ method: 'POST', target: `${ROUTE}/rotate`, body: { after } }, options);
+  }
+
+  /** Removes a key from the key set, or every key for `all`. Its tokens become invalid, and its node makes a new key. */
+  withdraw(id: string, options: WriteOptions = {}): Promise<WriteResult> {
+    return this.#calls.write(
+      { method: 'DELETE', target: `${ROUTE}/keys/${encodeURIComponent(id)}` },
+      options,
+    );
+  }
+
+  /** Needs no token. Null: identity is off. */
+  async discovery(options: Omit<ManageReadOptions, 'consistency'> = {}): Promise<Discovery | null> {
+    const { document: configuration } = await this.#calls.read('/.well-known/openid-configuration', options);
+    const { document: keySet } = await this.#calls.read('/.well-known/jwks.json', options);
+    if (configuration === null || keySet === null) return null;
+    return expectDocument({ configuration, keySet }, isDiscovery, 'an OpenID configuration and a key set');
+  }
+}
+
+function isIdentityState(state: unknown): state is IdentityState {
+  return (
+    isRecord(state) &&
+    (state.settings === null || (isRecord(state.settings) && isString(state.settings.issuer))) &&
+    isList(state.keys, isRecord)
+  );
+}
+
+function isDiscovery(found: unknown): found is Discovery {
+  if (!isRecord(found) || !isRecord(found.configuration) || !isRecord(found.keySet)) return false;
+  return isString(found.configuration.issuer) && isList(found.keySet.keys, isRecord);
+}

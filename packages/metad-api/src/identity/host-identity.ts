@@ -1,0 +1,60 @@
+import type { HostIdentity } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { type Document, record } from '../render/document.ts';
+
+const MAX_AUDIENCES = 16;
+const MAX_CLAIMS = 16;
+
+/** The claims that the cluster sets. */
+const OWN_CLAIMS = ['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'name', 'network'];
+
+const EXPECTED_AUDIENCE = 'expected 1 to 255 visible ASCII characters';
+const EXPECTED_AUDIENCES = `expected a list of 1 to ${MAX_AUDIENCES} audiences`;
+const EXPECTED_NAME = 'expected a letter, then up to 127 letters, digits, "_", ".", ":", "/" and "-"';
+const EXPECTED_VALUE = 'expected a text of up to 255 printable characters';
+
+export const AUDIENCE = z.string(EXPECTED_AUDIENCE).regex(/^[!-~]{1,255}$/, EXPECTED_AUDIENCE);
+
+/** For the OpenAPI document. */
+export const IDENTITY_SHAPE = z.object({
+  audiences: z.array(z.string()).describe('The host may ask for a token for each of these'),
+  claims: z.record(z.string(), z.string()).describe('Further claims of its tokens'),
+});
+
+function findClaimsFault(claims: unknown): string | null {
+  if (typeof claims !== 'object' || claims === null || Array.isArray(claims)) return 'expected an object';
+  const names = Object.keys(claims);
+  if (names.length > MAX_CLAIMS) return `expected at most ${MAX_CLAIMS} claims`;
+  const own = names.find((name) => OWN_CLAIMS.includes(name));
+  if (own !== undefined) return `the cluster sets the claim "${own}"; choose another name`;
+  const wrong = names.find((name) => !/^[A-Za-z][\w.:/-]{0,127}$/.test(name));
+  return wrong === undefined ? null : `${JSON.stringify(wrong.slice(0, 130))}: ${EXPECTED_NAME}`;
+}
+
+/** The identity of a host, as it is written. The lengths are checked first, because zod would describe each wrong item. */
+export const HOST_IDENTITY = z.strictObject({
+  audiences: z
+    .custom(
+      (list) => Array.isArray(list) && list.length > 0 && list.length <= MAX_AUDIENCES,
+      EXPECTED_AUDIENCES,
+    )
+    .pipe(z.array(AUDIENCE)),
+  claims: z
+    .custom((claims) => findClaimsFault(claims) === null, {
+      error: ({ input }) => findClaimsFault(input) ?? '',
+    })
+    .pipe(z.record(z.string(), z.string(EXPECTED_VALUE).regex(/^\P{C}{0,255}$/u, EXPECTED_VALUE)))
+    .default({}),
+});
+
+/** Sorted, so that equal identities have equal records. */
+export function storedIdentity({ audiences, claims }: z.output<typeof HOST_IDENTITY>): HostIdentity {
+  return {
+    audiences: [...new Set(audiences)].sort(),
+    claims: Object.entries(claims).sort(([a], [b]) => (a < b ? -1 : 1)),
+  };
+}
+
+export function identityDocument({ audiences, claims }: HostIdentity): Document {
+  return record({ audiences, claims: new Map(claims) });
+}

@@ -1,0 +1,109 @@
+import type { StateView } from '@metad/kv-store';
+import {
+  HOSTS_LEVEL,
+  type Issuer,
+  type KeySet,
+  keyExpiry,
+  SIGNING_ALGORITHMS,
+  type SigningKey,
+} from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { Problem } from '../http/problem.ts';
+
+export const CONFIGURATION_PATH = '/.well-known/openid-configuration';
+export const KEY_SET_PATH = '/.well-known/jwks.json';
+
+const DAY_SECONDS = 86_400;
+export const MAX_ROTATION_SECONDS = 366 * DAY_SECONDS;
+
+const EXPECTED_URL =
+  'expected an http:// or https:// URL of up to 255 characters, without a user, a query or a final slash';
+
+/** Verifiers compare the issuer letter by letter, so it has only one spelling. */
+function isIssuerUrl(text: string): boolean {
+  const url = text.length <= 255 ? URL.parse(text) : null;
+  return (
+    url !== null && /^https?:$/.test(url.protocol) && text === url.origin + url.pathname.replace(/\/$/, '')
+  );
+}
+
+export function seconds(min: number, max: number): z.ZodInt {
+  const expected = `expected ${min} to ${max} seconds`;
+  return z.int(expected).min(min, expected).max(max, expected);
+}
+
+export const ALGORITHM = z.enum(SIGNING_ALGORITHMS, `expected ${SIGNING_ALGORITHMS.join(' or ')}`);
+
+/** The settings of the issuer, as they are written. */
+export const ISSUER = z
+  .strictObject({
+    issuer: z.string(EXPECTED_URL).refine(isIssuerUrl, EXPECTED_URL).describe('The claim "iss"'),
+    algorithms: z
+      .array(ALGORITHM)
+      .min(1)
+      .max(SIGNING_ALGORITHMS.length)
+      .default(['RS256'])
+      .describe('A host may ask for each of these. The first one is the default'),
+    lifetime: seconds(5, 3600).default(300).describe('Of a token, in seconds'),
+    rotation: seconds(5, MAX_ROTATION_SECONDS)
+      .default(30 * DAY_SECONDS)
+      .describe('Seconds for which a key signs'),
+  })
+  .refine(({ lifetime, rotation }) => rotation >= lifetime, {
+    path: ['rotation'],
+    error: 'must not be shorter than "lifetime"',
+  });
+
+const TOO_LOW: Problem = {
+  reason: 'conflict',
+  message: `identity needs feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
+};
+
+export function findIdentityLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem | null {
+  return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
+}
+
+/** The keys with which a token may still be verified at `now`. */
+export function publishedKeys({ keys }: KeySet, now: number): SigningKey[] {
+  return keys.filter((key) => keyExpiry(key) > now);
+}
+
+/** The keys of a node that sign now or later, in that order. */
+export function keysInLine(
+  keys: readonly SigningKey[],
+  { node, algorithm }: Pick<SigningKey, 'node' | 'algorithm'>,
+  now: number,
+): SigningKey[] {
+  return keys
+    .filter((key) => key.node === node && key.algorithm === algorithm && key.signsUntil > now)
+    .sort((a, b) => a.signsUntil - b.signsUntil || a.published - b.published);
+}
+
+/** How long a key should be published before it signs, so that caches and copies of the key set have it. */
+export function noticeMs({ rotationSeconds }: Issuer): number {
+  return Math.min(rotationSeconds / 2, DAY_SECONDS) * 1000;
+}
+
+/** The document of OpenID Connect Discovery 1.0, section 3. */
+export function openidConfiguration({ url, algorithms }: Issuer, keys: readonly SigningKey[]): object {
+  return {
+    issuer: url,
+    jwks_uri: url + KEY_SET_PATH,
+    response_types_supported: ['id_token'],
+    subject_types_supported: ['public'],
+    // Tokens of an algorithm that was removed are valid until they expire.
+    id_token_signing_alg_values_supported: [...new Set([...algorithms, ...keys.map((key) => key.algorithm)])],
+  };
+}
+
+/** A JWK Set of RFC 7517. */
+export function jwkSet(keys: readonly SigningKey[]): object {
+  return {
+    keys: keys.map(({ id, algorithm, publicKey }) => ({
+      kid: id,
+      use: 'sig',
+      alg: algorithm,
+      ...JSON.parse(publicKey),
+    })),
+  };
+}

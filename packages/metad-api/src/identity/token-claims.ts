@@ -1,0 +1,63 @@
+import { randomUUID } from 'node:crypto';
+import type { StateView } from '@metad/kv-store';
+import { type Issuer, networkNameOf, type SigningAlgorithm } from '@metad/kv-store/internal';
+import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../http/problem.ts';
+
+/** `POST` makes a token here. `GET` reads data, like everywhere. */
+export const IDENTITY_PATH = '/identity/token';
+
+/** A machine's request for a token, as nodes pass it on. */
+export interface TokenOrder {
+  /** `ADDRESS` or `ADDRESS@NETWORK`. */
+  readonly client: string;
+  /** Of the address, when the request arrived. */
+  readonly tenure: string;
+  readonly audience: string;
+  readonly algorithm: SigningAlgorithm;
+}
+
+/** Signs tokens, or lets a voter do that. `cluster-api` implements it. */
+export interface TokenSigner {
+  /** Returns a JWT. The caller must have passed a read barrier since the request arrived. */
+  sign(order: TokenOrder): Promise<Checked<string>>;
+}
+
+export interface TokenClaims {
+  readonly [name: string]: string | number;
+  readonly sub: string;
+  readonly aud: string;
+  readonly exp: number;
+  readonly jti: string;
+  readonly name: string;
+}
+
+export const NO_IDENTITY: Problem = {
+  reason: 'forbidden',
+  message: 'this client has no identity for that audience; an admin can run metadctl host edit --audience',
+};
+
+/** The claims for an order. They come only from the host's record, which no guest can write. `now` is in ms since 1970. */
+export function readClaims(
+  view: StateView,
+  { client, tenure, audience }: TokenOrder,
+  { issuer, now }: { readonly issuer: Issuer; readonly now: number },
+): Checked<TokenClaims> {
+  const registry = view.registry();
+  const binding = registry.binding(client);
+  if (binding?.tenure !== tenure) return refuse(REASSIGNED);
+  const host = registry.host(binding.host);
+  if (!host?.identity?.audiences.includes(audience)) return refuse(NO_IDENTITY);
+  const issued = Math.floor(now / 1000);
+  return ok({
+    ...Object.fromEntries(host.identity.claims),
+    iss: issuer.url,
+    sub: host.id,
+    aud: audience,
+    iat: issued,
+    nbf: issued,
+    exp: issued + issuer.lifetimeSeconds,
+    jti: randomUUID(),
+    name: binding.host,
+    network: networkNameOf(client),
+  });
+}

@@ -1,0 +1,114 @@
+import { type Binding, ISSUER_SETTING, type Issuer } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { Caller, Callers } from '../hosts/callers.ts';
+import type { ApiRequest } from '../http/api-request.ts';
+import {
+  badRequest,
+  type Checked,
+  methodNotAllowed,
+  type Problem,
+  REASSIGNED,
+  refuse,
+  tooManyRequests,
+} from '../http/problem.ts';
+import { readBody } from '../http/read-body.ts';
+import type { Transfers } from '../http/transfers.ts';
+import { AUDIENCE } from '../identity/host-identity.ts';
+import { ALGORITHM, findIdentityLevelProblem } from '../identity/issuer.ts';
+import { NO_IDENTITY, type TokenSigner } from '../identity/token-claims.ts';
+import type { Freshness } from '../read/freshness.ts';
+import { checkDocument } from '../routes/invalid.ts';
+import { parseAtOnce } from '../routes/json-body.ts';
+import { type Sessions, TOKEN_NEEDED } from '../sessions/sessions.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { Clock } from '../wait/deadlines.ts';
+import { Pace } from './pace.ts';
+
+const MAX_BODY_BYTES = 1024;
+const PACE = { burst: 30, intervalMs: 500 };
+
+const BODY = z.strictObject(
+  { audience: AUDIENCE, algorithm: ALGORITHM.optional() },
+  { error: ({ code }) => (code === 'invalid_type' ? 'expected {"audience": "…"}' : undefined) },
+);
+
+const OFF: Problem = {
+  ...methodNotAllowed('GET, HEAD'),
+  message: 'identity is off; an admin can run metadctl identity setup',
+};
+const RELAYED: Problem = {
+  reason: 'forbidden',
+  message: 'only the machine itself gets its token, not a web page or a client of an unknown proxy',
+};
+const NOT_JSON = badRequest('expected the header Content-Type: application/json');
+const TOO_OFTEN = tooManyRequests(
+  `a host gets ${PACE.burst} tokens at once, then ${1000 / PACE.intervalMs} a second; keep a token until it expires`,
+);
+
+interface TokenParts {
+  readonly feed: ChangeFeed;
+  readonly freshness: Freshness;
+  readonly callers: Callers;
+  readonly sessions: Sessions;
+  readonly transfers: Transfers;
+  readonly clock: Clock;
+  readonly signer: TokenSigner | undefined;
+}
+
+/** Takes the requests of machines for their identity tokens. */
+export class IdentityTokens {
+  readonly #parts: TokenParts;
+  readonly #pace: Pace;
+
+  constructor(parts: TokenParts) {
+    this.#parts = parts;
+    this.#pace = new Pace(parts.clock, PACE);
+  }
+
+  /** Returns a JWT for the machine that had the caller's address when the request arrived, if it still has it. */
+  async issue(request: ApiRequest, caller: Caller): Promise<Checked<string>> {
+    const { callers, freshness, feed, sessions, signer } = this.#parts;
+    const first = this.#bindingOf(caller);
+    const body = await this.#readRequest(request, caller);
+    if (body.type === 'problem') return body;
+    const stale = await freshness.passBarrier();
+    if (stale !== null) return refuse(stale);
+    const stored = feed.read((view) => view.setting(ISSUER_SETTING));
+    if (stored === undefined || signer === undefined)
+      return refuse({ ...OFF, message: (feed.read(findIdentityLevelProblem) ?? OFF).message });
+    // The barrier may have brought other proxies, instance ids, owners and session modes.
+    const now = callers.identify(request);
+    const { client } = now;
+    const binding = this.#bindingOf(now);
+    if (client !== caller.client || binding?.tenure !== first?.tenure) return refuse(REASSIGNED);
+    if (sessions.admit(request, now) === null) return refuse(TOKEN_NEEDED);
+    if (client === null || binding === undefined) return refuse(NO_IDENTITY);
+    const { algorithms }: Issuer = JSON.parse(stored);
+    const { audience, algorithm = algorithms[0] } = body.value;
+    if (algorithm === undefined || !algorithms.includes(algorithm))
+      return refuse(badRequest(`"algorithm": this cluster signs only with ${algorithms.join(' and ')}`));
+    if (!this.#pace.allows(binding.host)) return refuse(TOO_OFTEN);
+    return await signer.sign({ client, tenure: binding.tenure, audience, algorithm });
+  }
+
+  #bindingOf({ client }: Caller): Binding | undefined {
+    return client === null ? undefined : this.#parts.feed.read((view) => view.registry().binding(client));
+  }
+
+  async #readRequest(request: ApiRequest, caller: Caller): Promise<Checked<z.output<typeof BODY>>> {
+    const { callers, transfers } = this.#parts;
+    // Neutron's proxy drops all headers of the guest.
+    if (caller.via !== 'neutron') {
+      if (!callers.isOwnRequest(request, caller) || request.header('origin') !== undefined)
+        return refuse(RELAYED);
+      // A form in a browser can't have this type.
+      if (!/^application\/json\s*(?:;|$)/i.test(request.header('content-type') ?? ''))
+        return refuse(NOT_JSON);
+    }
+    const body = await readBody(request, { maxBytes: MAX_BODY_BYTES, budget: transfers.received });
+    if (body.type === 'problem')
+      return body.problem.reason === 'tooLarge' ? refuse(badRequest(body.problem.message)) : body;
+    const document = parseAtOnce(body.value);
+    return document.type === 'ok' ? checkDocument(document.value, BODY) : document;
+  }
+}
