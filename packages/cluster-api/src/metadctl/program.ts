@@ -16,6 +16,7 @@ import { historyCommand, undoCommand } from './data/history.ts';
 import { applyCommand, exportCommand } from './fleet/fleet-commands.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host.ts';
+import { identityCommand } from './identity/identity.ts';
 import { importCommand } from './imports/import-command.ts';
 import { networkCommand } from './networks/network.ts';
 import { rangeCommand } from './networks/range.ts';
@@ -41,7 +42,7 @@ export function buildProgram(options: ProgramOptions): Command {
   const groups: Readonly<Record<string, readonly Command[]>> = {
     'Data:': dataCommands(options),
     'History:': [historyCommand(options), undoCommand(options), diffCommand(options), eraseCommand(options)],
-    'Hosts:': [hostCommand(options), explainCommand(options)],
+    'Hosts:': [hostCommand(options), explainCommand(options), identityCommand(options)],
     'Networks:': [rangeCommand(options), networkCommand(options)],
     'Files:': [exportCommand(options), applyCommand(options), importCommand(options)],
     'Cluster:': [

@@ -1,4 +1,5 @@
 import { BlockList } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { differencesBetween } from '../../operator/differences.ts';
@@ -232,7 +233,9 @@ function changedSettings(
 ): HostSettings {
   const present = new Map(Object.entries(settingsOfHost(record)));
   return {
-    ...Object.fromEntries(Object.entries(others).filter(([member, value]) => value !== present.get(member))),
+    ...Object.fromEntries(
+      Object.entries(others).filter(([member, value]) => !isDeepStrictEqual(value, present.get(member))),
+    ),
     ...(networks && { networks: [...new Set([...networks, ...addresses.map(networkNameOf)])].sort() }),
   };
 }

@@ -1,6 +1,6 @@
 import { SESSION_MODES } from '@metad/kv-store/internal';
-import type { ManagedHost, ManagedNetwork, ManagedRange } from '@metad/metad-api/client';
-import { NETWORK_NAME } from '@metad/metad-api/internal';
+import type { HostIdentity, ManagedHost, ManagedNetwork, ManagedRange } from '@metad/metad-api/client';
+import { HOST_IDENTITY, NETWORK_NAME } from '@metad/metad-api/internal';
 import { z } from 'zod';
 
 // The settings that export and apply carry. A new member of a host, a range or a network fails to compile until it is here.
@@ -42,11 +42,20 @@ const SECONDS = z
   .regex(/^\d{1,5}(?:\.\d+)?(?:e-\d+)?s?$/, 'expected seconds, or null')
   .transform(Number.parseFloat);
 
+const IDENTITY = z
+  .strictObject({
+    audiences: listOf(z.string(), 256).transform((audiences) => [...new Set(audiences)].sort()),
+    // The reader turns an empty object into an empty text.
+    claims: z.preprocess((claims) => claims || {}, z.unknown()).optional(),
+  })
+  .pipe(HOST_IDENTITY as z.ZodType<HostIdentity, { audiences: string[] }>);
+
 export const HOST_SETTINGS = {
   networks: listOf(z.string().regex(NETWORK_NAME, 'expected the name of a network'), 256),
   instanceId: z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters'),
   tenant: z.string().regex(/^\P{C}{0,255}$/u, 'expected up to 255 printable characters'),
   session: SESSION,
+  identity: orNull(IDENTITY),
 } satisfies Schemas<ManagedHost, 'host'>;
 
 export const RANGE_SETTINGS = {} satisfies Schemas<ManagedRange, 'range'>;
@@ -72,6 +81,7 @@ export function settingsOfHost(host: ManagedHost | null) {
     instanceId: host?.instanceId ?? '',
     tenant: host?.tenant ?? '',
     session: host?.session ?? null,
+    identity: host?.identity ? { ...host.identity } : null,
   } satisfies Record<keyof HostSettings, unknown>;
 }
 

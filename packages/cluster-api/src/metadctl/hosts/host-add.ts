@@ -62,7 +62,7 @@ async function planAddition(
     clients,
     parked: edit(modelFor('', before)),
     owners,
-    settings: settingsOf({ ...flags, ...(network && { network }) }, clients),
+    settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
     boot: await planBoot(before, files, session),
   });
   if (!differs(clients)) return plan;

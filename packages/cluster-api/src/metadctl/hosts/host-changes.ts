@@ -12,7 +12,7 @@ import { type PlannedWrite, targetOf } from '../command/write.ts';
 import { type Client, differs, firstGrant, type Host } from './host-record.ts';
 
 /** The parts of a host that all its addresses share. An omitted one stays. */
-export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'networks'>;
+export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'networks' | 'identity'>;
 
 /** New boot files, and the changes of the data that go with them. */
 export interface BootChange {
@@ -53,11 +53,15 @@ export function planChange(change: HostChange): PlannedWrite {
 export function planRemoval(host: Host): PlannedWrite {
   const { record, conditions } = host;
   if (record === null) return planChange({ before: host, clients: [] });
-  const { name, instanceId, tenant, session, files } = record;
+  const { name, instanceId, tenant, session, identity, files } = record;
   return {
     differences: [
       ...clientDifferences({ before: host, clients: [], parked: NO_GRANT }),
-      ...recordDifferences(`host ${name}`, { instanceId, tenant, session, files }, null),
+      ...recordDifferences(
+        `host ${name}`,
+        { instanceId, tenant, session, ...identityMembers(identity), files },
+        null,
+      ),
     ],
     batch: { if: conditions, do: [{ delete: targetOf('/v1/hosts', `/${name}`) }] },
   };
@@ -142,9 +146,22 @@ function clientDifferences(change: HostChange): Difference[] {
   });
 }
 
+/** The parts of an identity as lists, for people. */
+export function identityMembers(identity: Settings['identity']): {
+  audiences?: readonly string[];
+  claims?: readonly string[];
+} {
+  if (identity === undefined) return {};
+  const claims = Object.entries(identity?.claims ?? {}).map((claim) => claim.join('='));
+  return { audiences: identity?.audiences ?? [], claims: claims.sort() };
+}
+
 function settingDifferences({ before, settings = {} }: HostChange): Difference[] {
-  const given = Object.entries(settings).filter(([, value]) => value !== undefined);
-  const present = new Map(Object.entries(before.record ?? {}));
+  const { identity, ...plain } = settings;
+  const given = Object.entries({ ...plain, ...identityMembers(identity) }).filter(
+    ([, value]) => value !== undefined,
+  );
+  const present = new Map(Object.entries({ ...before.record, ...identityMembers(before.record?.identity) }));
   const name = `host ${before.name}`;
   const from = Object.fromEntries(given.map(([member]) => [member, present.get(member)]));
   // The first member keeps a record from counting as empty.

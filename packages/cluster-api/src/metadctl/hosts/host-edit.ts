@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Grant } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
 import { printable } from '../../operator/text.ts';
@@ -25,6 +25,9 @@ export function editCommand(options: ProgramOptions): Command {
   );
   return addHostOptions(edit.argument(...HOST_ARGUMENT))
     .option(...REMOVE_RULE)
+    .addOption(
+      new Option('--remove_identity', 'Give it no more identity tokens').conflicts(['audience', 'claim']),
+    )
     .option('--address <address>', 'New IP address of the host', parseAddress)
     .option('--like <address>', 'Copy the mapping and the rules from this address of the host', parseAddress)
     .action((text: string, flags: EditFlags, command: Command) => {
@@ -61,7 +64,7 @@ async function planEdit(
     clients,
     parked,
     owners: await readOwners(address === null ? [] : [address], flags, session),
-    settings: settingsOf(flags, clients),
+    settings: settingsOf(flags, clients, before),
     boot: await planBoot(before, files, session),
   });
   if (!differs(clients)) return plan;

@@ -1,6 +1,6 @@
 import { MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
-import type { SessionMode } from '@metad/metad-api/client';
-import { type Command, Option } from 'commander';
+import type { ManagedHost, SessionMode } from '@metad/metad-api/client';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { GrantFlags } from '../../operator/grant-edit.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -19,6 +19,10 @@ export interface HostFlags extends WriteFlags, GrantFlags {
   readonly tenant?: string;
   readonly session?: SessionMode | 'default';
   readonly network?: readonly string[];
+  readonly audience?: readonly string[];
+  /** Each is `NAME=VALUE`. */
+  readonly claim?: readonly string[];
+  readonly remove_identity?: true;
   readonly take_over?: true;
 }
 
@@ -47,22 +51,69 @@ export function addHostOptions(command: Command): Command {
       'Network in which a DHCP hook may bind an address to it (repeatable)',
       collect(parseNetwork),
     )
+    .option(
+      '--audience <audience>',
+      'Audience for which it may get identity tokens (repeatable; replaces the list)',
+      collect(String),
+    )
+    .option(
+      '--claim <name=value>',
+      'Further claim of its identity tokens (repeatable; replaces the list)',
+      collect(parseClaim),
+    )
     .option(...TAKE_OVER);
 }
 
+function parseClaim(text: string): string {
+  if (text.indexOf('=') < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
+  return text;
+}
+
+/** Undefined: the identity stays. Sorted like the cluster's, so that an equal one is no change. */
+function identityOf(
+  { audience, claim, remove_identity }: HostFlags,
+  record: ManagedHost | null,
+): Settings['identity'] {
+  if (remove_identity) return null;
+  if (audience === undefined && claim === undefined) return undefined;
+  const audiences = audience ?? record?.identity?.audiences;
+  if (audiences === undefined)
+    throw new CommandError('--claim: the host needs an --audience, too', EXIT.usage);
+  const claims =
+    claim === undefined
+      ? (record?.identity?.claims ?? {})
+      : Object.fromEntries(claim.map((text) => text.split(/=(.*)/s, 2)));
+  return { audiences: [...new Set(audiences)].sort(), claims };
+}
+
 /** `clients` are the addresses after the change. A host is always in their networks. */
-export function settingsOf(flags: HostFlags, clients: readonly Client[]): Settings {
+export function settingsOf(flags: HostFlags, clients: readonly Client[], { record }: Host): Settings {
   const { instance_id: instanceId, tenant, session, network } = flags;
   const own = clients.map(({ address }) => networkNameOf(address));
   const networks = network && [...new Set([...network, ...own])].sort();
-  return { instanceId, tenant, session: session === 'default' ? null : session, networks };
+  return {
+    instanceId,
+    tenant,
+    session: session === 'default' ? null : session,
+    networks,
+    identity: identityOf(flags, record),
+  };
 }
 
 /** Throws a CommandError if an option needs a host record, and there can be none. */
 export function expectUsable(flags: HostFlags, { name, isEarlier, clients }: Host): void {
-  const flag = (['instance_id', 'tenant', 'session', 'network', 'take_over'] as const).find(
-    (one) => flags[one] !== undefined,
-  );
+  const flag = (
+    [
+      'instance_id',
+      'tenant',
+      'session',
+      'network',
+      'audience',
+      'claim',
+      'remove_identity',
+      'take_over',
+    ] as const
+  ).find((one) => flags[one] !== undefined);
   if (isEarlier && flag !== undefined) throw needsUpgrade(`--${flag}`);
   if (isEarlier && hasLayers(flags)) throw needsUpgrade('--path with layers');
   const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');

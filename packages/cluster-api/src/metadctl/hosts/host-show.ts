@@ -8,6 +8,7 @@ import {
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
 import { formatGrant, shownGrant } from '../grants/grant.ts';
+import { identityMembers } from './host-changes.ts';
 import { type Client, differs, firstGrant, HOST_ARGUMENT, type Host, readExisting } from './host-record.ts';
 
 /** `host show`: everything about one host. */
@@ -45,6 +46,7 @@ export function documentsOf(host: Host, clients: readonly Client[]): object[] {
     instanceId: record.instanceId,
     tenant: record.tenant ?? null,
     session: record.session ?? null,
+    identity: record.identity ?? null,
     addresses: record.addresses,
     networks: record.networks,
     files: record.files,
@@ -71,11 +73,14 @@ function formatHost(host: Host): string {
 function formatRecord({ record }: Host): string[] {
   if (record === null) return [];
   const { id, instanceId, tenant = '', session = '', networks, files } = record;
+  const { audiences = [], claims = [] } = identityMembers(record.identity);
   const rows = Object.entries({
     id,
     'instance-id': instanceId,
     tenant,
     'session tokens': session,
+    audiences: audiences.join(' '),
+    claims: claims.join(' '),
     networks: networks.join() === 'default' ? '' : networks.join(' '),
     'boot files': files.join(' '),
   }).filter(([, value]) => value !== '');

@@ -1,0 +1,106 @@
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
+import type { Discovery } from '@metad/metad-api/client';
+import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal';
+import type { Command } from 'commander';
+import { reasonOf } from '../../base/process/reason.ts';
+import { readUserText } from '../../base/process/user-file.ts';
+import { printable } from '../../operator/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+
+// These commands use only the public documents, so they need no token.
+
+export const IDENTITY_OFF = 'identity is off; turn it on with metadctl identity setup --issuer URL';
+
+const MAX_TOKEN_FILE_BYTES = 1024 * 1024;
+const TIME_CLAIMS = ['iat', 'nbf', 'exp'];
+
+/** `identity export`: the files for a public web server. */
+export function exportCommand(options: ProgramOptions): Command {
+  return manageCommand('export', 'Write the OpenID configuration and the key set as files for a web server.')
+    .argument('<folder>', "The folder that the server shows at the issuer's URL")
+    .action((folder: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { configuration, keySet } = await readDiscovery(session);
+        const files = [
+          publish(join(folder, KEY_SET_PATH), keySet),
+          publish(join(folder, CONFIGURATION_PATH), configuration),
+        ];
+        const text = () => files.map(printable).join('\n');
+        session.show({ files }, { table: text, value: text });
+      }),
+    );
+}
+
+/** Replaces a file in one step, so that the server never shows a part of it. */
+function publish(file: string, document: object): string {
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(`${file}.part`, `${JSON.stringify(document, null, 2)}\n`);
+    renameSync(`${file}.part`, file);
+    return file;
+  } catch (error) {
+    throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
+  }
+}
+
+/** `identity verify`: judges a token as a verifier would. */
+export function verifyCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'verify',
+    'Check the signature, the issuer and the times of a token, and show its claims.',
+  )
+    .argument('<file>', 'File with the token, or - for standard input')
+    .option('--audience <audience>', 'The token must be for this audience')
+    .action((file: string, { audience }: { readonly audience?: string }, command: Command) => {
+      const token = readUserText(file, MAX_TOKEN_FILE_BYTES).trim();
+      return withClient(command, options, async (session) => {
+        const claims = await verify(token, await readDiscovery(session), audience);
+        const rows = Object.entries(claims).map(([name, value]) =>
+          [
+            `${name}:`,
+            TIME_CLAIMS.includes(name) ? new Date(Number(value) * 1000).toISOString() : String(value),
+          ].map(printable),
+        );
+        session.show(claims, { table: () => formatTable(rows), value: () => String(claims.sub) });
+      });
+    });
+}
+
+async function verify(
+  token: string,
+  { configuration: { issuer }, keySet }: Discovery,
+  audience: string | undefined,
+): Promise<Readonly<Record<string, unknown>>> {
+  const { createLocalJWKSet, errors, jwtVerify } = await import('jose');
+  const keys = createLocalJWKSet({ keys: [...keySet.keys] });
+  try {
+    const expected = {
+      issuer,
+      algorithms: [...SIGNING_ALGORITHMS],
+      ...(audience !== undefined && { audience }),
+    };
+    return (await jwtVerify(token, keys, expected)).payload;
+  } catch (error) {
+    if (!(error instanceof errors.JOSEError)) throw error;
+    let reason = printable(error.message);
+    if (error instanceof errors.JWTExpired) reason = 'it has expired';
+    if (error instanceof errors.JWKSNoMatchingKey)
+      reason = 'its key was withdrawn, has expired, or belongs to another cluster';
+    throw new CommandError(`the token is not valid: ${reason}`);
+  }
+}
+
+async function readDiscovery({ client, signal }: ManageSession): Promise<Discovery> {
+  const discovery = await client.identity.discovery({ signal });
+  if (discovery === null) throw new CommandError(IDENTITY_OFF, EXIT.notFound);
+  return discovery;
+}
