@@ -55,7 +55,7 @@ export class Daemon {
           config,
           credentials,
           ports,
-          parts: createParts({ ...options, credentials }, ports.bound),
+          parts: createParts({ ...options, credentials }, ports),
         });
       daemon = await new HeldRoom(config.dataDir).waitFor(create, options);
       await daemon.#start();
@@ -110,12 +110,14 @@ export class Daemon {
   }
 
   #serveHttp(): Promise<void> {
-    const { node, store, transport, router, metrics, snapshots, reserve, clusterApi } = this.#parts;
+    const { node, store, transport, router, metrics, snapshots, reserve, clusterApi, clocks } = this.#parts;
     const config = this.#config;
     return this.#ports.http.serve({
       node,
       stateFile: store.stateFile,
       router,
+      transport,
+      now: () => clocks.now(),
       trace: metrics.writeTrace,
       metrics: async () => {
         const sample = takeSample({ node, store, transport, config, disk: reserve.room });
@@ -187,13 +189,13 @@ export class Daemon {
 /** Opens the data directory. Closes it again when a part can't be created. */
 function createParts(
   options: DaemonOptions & { readonly credentials: ClusterCredentials },
-  bound: BoundPorts,
+  { bound, http }: NodePorts,
 ): NodeParts {
   const { config } = options;
   const store = Store.open(config.dataDir, { cacheBytes: cacheSizes(config.limits).writerBytes });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
-    return new NodeParts({ ...options, store, advertise });
+    return new NodeParts({ ...options, store, advertise, signToken: (order) => http.signToken(order) });
   } catch (error) {
     store.close();
     throw error;

@@ -50,6 +50,7 @@ export interface NodePartsOptions {
   /** `HOST:PORT` at which the other nodes reach this one. */
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
+  readonly signToken: NonNullable<PeerHandlers['signToken']>;
   /** The node cannot continue: the process must end with this reason. */
   readonly onFault: (error: unknown) => void;
 }
@@ -155,6 +156,7 @@ export class NodeParts {
         this.node.sendCommitIndex();
         return outcome;
       },
+      signToken: this.#options.signToken,
       snapshot: (frame, channel) => {
         this.self.adopt(channel.peer.cluster);
         this.snapshots.receive(frame, channel);

@@ -1,11 +1,13 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { WireError } from '@metad/kv-store/internal';
+import { HOSTS_LEVEL, WireError } from '@metad/kv-store/internal';
+import type { TokenOrder } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLimits } from './limits.ts';
+import { OpenCalls } from './open-calls.ts';
 import type { PeerHandlers, SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import { FIRST_PROTOCOL, frameForFirstProtocol } from './wire/first-protocol.ts';
@@ -20,6 +22,7 @@ import {
 } from './wire/frame.ts';
 import { messageBytesAtMost } from './wire/message-codec.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
+import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 export interface LinkOptions {
   readonly socket: Duplex;
@@ -30,7 +33,10 @@ export interface LinkOptions {
   readonly protocol: number;
   readonly proof: LinkProof;
   readonly limits: PeerLimits;
-  readonly handlers: Pick<PeerHandlers, 'receive' | 'call' | 'snapshot' | 'digests' | 'clock' | 'disk'>;
+  readonly handlers: Pick<
+    PeerHandlers,
+    'receive' | 'call' | 'signToken' | 'snapshot' | 'digests' | 'clock' | 'disk'
+  >;
   readonly onEvent: (event: PeerEvent) => void;
   /** Called once, when the connection is closed. */
   readonly onClosed: (link: PeerLink, reason: string) => void;
@@ -49,10 +55,13 @@ export class PeerLink {
   readonly #options: LinkOptions;
   readonly #socket: Duplex;
   readonly #parser: FrameParser;
-  readonly #calls = new PeerCalls();
+  readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
+  readonly #tokenCalls = new OpenCalls(unsigned);
   readonly #closeSignal = new AbortController();
   /** Number of the peer's calls that are being carried out. */
   #answering = 0;
+  /** The same for its calls for tokens, which must not crowd out its writes. */
+  #signing = 0;
   #closed = false;
   #closeReason: string | null = null;
   #closeTimer: NodeJS.Timeout | null = null;
@@ -137,6 +146,16 @@ export class PeerLink {
     return outcome;
   }
 
+  /** Asks the peer to sign an identity token. */
+  signToken(order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
+    const hasRoom = this.#tokenCalls.size < this.#options.limits.maxCallsPerLink && this.#hasRoom(1);
+    if (!this.#canSend() || !hasRoom || this.peer.levels.known < HOSTS_LEVEL)
+      return Promise.resolve(unsigned(`node ${this.peer.node} can't be asked for a token`));
+    const { id, outcome } = this.#tokenCalls.expect(timeoutMs);
+    this.#socket.write(encodeFrame({ type: 'tokenCall', id, order }));
+    return outcome;
+  }
+
   /**
    * Called after each ping interval. It counts intervals, not time: after this process was stalled, they count as
    * one.
@@ -166,7 +185,7 @@ export class PeerLink {
   /** The dialling end switches to the newer link last, so only it knows that no further call will come. */
   #endIfRetired(): void {
     if (this.#retireTimer === null || this.direction !== 'dialled') return;
-    if (this.#calls.size + this.#answering === 0) this.end(REPLACED);
+    if (this.#calls.size + this.#tokenCalls.size + this.#answering + this.#signing === 0) this.end(REPLACED);
   }
 
   /** Closes the connection after its queue is sent, or after `closeTimeoutMs`. */
@@ -196,6 +215,7 @@ export class PeerLink {
     if (this.#retireTimer) clearTimeout(this.#retireTimer);
     const reason = this.#closeReason ?? 'the connection broke';
     this.#calls.abandon(`the connection to node ${this.peer.node} broke: ${reason}`);
+    this.#tokenCalls.abandon(reason);
     this.#closeSignal.abort();
     this.#options.onClosed(this, reason);
   }
@@ -322,6 +342,12 @@ export class PeerLink {
       case 'answer':
         this.#calls.settle(frame.id, frame.outcome);
         return;
+      case 'tokenCall':
+        void this.#answerTokenCall(frame.id, frame.order);
+        return;
+      case 'tokenAnswer':
+        this.#tokenCalls.settle(frame.id, frame.outcome);
+        return;
       case 'snapshot':
         this.#options.handlers.snapshot(frame.frame, this.snapshots);
         return;
@@ -355,6 +381,19 @@ export class PeerLink {
     else this.#socket.write(encodeFrame(frame));
   }
 
+  /** The answer may be lost: the peer then asks another voter. */
+  async #answerTokenCall(id: number, order: TokenOrder): Promise<void> {
+    const { handlers, limits } = this.#options;
+    this.#signing += 1;
+    const signed = this.#signing <= limits.maxCallsPerLink ? await handlers.signToken?.(order) : undefined;
+    this.#signing -= 1;
+    this.#sendIfRoom({
+      type: 'tokenAnswer',
+      id,
+      outcome: signed ?? unsigned('this node signs no token now'),
+    });
+  }
+
   async #outcomeOf(call: Call): Promise<CallOutcome> {
     if (this.#answering >= this.#options.limits.maxCallsPerLink) return refused({ type: 'overloaded' });
     this.#answering += 1;
@@ -378,48 +417,6 @@ function messagesOf(frame: PeerFrame): readonly Message[] {
 
 function refused(error: Extract<CallOutcome, { type: 'refused' }>['error']): Promise<CallOutcome> {
   return Promise.resolve({ type: 'refused', error });
-}
-
-/** The calls that were sent on one connection and have no answer yet. */
-class PeerCalls {
-  readonly #pending = new Map<number, PendingCall>();
-  #nextId = 1;
-
-  get size(): number {
-    return this.#pending.size;
-  }
-
-  /** Registers a call. Its outcome is `unknown` if there is no answer in time, or the connection closes first. */
-  expect(timeoutMs: number): { readonly id: number; readonly outcome: Promise<CallOutcome> } {
-    const id = this.#nextId;
-    this.#nextId += 1;
-    const outcome = new Promise<CallOutcome>((resolve) => {
-      const timer = setTimeout(
-        () => this.settle(id, { type: 'unknown', message: `no answer within ${timeoutMs} ms` }),
-        timeoutMs,
-      );
-      this.#pending.set(id, { resolve, timer });
-    });
-    return { id, outcome };
-  }
-
-  /** Ignores an answer that arrives after the time limit. */
-  settle(id: number, outcome: CallOutcome): void {
-    const call = this.#pending.get(id);
-    if (!call) return;
-    this.#pending.delete(id);
-    clearTimeout(call.timer);
-    call.resolve(outcome);
-  }
-
-  abandon(message: string): void {
-    for (const id of [...this.#pending.keys()]) this.settle(id, { type: 'unknown', message });
-  }
-}
-
-interface PendingCall {
-  readonly resolve: (outcome: CallOutcome) => void;
-  readonly timer: NodeJS.Timeout;
 }
 
 /** Larger than the high-water mark of any stream, so that a socket with more queued data emits 'drain'. */

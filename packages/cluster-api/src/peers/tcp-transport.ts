@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import type { TokenOrder } from '@metad/metad-api/internal';
 import {
   assert,
   type LogId,
@@ -25,6 +26,7 @@ import type { IdentifyOutcome, PeerHandlers, PeerTransport, SnapshotChannel } fr
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { DigestMark } from './wire/frame.ts';
 import { type ProtocolRange, SUPPORTED_PROTOCOLS } from './wire/protocol.ts';
+import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 export interface TcpTransportOptions {
   readonly handlers: PeerHandlers;
@@ -57,6 +59,8 @@ export interface TcpTransport extends PeerTransport {
   reviewLinks(): void;
   /** Whether an open link still uses an earlier token or certificate of this node. */
   hasOutdatedLinks(): boolean;
+  /** Asks a voter to sign an identity token. */
+  signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome>;
 }
 
 /** Creates a transport whose connections are opened by an HTTP Upgrade. */
@@ -204,6 +208,14 @@ class Transport implements TcpTransport {
     if (link) return link.call(call, timeoutMs);
     const message = `there is no connection to node ${to}`;
     return Promise.resolve({ type: 'refused', error: { type: 'noLink', message } });
+  }
+
+  signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
+    const peer = this.#peers.get(to);
+    const link = peer && linkTo(peer);
+    return (
+      link?.signToken(order, timeoutMs) ?? Promise.resolve(unsigned(`there is no connection to node ${to}`))
+    );
   }
 
   linkedPeer(node: NodeId): PeerIdentity | null {

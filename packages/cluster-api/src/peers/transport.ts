@@ -1,9 +1,11 @@
+import type { TokenOrder } from '@metad/metad-api/internal';
 import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
 import type { LinkDirection } from './events.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { DigestMark } from './wire/frame.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
+import type { TokenOutcome } from './wire/token-call.ts';
 
 /** The callbacks of a transport to its node. */
 export interface PeerHandlers {
@@ -23,6 +25,8 @@ export interface PeerHandlers {
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
   /** Carries out a call that another node has forwarded. Never rejects. */
   call(call: Call, from: PeerIdentity): Promise<CallOutcome>;
+  /** Signs an identity token for a peer. Never rejects. Default: refuses. */
+  signToken?(order: TokenOrder): Promise<TokenOutcome>;
   /** Takes a frame of a snapshot transfer. Answers go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   /** Takes the digests of what a peer has applied. */

@@ -11,7 +11,9 @@ import {
   type WriteCommand,
 } from '@metad/kv-store';
 import type { BarrierOutcome, ProposeOutcome, Replica, ReplicaStatus, Result } from '@metad/metad-api';
+import type { TokenOrder } from '@metad/metad-api/internal';
 import { ThreadWatch } from '../../base/process/vitals.ts';
+import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { AppliedVersion } from './applied-version.ts';
 import type { PackedOutcomes, Reloaded, ToConsensus, ToHttp } from './messages.ts';
@@ -23,6 +25,9 @@ export class ChannelReplica implements Replica {
     read: (look) => this.#read(look),
     openCursor: () => this.#openCursor(),
   };
+  /** Takes the request of another node for an identity token. */
+  onTokenOrder = (_order: TokenOrder, answer: (outcome: TokenOutcome) => void): void =>
+    answer(unsigned('this node signs no tokens'));
   readonly #database: StateDatabase;
   readonly #channel: MessagePort;
   readonly #maxEntryBytes: number;
@@ -36,6 +41,7 @@ export class ChannelReplica implements Replica {
   readonly #barriers = new Map<number, (outcome: BarrierOutcome) => void>();
   readonly #metrics = new Map<number, (text: string) => void>();
   readonly #tasks = new Map<number, (result: Result | Error) => void>();
+  readonly #tokens = new Map<number, (outcome: TokenOutcome) => void>();
   readonly #watch = new ThreadWatch('consensus', () => this.#post({ type: 'ping' }));
   #openBarrier: Promise<BarrierOutcome> | null = null;
   /** The commands of this turn of the event loop. `#lastProposal` is the id of the last one. */
@@ -44,6 +50,7 @@ export class ChannelReplica implements Replica {
   #status: ReplicaStatus;
   #isStopping = false;
   #lastId = 0;
+  #clockOffsetMs = 0;
   #batchVersion: Version;
   /** How often this thread has opened a replaced file. */
   #replacements = 0n;
@@ -105,7 +112,16 @@ export class ChannelReplica implements Replica {
         this.#takeOutcomes(message);
         return;
       case 'barrier':
+        this.#clockOffsetMs = message.clockOffsetMs ?? this.#clockOffsetMs;
         settle(this.#barriers, message.id, message.outcome);
+        return;
+      case 'tokenDone':
+        settle(this.#tokens, message.id, message.outcome);
+        return;
+      case 'signToken':
+        this.onTokenOrder(message.order, (outcome) =>
+          this.#post({ type: 'tokenDone', id: message.id, outcome }),
+        );
         return;
       case 'metrics':
         settle(this.#metrics, message.id, message.text);
@@ -154,6 +170,15 @@ export class ChannelReplica implements Replica {
       });
     });
     return this.#openBarrier;
+  }
+
+  clusterTime(): number {
+    return Date.now() + this.#clockOffsetMs;
+  }
+
+  /** Lets another node sign an identity token. */
+  forwardToken(to: number, order: TokenOrder): Promise<TokenOutcome> {
+    return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, order }));
   }
 
   /** Returns the metrics of the consensus thread, in the text format of Prometheus. */

@@ -1,7 +1,8 @@
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
-import { assert, unreachable } from '@metad/raft-core';
+import type { TokenOrder } from '@metad/metad-api/internal';
+import { assert, isVoter, nodeId, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { HTTP_THREAD_HEAP } from '../../base/process/heap.ts';
 import { startLogThread } from '../../base/process/log-output.ts';
@@ -11,7 +12,10 @@ import { problemOf } from '../../node/calls/problem.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import { removalMessage } from '../../node/consensus/node-state.ts';
 import type { WriteTrace } from '../../node/metrics/write-trace.ts';
+import { OpenCalls } from '../../peers/open-calls.ts';
+import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
+import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import type { ClusterApi } from '../routes/cluster-api.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import { ListenError } from '../server/server-port.ts';
@@ -19,6 +23,9 @@ import { AppliedVersion } from './applied-version.ts';
 import type { HttpPorts, HttpThreadData, Reloaded, Serve, ToConsensus } from './messages.ts';
 import { Outbox } from './outbox.ts';
 import { unpackProposals } from './packing.ts';
+
+/** How long a voter may take to sign a token. It may have to wait for an election. */
+const TOKEN_TIMEOUT_MS = 2500;
 
 export interface HttpThreadOptions {
   readonly config: NodeConfig;
@@ -31,6 +38,9 @@ export interface ServedNode {
   readonly node: Node;
   readonly stateFile: string;
   readonly router: CallRouter;
+  readonly transport: Pick<TcpTransport, 'signToken'>;
+  /** The cluster's time; null if it is not known yet. */
+  readonly now: () => number | null;
   readonly metrics: () => Promise<string>;
   readonly clusterApi: Pick<ClusterApi, 'runTask'>;
   readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
@@ -51,6 +61,7 @@ export class HttpThread {
   readonly #appliedVersion = new AppliedVersion();
   readonly #outbox: Outbox;
   readonly #tasks = new Map<number, AbortController>();
+  readonly #tokenCalls = new OpenCalls(unsigned);
   #served: ServedNode | null = null;
   #watch: ThreadWatch | null = null;
   #opened: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
@@ -77,6 +88,7 @@ export class HttpThread {
     this.#exited = new Promise((resolve) => {
       this.#worker.on('exit', (code) => {
         this.#watch?.stop();
+        this.#tokenCalls.abandon('this node is stopping');
         if (!this.#stopping) this.#fail(new Error(`the HTTP thread ended with code ${code}`));
         resolve();
       });
@@ -109,6 +121,14 @@ export class HttpThread {
     return new Promise((resolve) => {
       this.#onServing = resolve;
     });
+  }
+
+  /** Lets the thread sign an identity token for another node. */
+  signToken(order: TokenOrder): Promise<TokenOutcome> {
+    if (this.#served === null || this.#stopping) return Promise.resolve(unsigned('this node is not serving'));
+    const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
+    this.#outbox.post({ type: 'signToken', id, order });
+    return outcome;
   }
 
   /** Goes on serving, but closes each connection after its next answer. */
@@ -161,9 +181,15 @@ export class HttpThread {
         this.#outbox.flush();
         return;
       case 'barrier':
-        void this.#service.node
-          .readBarrier()
-          .then((outcome) => this.#outbox.post({ type: 'barrier', id: message.id, outcome }));
+        void this.#passBarrier(message.id);
+        return;
+      case 'forwardToken':
+        void this.#service.transport
+          .signToken(nodeId(message.to), message.order, TOKEN_TIMEOUT_MS)
+          .then((outcome) => this.#outbox.post({ type: 'tokenDone', id: message.id, outcome }));
+        return;
+      case 'tokenDone':
+        this.#tokenCalls.settle(message.id, message.outcome);
         return;
       case 'metrics':
         this.#service.metrics().then(
@@ -196,6 +222,17 @@ export class HttpThread {
       default:
         unreachable(message);
     }
+  }
+
+  async #passBarrier(id: number): Promise<void> {
+    const outcome = await this.#service.node.readBarrier();
+    const now = outcome.type === 'ready' ? this.#service.now() : null;
+    this.#outbox.post({
+      type: 'barrier',
+      id,
+      outcome,
+      ...(now !== null && { clockOffsetMs: now - Date.now() }),
+    });
   }
 
   async #runTask(id: number, task: NodeTask): Promise<void> {
@@ -239,7 +276,18 @@ function replicaStatus(node: Node): ReplicaStatus {
   const removal = isRemoved ? removalMessage(node.id) : null;
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
-  return { caughtUp, showsLastState, hasLeader, removal, waitsFor, lackOfRoom, quarantine, memberHosts };
+  const votes = isVoter(node.status().membership.membership, node.id);
+  return {
+    caughtUp,
+    showsLastState,
+    hasLeader,
+    isVoter: votes,
+    removal,
+    waitsFor,
+    lackOfRoom,
+    quarantine,
+    memberHosts,
+  };
 }
 
 function proposeOutcome(outcome: CallOutcome): ProposeOutcome {

@@ -12,6 +12,8 @@ import { createLogger, type Logger } from '../../base/process/logger.ts';
 import { saveCompiledCode } from '../../base/process/program.ts';
 import { reasonOf } from '../../base/process/reason.ts';
 import { clientNameOf, type ServerTls } from '../../base/tls/server.ts';
+import { Signer } from '../../node/signing/signer.ts';
+import { unsigned } from '../../peers/wire/token-call.ts';
 import { Connections } from '../server/connections.ts';
 import { withConsole } from '../server/console-files.ts';
 import { listen, type PortOptions } from '../server/listener.ts';
@@ -151,6 +153,7 @@ function serveNode(
     },
     onStop: () => {
       demand.stop();
+      signer.stop();
       apps.stop();
       void closeAll(ports, channel).then(() => state.close());
     },
@@ -162,7 +165,12 @@ function serveNode(
       if (neutronSecrets !== undefined) apps.setNeutronSecrets(neutronSecrets);
     },
   });
-  const apps = createApps(replica, { config, ports, logger, post });
+  const onError = (err: unknown, requestId?: string): void => {
+    if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });
+    else logger.error({ err, requestId }, 'a request failed');
+  };
+  const signer = startSigner(replica, { config, logger, onError });
+  const apps = createApps(replica, { config, ports, logger, signer, onError });
   const demand = new ChangeDemand({
     waiting: () => apps.waiters(),
     onChange: (isWatched) => replica.setWatched(isWatched),
@@ -205,6 +213,26 @@ function serveNode(
   };
 }
 
+function startSigner(
+  replica: ChannelReplica,
+  {
+    config,
+    logger,
+    onError,
+  }: { readonly config: NodeConfig; readonly logger: Logger; readonly onError: (error: unknown) => void },
+): Signer {
+  const forward = replica.forwardToken.bind(replica);
+  const signer = new Signer({ node: config.id, dataDir: config.dataDir, replica, forward, logger, onError });
+  replica.onTokenOrder = (order, answer) => {
+    signer.signForPeer(order).then(answer, (error: unknown) => {
+      onError(error);
+      answer(unsigned('this node has failed to sign'));
+    });
+  };
+  signer.start();
+  return signer;
+}
+
 /** Creates the metadata API and the manage API, with their metrics. */
 function createApps(
   replica: ChannelReplica,
@@ -212,16 +240,19 @@ function createApps(
     config,
     ports,
     logger,
-    post,
+    signer,
+    onError,
   }: ServiceOptions & {
     readonly config: NodeConfig;
-    readonly post: (message: ToConsensus) => void;
+    readonly signer: Signer;
+    readonly onError: (error: unknown, requestId: string) => void;
   },
 ): MetadApps {
   const metrics = new HttpMetrics();
   const untrusted = new UntrustedProxies(logger);
   const apps: MetadApps = createMetadApps({
     replica,
+    signer,
     settings: metadSettings(config),
     staleAfterMs: staleAfterMs(config),
     metrics: async () => {
@@ -231,6 +262,7 @@ function createApps(
         own,
         await stalenessMetrics(apps.staleness),
         await cacheMetrics(apps),
+        await signer.metricsText(),
       ];
       return { contentType: metrics.contentType, body: parts.join('') };
     },
@@ -245,10 +277,7 @@ function createApps(
     },
     onUnidentified: (peer, reason) => untrusted.noteUnidentified(peer, reason),
     onAudit: auditLog(logger),
-    onError: (err, requestId) => {
-      if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });
-      else logger.error({ err, requestId }, 'a request failed');
-    },
+    onError,
   });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   return apps;

@@ -1,5 +1,7 @@
 import type { BarrierOutcome, ProposeOutcome, ReplicaStatus, Result } from '@metad/metad-api';
+import type { TokenOrder } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../base/config/node-config.ts';
+import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
 
@@ -21,6 +23,9 @@ export interface Serve {
 /** Each thread answers a `ping` of the other with a `pong`. See ThreadWatch. */
 type Liveness = { readonly type: 'ping' } | { readonly type: 'pong' };
 
+/** The answer to `forwardToken` and to `signToken`. */
+type TokenDone = { readonly type: 'tokenDone'; readonly id: number; readonly outcome: TokenOutcome };
+
 /** HTTP thread → consensus thread. The answer to a request has the same `id`. */
 export type ToConsensus =
   | Liveness
@@ -33,6 +38,9 @@ export type ToConsensus =
   | { readonly type: 'barrier'; readonly id: number }
   | { readonly type: 'metrics'; readonly id: number }
   | { readonly type: 'task'; readonly id: number; readonly task: NodeTask }
+  /** Lets another node sign an identity token. */
+  | { readonly type: 'forwardToken'; readonly id: number; readonly to: number; readonly order: TokenOrder }
+  | TokenDone
   /** The client of the task has disconnected. */
   | { readonly type: 'abortTask'; readonly id: number }
   /** A client needs changes: send the held batches. */
@@ -64,7 +72,16 @@ export type ToHttp =
   | { readonly type: 'status'; readonly status: ReplicaStatus }
   /** Outcomes of proposals. `batch` has the changes that were applied before. */
   | ({ readonly type: 'outcomes'; readonly batch: PackedBatch | null } & PackedOutcomes)
-  | { readonly type: 'barrier'; readonly id: number; readonly outcome: BarrierOutcome }
+  /** `clockOffsetMs`: how far the cluster's time is ahead of this machine's clock. */
+  | {
+      readonly type: 'barrier';
+      readonly id: number;
+      readonly outcome: BarrierOutcome;
+      readonly clockOffsetMs?: number;
+    }
+  /** Another node asks for an identity token. */
+  | { readonly type: 'signToken'; readonly id: number; readonly order: TokenOrder }
+  | TokenDone
   | { readonly type: 'metrics'; readonly id: number; readonly text: string }
   /** An error means that the task failed because of a bug or a fault. */
   | { readonly type: 'taskDone'; readonly id: number; readonly result: Result | Error }

@@ -12,6 +12,8 @@ export function frameForFirstProtocol(frame: PeerFrame): PeerFrame | null {
       return { type: 'ping', sentAt: null };
     case 'pong':
     case 'disk':
+    case 'tokenCall':
+    case 'tokenAnswer':
       return null;
     case 'call': {
       const call = callForFirstProtocol(frame.call);

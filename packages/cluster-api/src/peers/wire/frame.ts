@@ -1,4 +1,5 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
+import type { TokenOrder } from '@metad/metad-api/internal';
 import { type LogIndex, logIndex, type Message, unreachable } from '@metad/raft-core';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import {
@@ -12,6 +13,13 @@ import {
 import { readMessage, writeMessage } from './message-codec.ts';
 import { readList } from './record-codec.ts';
 import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
+import {
+  readTokenOrder,
+  readTokenOutcome,
+  type TokenOutcome,
+  writeTokenOrder,
+  writeTokenOutcome,
+} from './token-call.ts';
 
 /** The digest of all entries up to `index`, on one node. See `StateMachine.digest` of kv-store. */
 export interface DigestMark {
@@ -25,6 +33,9 @@ export type PeerFrame =
   /** `id` is chosen by the caller, and is unique among its open calls on the connection. */
   | { readonly type: 'call'; readonly id: number; readonly call: Call }
   | { readonly type: 'answer'; readonly id: number; readonly outcome: CallOutcome }
+  /** Like `call` and `answer`, with ids of their own. */
+  | { readonly type: 'tokenCall'; readonly id: number; readonly order: TokenOrder }
+  | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
   /** A frame of a snapshot transfer, in either direction. */
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */
@@ -87,6 +98,8 @@ const SNAPSHOT = 4;
 const DIGESTS = 5;
 const PONG = 6;
 const DISK = 7;
+const TOKEN_CALL = 8;
+const TOKEN_ANSWER = 9;
 
 function writeFrame(frame: PeerFrame): unknown[] {
   switch (frame.type) {
@@ -96,6 +109,10 @@ function writeFrame(frame: PeerFrame): unknown[] {
       return [CALL, frame.id, writeCall(frame.call)];
     case 'answer':
       return [ANSWER, frame.id, writeCallOutcome(frame.outcome)];
+    case 'tokenCall':
+      return [TOKEN_CALL, frame.id, writeTokenOrder(frame.order)];
+    case 'tokenAnswer':
+      return [TOKEN_ANSWER, frame.id, writeTokenOutcome(frame.outcome)];
     case 'ping':
       return frame.sentAt === null ? [PING] : [PING, frame.sentAt];
     case 'pong':
@@ -121,6 +138,10 @@ function readFrame(reader: WireReader): PeerFrame {
   if (kind === ANSWER && fields === 3) {
     return { type: 'answer', id: reader.integer(), outcome: readCallOutcome(reader) };
   }
+  if (kind === TOKEN_CALL && fields === 3)
+    return { type: 'tokenCall', id: reader.integer(), order: readTokenOrder(reader) };
+  if (kind === TOKEN_ANSWER && fields === 3)
+    return { type: 'tokenAnswer', id: reader.integer(), outcome: readTokenOutcome(reader) };
   if (kind === PING && fields === 1) return { type: 'ping', sentAt: null };
   if (kind === PING && fields === 2) return { type: 'ping', sentAt: reader.integer() };
   if (kind === PONG && fields === 3)

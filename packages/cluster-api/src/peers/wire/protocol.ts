@@ -9,7 +9,7 @@ export interface ProtocolRange {
   readonly newest: number;
 }
 
-/** Must be raised with every change to the encoding of frames. */
+/** Must be raised with every change to the encoding of frames, except for additions that a feature level keeps from older releases. */
 export const PEER_PROTOCOL_VERSION = 3;
 
 /**

@@ -1,0 +1,34 @@
+/**
+ * jose computes in libuv's pool of four threads, which also runs the log's fsync. Two threads always stay free for that and
+ * for other files.
+ */
+const MAX_RUNNING = 2;
+/** Less than a second of RS256. */
+export const MAX_WAITING = 1024;
+
+/** Runs cryptographic jobs in the order of their arrival, a few at a time. */
+export class CryptoQueue {
+  readonly #waiting: (() => void)[] = [];
+  #running = 0;
+
+  get length(): number {
+    return this.#waiting.length;
+  }
+
+  /** Callers that can refuse their job must do so now. */
+  get isFull(): boolean {
+    return this.#waiting.length >= MAX_WAITING;
+  }
+
+  async run<T>(job: () => Promise<T>): Promise<T> {
+    if (this.#running < MAX_RUNNING) this.#running += 1;
+    else await new Promise<void>((start) => this.#waiting.push(start));
+    try {
+      return await job();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#running -= 1;
+      else next();
+    }
+  }
+}

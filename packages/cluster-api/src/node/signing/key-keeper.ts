@@ -1,0 +1,85 @@
+import { writeOf } from '@metad/kv-store';
+import { keyExpiry, MAX_NODE_KEYS, readKeySet, type SigningAlgorithm } from '@metad/kv-store/internal';
+import type { Replica } from '@metad/metad-api';
+import { clusterTimeOf, keysInLine, noticeMs } from '@metad/metad-api/internal';
+import type { Logger } from 'pino';
+import type { OwnKeys } from './own-keys.ts';
+
+export interface KeyKeeperOptions {
+  readonly node: number;
+  readonly replica: Replica;
+  readonly keys: OwnKeys;
+  readonly logger: Logger;
+}
+
+interface Work {
+  /** The ids of the private keys that will never sign again. */
+  readonly spent: readonly string[];
+  readonly due: readonly { readonly algorithm: SigningAlgorithm; readonly follows: string }[];
+}
+
+/**
+ * Makes this node's private keys agree with the state: a voter gets a key for each algorithm, and its successor in time.
+ * Only new keys are published, so a withdrawn one never comes back.
+ */
+export class KeyKeeper {
+  readonly #options: KeyKeeperOptions;
+  #isStopped = false;
+
+  constructor(options: KeyKeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Ends a check before its next use of the state. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Does what is due. Checks must not overlap. */
+  async check(): Promise<void> {
+    const { replica, keys } = this.#options;
+    // A removed node may never apply the entry that withdraws its keys.
+    if (replica.status().removal) return await this.#remove(keys.ids);
+    if (this.#findWork() === null) return;
+    // A node that is behind would take its newest key for a withdrawn one.
+    const work = (await replica.readBarrier()).type === 'ready' ? this.#findWork() : null;
+    if (work === null) return;
+    await this.#remove(work.spent);
+    for (const due of work.due) await this.#publish(due);
+  }
+
+  #findWork(): Work | null {
+    if (this.#isStopped) return null;
+    const { node, replica, keys } = this.#options;
+    const { issuer, keys: published } = replica.state.read(readKeySet);
+    const now = clusterTimeOf(replica);
+    const own = published.filter((key) => key.node === node && keyExpiry(key) > now);
+    const usable = own.filter((key) => key.signsUntil > now && keys.get(key.id) !== null);
+    const spent = keys.ids.filter((id) => !usable.some((key) => key.id === id));
+    const mayAdd = issuer !== null && replica.status().isVoter === true && own.length < MAX_NODE_KEYS;
+    const due = (mayAdd ? issuer.algorithms : []).flatMap((algorithm) => {
+      const line = keysInLine(usable, { node, algorithm }, now);
+      const isCovered = issuer !== null && line.some(({ signsUntil }) => signsUntil - now > noticeMs(issuer));
+      return isCovered ? [] : { algorithm, follows: line[0]?.id ?? '' };
+    });
+    return spent.length + due.length === 0 ? null : { spent, due };
+  }
+
+  async #remove(ids: readonly string[]): Promise<void> {
+    for (const id of ids) {
+      await this.#options.keys.remove(id);
+      this.#options.logger.info({ key: id }, 'deleted a signing key');
+    }
+  }
+
+  /** After a failure the next check finds the key unpublished, deletes it, and makes another. */
+  async #publish({ algorithm, follows }: Work['due'][number]): Promise<void> {
+    const { node, replica, keys, logger } = this.#options;
+    const { id, publicKey } = await keys.generate(algorithm);
+    if (this.#isStopped) return;
+    const command = { type: 'addKey', id, node, algorithm, publicKey, follows } as const;
+    const outcome = await replica.propose(writeOf([command], { author: `node ${node}` }));
+    if (outcome.type === 'applied') logger.info({ key: id, algorithm }, 'published a signing key');
+    else logger.warn({ key: id, outcome }, 'a signing key may not be published; this node will try again');
+  }
+}

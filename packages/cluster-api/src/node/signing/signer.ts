@@ -1,0 +1,192 @@
+import type { Version } from '@metad/kv-store';
+import { type KeySet, readKeySet, type SigningAlgorithm, type SigningKey } from '@metad/kv-store/internal';
+import { type Checked, ok, type Replica, refuse, unavailable } from '@metad/metad-api';
+import {
+  clusterTimeOf,
+  keysInLine,
+  noticeMs,
+  readClaims,
+  type TokenClaims,
+  type TokenOrder,
+  type TokenSigner,
+} from '@metad/metad-api/internal';
+import type { Logger } from 'pino';
+import { MetricRegistry } from '../metrics/metric-registry.ts';
+import { CryptoQueue } from './crypto-queue.ts';
+import { KeyKeeper } from './key-keeper.ts';
+import { OwnKeys } from './own-keys.ts';
+import type { PrivateKey } from './private-key.ts';
+
+export interface SignerOptions {
+  readonly node: number;
+  readonly dataDir: string;
+  readonly replica: Replica;
+  /** Calls `signForPeer` on another node. Never rejects. */
+  readonly forward: (to: number, order: TokenOrder) => Promise<Checked<string>>;
+  readonly logger: Logger;
+  /** For a bug or a fault outside of a request. */
+  readonly onError: (error: unknown) => void;
+}
+
+const CHECK_INTERVAL_MS = 1000;
+/** The number of voters that are tried for one token. */
+const MAX_ATTEMPTS = 3;
+/** For this long a voter that has failed is tried last. */
+const AVOID_MS = 10_000;
+
+// Guests read these, so they don't describe the cluster.
+const NO_KEY = refuse(unavailable('no node can sign a token now; try again'));
+const BUSY = refuse(unavailable('too many tokens wait to be signed; try again'));
+
+/** Signs identity tokens with this node's key, or lets another voter do that. It runs in the HTTP thread. */
+export class Signer implements TokenSigner {
+  readonly #options: SignerOptions;
+  readonly #queue = new CryptoQueue();
+  readonly #keys: OwnKeys;
+  readonly #keeper: KeyKeeper;
+  readonly #metrics = new MetricRegistry();
+  readonly #signed = this.#metrics.counter(
+    'metad_identity_tokens_signed_total',
+    'Identity tokens that this node has signed.',
+    ['algorithm'],
+  );
+  readonly #forwarded = this.#metrics.counter(
+    'metad_identity_forwards_total',
+    'Requests for identity tokens that this node has passed to a voter, by outcome: signed, refused, failed.',
+    ['outcome'],
+  );
+  readonly #waiting = this.#metrics.gauge('metad_identity_queue', 'Identity tokens that wait to be signed.');
+  readonly #ownKeys = this.#metrics.gauge('metad_identity_private_keys', 'Signing keys that this node has.');
+  /** By node, when it last failed to sign. */
+  readonly #failedAt = new Map<number, number>();
+  #cached: (KeySet & { readonly version: Version }) | null = null;
+  #turn = 0;
+  #loading: Promise<void> | null = null;
+  #timer: NodeJS.Timeout | null = null;
+  #isStopped = false;
+
+  constructor(options: SignerOptions) {
+    this.#options = options;
+    this.#keys = new OwnKeys({ ...options, queue: this.#queue });
+    this.#keeper = new KeyKeeper({ ...options, keys: this.#keys });
+  }
+
+  /** Looks after the keys until `stop`. */
+  start(): void {
+    void this.checkKeys()
+      .catch(this.#options.onError)
+      .then(() => {
+        if (!this.#isStopped) this.#timer = setTimeout(() => this.start(), CHECK_INTERVAL_MS).unref();
+      });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#keeper.stop();
+    if (this.#timer !== null) clearTimeout(this.#timer);
+  }
+
+  /** One round of `start`. */
+  async checkKeys(): Promise<void> {
+    this.#loading ??= this.#keys.load();
+    await this.#loading;
+    await this.#keeper.check();
+  }
+
+  metricsText(): Promise<string> {
+    this.#waiting.set(this.#queue.length);
+    this.#ownKeys.set(this.#keys.ids.length);
+    return this.#metrics.metrics();
+  }
+
+  async sign(order: TokenOrder): Promise<Checked<string>> {
+    const { node: self } = this.#options;
+    const voters = this.#votersFor(order.algorithm);
+    if (voters[0] === self) return await this.#signHere(order);
+    const claims = this.#readClaims(order);
+    if (claims.type === 'problem') return claims;
+    for (const voter of voters.slice(0, MAX_ATTEMPTS)) {
+      const outcome = await (voter === self ? this.#signHere(order) : this.#forward(voter, order));
+      if (outcome.type === 'ok' || outcome.problem.reason !== 'unavailable') return outcome;
+    }
+    return NO_KEY;
+  }
+
+  /** The peer's state may be old, and so may this node's. */
+  async signForPeer(order: TokenOrder): Promise<Checked<string>> {
+    const barrier = await this.#options.replica.readBarrier();
+    return barrier.type === 'ready' && !this.#isStopped ? await this.#signHere(order) : NO_KEY;
+  }
+
+  async #signHere(order: TokenOrder): Promise<Checked<string>> {
+    const claims = this.#readClaims(order);
+    if (claims.type === 'problem') return claims;
+    const key = this.#ownKey(order.algorithm);
+    if (key === null) return NO_KEY;
+    if (this.#queue.isFull) return BUSY;
+    const token = await this.#queue.run(() => key.sign(claims.value));
+    const { name: host, sub, aud, jti, exp } = claims.value;
+    const audit = { app: 'identity', address: order.client, host, sub, aud, jti, exp, key: key.id };
+    this.#options.logger.info({ audit }, 'audit');
+    this.#signed.inc({ algorithm: order.algorithm });
+    return ok(token);
+  }
+
+  async #forward(voter: number, order: TokenOrder): Promise<Checked<string>> {
+    const outcome = await this.#options.forward(voter, order);
+    const hasFailed = outcome.type === 'problem' && outcome.problem.reason === 'unavailable';
+    if (hasFailed) this.#failedAt.set(voter, performance.now());
+    this.#forwarded.inc({ outcome: outcome.type === 'ok' ? 'signed' : hasFailed ? 'failed' : 'refused' });
+    return outcome;
+  }
+
+  #readClaims(order: TokenOrder): Checked<TokenClaims> {
+    const { replica } = this.#options;
+    const { issuer } = this.#keySet();
+    if (issuer === null) return NO_KEY;
+    return replica.state.read((view) => readClaims(view, order, { issuer, now: clusterTimeOf(replica) }));
+  }
+
+  /** Only a key that the state has may sign. */
+  #ownKey(algorithm: SigningAlgorithm): PrivateKey | null {
+    const { node, replica } = this.#options;
+    const key = this.#firstInLine({ node, algorithm }, clusterTimeOf(replica));
+    return key === undefined ? null : this.#keys.get(key.id);
+  }
+
+  /** Skips the keys that this node has lost. */
+  #firstInLine(of: Pick<SigningKey, 'node' | 'algorithm'>, now: number): SigningKey | undefined {
+    const line = keysInLine(this.#keySet().keys, of, now);
+    return line.find(({ id, node }) => node !== this.#options.node || this.#keys.get(id) !== null);
+  }
+
+  /**
+   * The voters that can sign, the best first. One with a very new key comes after the others, because caches and copies of
+   * the key set may lack that key. Among equals this node comes first, and the others take turns.
+   */
+  #votersFor(algorithm: SigningAlgorithm): number[] {
+    const { node: self, replica } = this.#options;
+    const { issuer, keys } = this.#keySet();
+    if (issuer === null) return [];
+    const now = clusterTimeOf(replica);
+    const nodes = [...new Set(keys.map(({ node }) => node))];
+    this.#turn += 1;
+    const ranked = nodes.flatMap((node, at) => {
+      const key = this.#firstInLine({ node, algorithm }, now);
+      if (key === undefined) return [];
+      const hasFailed = performance.now() - (this.#failedAt.get(node) ?? -AVOID_MS) < AVOID_MS;
+      const isNew = now - key.published < noticeMs(issuer) / 2;
+      const place = node === self ? 0 : 1 + ((at + this.#turn) % nodes.length);
+      return { node, rank: (2 * Number(hasFailed) + Number(isNew)) * (nodes.length + 1) + place };
+    });
+    return ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node);
+  }
+
+  /** Each change of the issuer or a key makes a version. */
+  #keySet(): KeySet {
+    const { replica } = this.#options;
+    if (this.#cached === null || this.#cached.version < replica.version())
+      this.#cached = replica.state.read((view) => ({ ...readKeySet(view), version: view.version() }));
+    return this.#cached;
+  }
+}
