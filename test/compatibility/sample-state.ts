@@ -1,5 +1,6 @@
 import { json, type Reply, send, versionOf } from '../harness/http.ts';
 import type { Node } from '../harness/node-set.ts';
+import { waitUntil } from '../harness/wait-until.ts';
 
 const TOKEN = 'a-token-for-compatibility-tests';
 export const TOKEN_FLAGS = ['--manage_token', TOKEN, '--cluster_token', TOKEN];
@@ -111,6 +112,25 @@ async function writeHosts(node: Node): Promise<void> {
   // Only a mapping can make a host with this name.
   await write('PUT', '/v1/mapping/10.0.0.7', { node: `/nodes/${CLIENT}` });
   await write('PUT', '/v1/credentials/dhcp', { scopes: { addresses: ['red'] } });
+  await writeIdentity(node);
+}
+
+/** An issuer, a host with an identity, and each command on keys. The node makes no further key for months. */
+async function writeIdentity(node: Node): Promise<void> {
+  const write = writerOf(node);
+  const untilKeys = (count: number) =>
+    waitUntil(
+      async () =>
+        (json(await manage(node, 'GET', '/v1/identity')) as { keys: unknown[] }).keys.length === count,
+      'a signing key',
+    );
+  await write('PATCH', '/v1/hosts/db', { identity: { audiences: ['vault'], claims: { role: 'db' } } });
+  await write('PUT', '/v1/identity', { issuer: 'https://id.example.com', algorithms: ['ES256'] });
+  await untilKeys(1);
+  await write('DELETE', '/v1/identity/keys/all');
+  await untilKeys(1);
+  await write('POST', '/v1/identity/rotate', { after: 0 });
+  await untilKeys(2);
 }
 
 function writerOf(node: Node) {

@@ -66,6 +66,7 @@ const write: WriteCommand = {
 const grant = { mapping: [['/config', '["/a","/b"]']], rules: [{ path: '/a', mode: 1 }] } as const;
 const hostsWrite: WriteCommand = {
   ...write,
+  isByAdmin: true,
   preconditions: (['rules', 'host', 'range', 'network'] as const).map((tree) => ({
     type: 'absent',
     tree,
@@ -84,8 +85,17 @@ const hostsWrite: WriteCommand = {
       instanceId: 'i-1',
       tenant: 't',
       session: 'required',
+      identity: { audiences: ['x', 'y'], claims: [['role', 'web']] },
     },
-    { type: 'putHost', name: 'a', creates: false, takesOver: true, rules: null, session: null },
+    {
+      type: 'putHost',
+      name: 'a',
+      creates: false,
+      takesOver: true,
+      rules: null,
+      session: null,
+      identity: null,
+    },
     { type: 'bindAddress', name: 'a', address: '::1', takesOver: false, addsNetwork: true },
     { type: 'releaseAddress', name: 'a', address: '::1' },
     { type: 'deleteHost', name: 'a' },
@@ -107,8 +117,23 @@ test.for([
   ],
   [{ type: 'deleteReport', name: 'a' }, '94a0a090919228a161'],
   [{ type: 'erase', path: '/a' }, '94a0a090919229a22f61'],
+  [{ type: 'setIssuer', issuer: null }, '94a0a09091922a90'],
+  [
+    {
+      type: 'setIssuer',
+      issuer: { url: 'u', algorithms: ['ES256'], lifetimeSeconds: 5, rotationSeconds: 6 },
+    },
+    '94a0a09091922a94a175a135a136a54553323536',
+  ],
+  [
+    { type: 'addKey', id: 'k', node: 1, algorithm: 'RS256', publicKey: 'p', follows: 'f' },
+    '94a0a09091962ba16ba131a55253323536a170a166',
+  ],
+  [{ type: 'retireKeys', afterSeconds: 0 }, '94a0a09091922ca130'],
+  [{ type: 'withdrawKey', id: 'k' }, '94a0a09091922da16b'],
 ] as const)('%o keeps its bytes, and must be alone in its write', ([command, hex]) => {
-  const write = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations: [command] };
+  const { isByAdmin: _, ...plain } = hostsWrite;
+  const write = { ...plain, author: '', idempotencyKey: '', preconditions: [], operations: [command] };
   const bytes = Buffer.from(encodeCommand(write));
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([4, hex]);
   expect(decodeCommand(bytes)).toEqual(write);
@@ -135,7 +160,7 @@ const history: Record<
 > = {
   command: { 1: '986a1fba571d3b87' },
   'level command': { 1: '5b2cd3041f6d21e0' },
-  write: { 2: '0528b7433697909f', 3: '8a34d0999557eb40', 4: 'b45f162803f22da7' },
+  write: { 2: '0528b7433697909f', 3: '8a34d0999557eb40', 4: '5288ddd0e8d9d31f' },
   log: { 1: '944a51ab69c55ef3', 2: '538bb6a89b192498' },
   state: {
     1: 'ea8b20fdbf80b54a',

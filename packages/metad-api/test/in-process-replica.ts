@@ -67,15 +67,20 @@ export class InProcessReplica implements Replica {
     return this.#apply(commands).batch;
   }
 
+  setVoters(voters: readonly number[]): void {
+    const ids = voters.map(nodeId);
+    const nodes = new Map(ids.map((id) => [id, { addr: `127.0.0.1:${id}` }]));
+    this.#append([{ type: 'membership', membership: { configs: [ids], nodes } }]);
+  }
+
   #apply(commands: readonly Command[]): AppliedEntries {
+    return this.#append(commands.map((command) => ({ type: 'command', data: encodeCommand(command) })));
+  }
+
+  #append(payloads: readonly Entry['payload'][]): AppliedEntries {
     const { index } = this.#machine.applied;
-    const entries = commands.map(
-      (command, i): Entry => ({
-        term: term(1),
-        leader: nodeId(1),
-        index: logIndex(index + 1 + i),
-        payload: { type: 'command', data: encodeCommand(command) },
-      }),
+    const entries = payloads.map(
+      (payload, i): Entry => ({ term: term(1), leader: nodeId(1), index: logIndex(index + 1 + i), payload }),
     );
     const applied = this.#machine.apply(entries);
     this.deliver(applied.batch);
