@@ -11,6 +11,7 @@ import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureApply } from './suites/apply.ts';
 import { measureFleet } from './suites/fleet.ts';
+import { measureIdentity } from './suites/identity.ts';
 import { measureLearners } from './suites/learners.ts';
 import { measureMemory } from './suites/memory.ts';
 import { measureOperator } from './suites/operator.ts';
@@ -33,6 +34,7 @@ const SUITES = {
   tree: measureTree,
   operator: measureOperator,
   apply: measureApply,
+  identity: measureIdentity,
   memory: measureMemory,
   learners: measureLearners,
   overwrites: measureOverwrites,
@@ -51,6 +53,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
+  identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
   learners    what 10 and 50 learners cost the leader; needs 8 GiB
   overwrites  file sizes during a million overwrites of a thousand keys

@@ -20,6 +20,7 @@ const TABLES = {
   register: ['registrations', 'PUT /v1/hosts/NAME', 'CPU ms'],
   read: ['reads', 'GET /self/node, JSON, a follower', 'linearizable, a learner', 'goal'],
   fleet: ['GET /self, JSON', "a host's first read", 'one change answers', "cloud-init's crawl", 'goal'],
+  identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'goal'],
   memory: ['hosts', '1000 hosts', 'goal'],
   learners: ['learners'],
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],

@@ -10,7 +10,7 @@ import { runJob, startJob } from './processes.mjs';
  *   request: { method: string, path: string, headers?: string, body?: string },
  *   keys?: number,
  *   rate?: number,
- * }} Job A job for programs/load.mjs. Without `seconds`, it runs until its input ends. Path and body may
+ * }} Job A job for programs/load.mjs. Without `seconds`, it runs until its input ends. Path, headers and body may
  * contain the placeholders of programs/http-messages.mjs. `rate`: maximum requests per second.
  *
  * @typedef {{ name: string, connections: number, job?: Job, run: () => Promise<object> }} Cell One

@@ -8,7 +8,7 @@ const READY_LIMIT_MS = 120_000;
 
 /**
  * Starts three durable nodes with default settings, and waits until all are ready. `options` are those of
- * startServer.
+ * startServer, and `logLevel`.
  */
 export async function startCluster(dir, options) {
   const nodes = [];
@@ -44,7 +44,8 @@ async function makeNode(id, dir) {
 export function startNode(node, begin = []) {
   const ports = { listen: node.metadata, listen_manage: node.manage, listen_cluster: node.cluster };
   const listen = Object.entries(ports).flatMap(([flag, port]) => [`--${flag}`, `127.0.0.1:${port}`]);
-  const own = ['--id', String(node.id), '--data_dir', node.dir, '--xff', '--log_level', 'warn'];
+  const { logLevel = 'warn' } = node.options ?? {};
+  const own = ['--id', String(node.id), '--data_dir', node.dir, '--xff', '--log_level', logLevel];
   node.child = startServer([METAD, ...own, ...listen, ...begin], node.options);
 }
 

@@ -2,20 +2,22 @@
  * `{c}` and `{n}` are replaced by the numbers of the connection and the request, `{r}` by a random number
  * below the job's `keys`, and `{q}` by its thousands. `{n8}` is `{n}` with leading zeros, 8 digits long.
  * `{h}` counts the requests of all connections from `firstHost` on, and `{a}` is the address of that host.
+ * `{k}` is the address of the host `{r}`.
  */
-const PLACEHOLDER = /\{([cnrqha])(\d*)\}/;
+const PLACEHOLDER = /\{([cnrqhak])(\d*)\}/;
 
 /** Returns a function for the next request of a connection: `(connection, number) => string | Buffer`. */
 export function compileTemplate({ method, path, headers = '', body, firstHost = 0 }, keys) {
   const fillPath = compile(path);
+  const fillHeaders = compile(headers);
   const fillBody = body === undefined ? null : compile(body);
   const render = (values) => {
-    const start = `${method} ${fillPath(values)} HTTP/1.1\r\nHost: localhost\r\n${headers}`;
+    const start = `${method} ${fillPath(values)} HTTP/1.1\r\nHost: localhost\r\n${fillHeaders(values)}`;
     if (fillBody === null) return `${start}\r\n`;
     const text = fillBody(values);
     return `${start}Content-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`;
   };
-  if (!PLACEHOLDER.test(path + (body ?? ''))) {
+  if (!PLACEHOLDER.test(path + headers + (body ?? ''))) {
     const fixed = Buffer.from(render({}));
     return () => fixed;
   }
@@ -23,7 +25,7 @@ export function compileTemplate({ method, path, headers = '', body, firstHost = 
   return (c, n) => {
     const h = firstHost + hosts++;
     const r = Math.floor(Math.random() * keys);
-    return render({ c, n, r, q: Math.floor(r / 1000), h, a: clientAddress(h) });
+    return render({ c, n, r, q: Math.floor(r / 1000), h, a: clientAddress(h), k: clientAddress(r) });
   };
 }
 
