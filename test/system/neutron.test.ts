@@ -3,7 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { keySetOf, verified } from '../e2e/identity/verifier.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { metadctlOk } from '../harness/metadctl.ts';
 import { sh } from './shell.ts';
 
 // Two tenants have the same address. The test sends what the HAProxy in each tenant's namespace sends to Neutron's handler.
@@ -29,10 +31,12 @@ beforeAll(async () => {
       instanceId: `instance-${name}`,
       tenant: `project-${name}`,
       data: { secret: name },
+      identity: { audiences: ['vault'] },
       cloudInit: { 'user-data': { base64: bytes.toString('base64') } },
     });
     expect(registered).toMatchObject({ status: 200 });
   }
+  await metadctlOk('identity', 'setup', '--issuer', 'https://id.example.com', ...cluster.endpoints(1));
   const config = join(cluster.scratch('neutron'), 'metadata_agent.ini');
   const lines = [
     '[DEFAULT]',
@@ -55,9 +59,15 @@ beforeAll(async () => {
 describe.each(['X-Neutron-Network-ID', 'X-OVN-Network-ID'].map((header, i) => ({ header, i })))(
   'the handler for $header',
   ({ header, i }) => {
-    const ask = (network: string, path: string, method = 'GET'): Promise<Response> =>
+    const ask = (
+      network: string,
+      path: string,
+      method = 'GET',
+      body: string | null = null,
+    ): Promise<Response> =>
       fetch(`http://127.0.0.1:${ports[i]}${path}`, {
         method,
+        body,
         headers: { [header]: network, 'X-Forwarded-For': '10.0.0.5', Connection: 'close' },
       });
 
@@ -78,6 +88,12 @@ describe.each(['X-Neutron-Network-ID', 'X-OVN-Network-ID'].map((header, i) => ({
       expect(String(await bytesOf('red'))).toBe(SCRIPT);
       expect(String(await bytesOf('blue'))).toBe(SCRIPT);
       expect(await bytesOf('green')).toEqual(BINARY);
+    });
+
+    test.each(['red', 'blue'])('gives %s its own identity token', async (own) => {
+      const token = await (await ask(own, '/identity/token', 'POST', '{"audience": "vault"}')).text();
+      expect(verified(token, await keySetOf(cluster, 1))).toMatchObject({ name: own, network: own });
+      expect((await ask(own, '/identity/token', 'POST', '{"audience": "aws"}')).status).toBe(403);
     });
 
     test('passes on refusals', async () => {
