@@ -136,6 +136,16 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { body: { clients: { web: 'off' } }, status: 400 },
     ],
     'GET /v1/whoami': [{}],
+    'PUT /v1/identity': [
+      { body: { issuer: 'https://id.example.com', algorithms: ['ES256'] } },
+      { body: { issuer: 'nowhere' }, status: 400 },
+    ],
+    'GET /v1/identity': [{}],
+    'GET /.well-known/openid-configuration': [{}],
+    'GET /.well-known/jwks.json': [{}],
+    'POST /v1/identity/rotate': [{ body: { after: 10 } }],
+    'DELETE /v1/identity/keys/{id}': [{ at: 'all' }, { at: 'some', status: 400 }],
+    'DELETE /v1/identity': [{}],
     'GET /v1/credentials': [{}],
     // The port of this test is open. See credentials.test.ts for one with a token.
     'PUT /v1/credentials/{name}': [

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +9,8 @@ import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { METADCTL } from '../../harness/metadctl.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { tokenFrom } from '../identity/verifier.ts';
 import { CHAPTERS, type Chapter, INTRODUCTION } from './metadctl-transcript.ts';
 
 // docs/metadctl.md shows the commands of the program, and what they print on three nodes.
@@ -79,6 +82,14 @@ async function reportBoot(): Promise<void> {
   await send({ ...guest, path: '/openstack/latest/password', body: btoa('an encrypted password') });
 }
 
+/** Waits for the keys of all voters, and saves the token of a host. */
+async function saveToken(): Promise<void> {
+  const { hosts, identity } = cluster.client([1, 2], { token: TOKEN });
+  await waitUntil(async () => (await identity.get()).keys.length >= 3, 'the keys');
+  await hosts.put('web-3', { addresses: ['10.0.0.13'], identity: { audiences: ['vault'] } });
+  writeFileSync(join(home, 'web-3.jwt'), await tokenFrom(cluster, 1, '10.0.0.13'));
+}
+
 const SHOWN_VERSION = /(\bversion"?:?|\bundo|--before|--from|--to) (\d+)/gi;
 
 /** The addresses of the nodes, and those that the page shows instead. */
@@ -97,6 +108,7 @@ async function transcriptOf({ commands }: Chapter): Promise<string> {
   let text = '';
   for (const command of commands) {
     if (command.startsWith('metadctl host wait')) await reportBoot();
+    if (command === 'metadctl identity keys') await saveToken();
     const newest = Math.max(0, ...[...text.matchAll(SHOWN_VERSION)].map(([, , version]) => Number(version)));
     let line = command.replaceAll('VERSION', String(newest));
     for (const [real, shown] of addresses()) line = line.replaceAll(shown, real);
@@ -121,6 +133,9 @@ function normalize(text: string): string {
     .replace(/\d{4}-\d\d-\d\d/g, '2027-01-31')
     .replace(/(?<=2027-01-31[ T])\d\d:\d\d/g, '09:30')
     .replace(/(?<=09:30:)\d\d/g, '00')
+    .replace(/(?<=^exp: +)\S+/gm, '2027-01-31T09:35:00.000Z')
+    .replace(/^[0-9a-f]{32}(?= +(\d))/gm, (_, node) => hash('md5', node))
+    .replace(/(?<=signing +\S+ +)\S+ +\S+$/gm, '2027-03-02T09:30:00Z  2027-03-02T09:36:00Z')
     .replace(/[\d.]+ KiB in [\d.]+ s/g, '20 KiB in 0.2 s')
     .replace(/[\d.]+ (K|[MGT])iB/g, (_, unit) => (unit === 'K' ? '20 KiB' : '20 GiB'))
     .replace(/(?<=at log index )\d+/g, '28')

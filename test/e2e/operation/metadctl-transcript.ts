@@ -158,4 +158,19 @@ export const CHAPTERS: readonly Chapter[] = [
       "echo 'source <(metadctl completion bash)' >> ~/.bashrc",
     ],
   },
+  // This chapter is last, because the voters publish their keys at any moment, and each key makes a version.
+  {
+    group: 'Identity',
+    about: 'Let hosts [prove who they are](operations/identity.md). `host edit --audience` says to whom.',
+    commands: [
+      'metadctl identity setup --issuer https://id.example.com',
+      'metadctl identity show -o value',
+      'metadctl identity keys',
+      'metadctl identity export www',
+      'metadctl identity verify web-3.jwt --audience vault',
+      'metadctl identity rotate --after 2h',
+      'metadctl identity withdraw all --yes',
+      'metadctl identity off --yes',
+    ],
+  },
 ];

@@ -42,7 +42,7 @@ export function buildProgram(options: ProgramOptions): Command {
   const groups: Readonly<Record<string, readonly Command[]>> = {
     'Data:': dataCommands(options),
     'History:': [historyCommand(options), undoCommand(options), diffCommand(options), eraseCommand(options)],
-    'Hosts:': [hostCommand(options), explainCommand(options), identityCommand(options)],
+    'Hosts:': [hostCommand(options), explainCommand(options)],
     'Networks:': [rangeCommand(options), networkCommand(options)],
     'Files:': [exportCommand(options), applyCommand(options), importCommand(options)],
     'Cluster:': [
@@ -54,6 +54,7 @@ export function buildProgram(options: ProgramOptions): Command {
     ],
     'Backups:': backupCommands(options),
     'Setup:': [contextCommand(options), tokenCommand(options), completion, certCommand(options)],
+    'Identity:': [identityCommand(options)],
   };
   for (const [heading, commands] of Object.entries(groups))
     for (const command of commands) program.addCommand(command.helpGroup(heading));

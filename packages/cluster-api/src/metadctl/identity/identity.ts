@@ -168,9 +168,10 @@ async function mayWithdraw(
 ): Promise<boolean> {
   const table = () => (keys.length === 0 ? '' : formatTable([HEADINGS, ...keys.map(cellsOf)]));
   if (flags.dry_run) session.show(keys, { table, value: () => keys.map(({ id }) => id).join('\n') });
-  else if (keys.length > 0 && session.output === 'table') session.print(table());
-  if (!flags.dry_run && !flags.yes && keys.length > 0)
+  else if (!flags.yes && keys.length > 0) {
+    process.stderr.write(`${table()}\n`);
     await confirm('Make all tokens of these keys invalid?', session.signal);
+  }
   return !flags.dry_run;
 }
 
