@@ -81,6 +81,7 @@ function parseFile(text: string): string {
 
 function parseScope(text: string): string {
   if (text.includes('*')) throw new InvalidArgumentError('Expected a path without *.');
+  if (text.split('/').includes('..')) throw new InvalidArgumentError('Expected a path without "..".');
   return text.startsWith('/') ? canonicalPath(text) : parseNetwork(text);
 }
 
