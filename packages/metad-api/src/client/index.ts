@@ -76,6 +76,7 @@ export type {
 } from './managed-records.ts';
 export type { HostReport, ManagedReports } from './managed-reports.ts';
 export type {
+  FirstLeaves,
   JsonValue,
   LeavesOptions,
   ManagedTree,

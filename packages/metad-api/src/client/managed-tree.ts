@@ -45,6 +45,13 @@ export interface LeavesOptions extends ManageReadOptions {
   readonly pageSize?: number | undefined;
 }
 
+export interface FirstLeaves {
+  readonly leaves: readonly (readonly [path: string, value: string])[];
+  /** Whether these are all leaves at and below the path. */
+  readonly isComplete: boolean;
+  readonly version: number;
+}
+
 const MAX_PAGE_LEAVES = 1000;
 const MAX_SEARCH_CHARACTERS = 1024;
 /** A node ends a wait on the manage port within this time. */
@@ -98,6 +105,17 @@ export class ManagedTree {
     options: LeavesOptions = {},
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
     yield* this.#leavesFrom(path, null, options);
+  }
+
+  /** Reads the first page of `leaves`, which shows one version. Pass that version in `onlyIf` to write only if the path is unchanged. */
+  async firstLeaves(
+    path = '/',
+    { pageSize: limit = MAX_PAGE_LEAVES, consistency, ...options }: LeavesOptions = {},
+  ): Promise<FirstLeaves> {
+    const { document, version } = await this.#calls.read(this.#target(path, { consistency, limit }), options);
+    if (document === null) return { leaves: [], isComplete: true, version };
+    const { leaves, cursor } = expectDocument(document, isLeafPage, 'a page of a tree');
+    return { leaves: Object.entries(leaves), isComplete: cursor === null, version };
   }
 
   async *#leavesFrom(
