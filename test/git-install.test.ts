@@ -18,11 +18,14 @@ test.each(['metad', 'metadctl'])('package.json offers the command %s', (name) =>
   expect(help).toContain(`Usage: ${name} `);
 });
 
-test('the program can be packaged, with a notice for each bundled library', () => {
+test('the program can be packaged, with the console and a notice for each bundled library', () => {
   const dir = mkdtempSync(join(tmpdir(), 'metad-staged-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const stage = "await (await import('./release/program.mjs')).stageProgram(process.argv[1])";
   execFileSync(process.execPath, ['--input-type=module', '--eval', stage, dir], { cwd: ROOT });
   const notices = readFileSync(join(dir, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
   expect(notices).toMatch(/^@hono\/zod-openapi \S+ \(MIT\)\n\n## Authors/m);
+  for (const name of ['preact', 'uplot', 'diff', '@tanstack/virtual-core'])
+    expect(notices).toMatch(new RegExp(`^${name} \\d`, 'm'));
+  expect(readFileSync(join(dir, 'dist/console/index.html'), 'utf8')).toContain('./console.js');
 });

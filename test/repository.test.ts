@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** A package may depend only on packages before it in this list. */
 const CHAIN = ['raft-core', 'kv-store', 'metad-api', 'cluster-api'];
 /** A top folder of cluster-api may import only from folders before it in this list. */
-const LAYERS = ['base', 'peers', 'node', 'api', 'daemon', 'operator', 'metadctl'];
+const LAYERS = ['base', 'peers', 'node', 'api', 'daemon', 'operator', 'metadctl', 'console'];
 const MAX_FILE_LINES = 500;
 
 interface SourceFile {

@@ -23,6 +23,8 @@ ${leader === null ? 'There is no leader yet.' : `Node ${leader.id} leads in term
 ${sampled ? 'The sample data describes three hosts of a small shop. This machine acts as one of them, web-1.' : 'The cluster contains data already, so no sample data was loaded.'}
 Data and logs: ${dataDir}/node-1, ${dataDir}/node-1.log …
 
+Web console: ${url(first.manage)}/console/
+
 Try these commands:
 
   curl ${url(first.metadata)}/self

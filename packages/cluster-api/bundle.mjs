@@ -1,14 +1,16 @@
 /**
  * Bundles metad and metadctl into `dist/`, so that Node.js loads a few files instead of 600. Each thread has its own entry,
- * as `startWorker` expects. The programs also run from the sources, without a bundle:
+ * as `startWorker` expects. The web console goes into `dist/console/`. The programs also run from the sources, without a bundle:
  *
  *     node packages/cluster-api/src/main.ts --help
  */
 
 import { isBuiltin } from 'node:module';
+import { join } from 'node:path';
 import { getBuiltinModule } from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
+import { build as buildPage } from 'vite';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -44,9 +46,51 @@ const leaveOut = {
   },
 };
 
-/** Writes the bundle. Returns the file of each module in it. */
+/** Vite would only warn, and the page would fail in the browser. */
+const refuseNode = {
+  name: 'refuse-node',
+  enforce: 'pre',
+  resolveId(id, importer) {
+    if (isBuiltin(id)) this.error(`${importer} imports ${id}, but the console runs in a browser`);
+  },
+};
+
+/** Writes the programs and the console. Returns the file of each module in them. */
 export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
-  const { output } = await build({
+  const outputs = await Promise.all([bundlePrograms(dir, sourcemap), bundleConsole(join(dir, 'console'))]);
+  return outputs.flatMap(({ output }) =>
+    output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])),
+  );
+}
+
+/** The names of the files are fixed: see api/server/console-files.ts. */
+function bundleConsole(outDir) {
+  return buildPage({
+    configFile: false,
+    envDir: false,
+    root: here('src/console'),
+    // Relative links work below the path of a proxy.
+    base: './',
+    logLevel: 'warn',
+    plugins: [refuseNode],
+    build: {
+      outDir,
+      // A running node may be reading the last build.
+      emptyOutDir: false,
+      target: ['chrome123', 'firefox124', 'safari17.5'],
+      modulePreload: false,
+      reportCompressedSize: false,
+      rolldownOptions: {
+        // On a busy machine, every plugin looks slow.
+        checks: { bundlerTimings: false },
+        output: { entryFileNames: 'console.js', assetFileNames: 'console[extname]' },
+      },
+    },
+  });
+}
+
+function bundlePrograms(dir, sourcemap) {
+  return build({
     plugins: [readWhatIsUsed, leaveOut],
     input: {
       metad: here('src/main.ts'),
@@ -63,7 +107,6 @@ export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
     external: ['better-sqlite3'],
     output: { dir, format: 'esm', sourcemap, chunkFileNames: '[name].js' },
   });
-  return output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : []));
 }
 
 if (import.meta.main) await bundle();

@@ -35,6 +35,7 @@ async function expectService(metadctl: string): Promise<void> {
     curl -sS http://127.0.0.1:8080/self
   `);
   expect(output).toMatch(/\/node\/role\tweb\n$/);
+  expect(await terminals.run('curl -fsS http://127.0.0.1:9611/console/')).toContain('./console.js');
 }
 
 test('each package has a checksum', async () => {

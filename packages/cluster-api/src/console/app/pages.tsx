@@ -1,0 +1,102 @@
+import type { CredentialScopes } from '@metad/metad-api/client';
+import { ClusterPage } from '../cluster/cluster-page.tsx';
+import { DataPage } from '../data/data-page.tsx';
+import { HistoryPage } from '../history/history-list.tsx';
+import { AddHostPage } from '../hosts/add-host.tsx';
+import { ClientPage, HostPage } from '../hosts/host-page.tsx';
+import { HostsPage } from '../hosts/hosts-page.tsx';
+import type { IconName } from '../parts/icon.tsx';
+import { PageHead } from '../parts/layout.tsx';
+import { Empty, Forbidden } from '../parts/notice.tsx';
+import { LINKS, type Route } from '../state/route.ts';
+import { has, maySeeData, maySeeHosts } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+
+interface Section {
+  readonly title: string;
+  readonly icon: IconName;
+  readonly link: string;
+  /** The first is the section's own page. */
+  readonly routes: readonly [Route, ...Route['type'][]];
+  readonly isOffered: (scopes: CredentialScopes) => boolean;
+  readonly needs: string;
+}
+
+export const SECTIONS: readonly Section[] = [
+  {
+    title: 'Cluster',
+    icon: 'cluster',
+    link: LINKS.cluster,
+    routes: [{ type: 'cluster' }],
+    isOffered: (scopes) => has(scopes, 'metrics'),
+    needs: 'the scope metrics',
+  },
+  {
+    title: 'Hosts',
+    icon: 'hosts',
+    link: LINKS.hosts(),
+    routes: [{ type: 'hosts', query: '' }, 'host', 'client', 'addHost'],
+    isOffered: maySeeHosts,
+    needs: 'the scope rules, or read for all paths',
+  },
+  {
+    title: 'Data',
+    icon: 'branch',
+    link: LINKS.data('/'),
+    routes: [{ type: 'data', path: '/' }],
+    isOffered: maySeeData,
+    needs: 'the scope read',
+  },
+  {
+    title: 'History',
+    icon: 'history',
+    link: LINKS.history,
+    routes: [{ type: 'history' }],
+    isOffered: (scopes) => maySeeData(scopes) || maySeeHosts(scopes),
+    needs: 'the scope read or rules',
+  },
+];
+
+/** The console starts with the first section that the token may see. */
+export function sectionOf({ type }: Route, scopes: CredentialScopes): Section | undefined {
+  if (type === 'start') return SECTIONS.find(({ isOffered }) => isOffered(scopes)) ?? SECTIONS[0];
+  return SECTIONS.find(({ routes: [own, ...others] }) => own.type === type || others.includes(type));
+}
+
+export function Page({ route: given }: { readonly route: Route }) {
+  const { scopes } = useSession();
+  const section = sectionOf(given, scopes);
+  if (section !== undefined && !section.isOffered(scopes))
+    return (
+      <>
+        <PageHead title={section.title} />
+        <Forbidden needs={section.needs} />
+      </>
+    );
+  const route = given.type === 'start' ? section?.routes[0] : given;
+  switch (route?.type) {
+    case 'cluster':
+      return <ClusterPage />;
+    case 'hosts':
+      return <HostsPage query={route.query} />;
+    case 'host':
+      return <HostPage key={route.name} name={route.name} />;
+    case 'client':
+      return <ClientPage key={route.address} address={route.address} />;
+    case 'addHost':
+      return <AddHostPage />;
+    case 'data':
+      return <DataPage path={route.path} />;
+    case 'history':
+      return <HistoryPage />;
+    default:
+      return (
+        <>
+          <PageHead title="Not found" />
+          <Empty icon="search" title="This link leads nowhere">
+            <p>It may have been cut off. Choose a section in the navigation.</p>
+          </Empty>
+        </>
+      );
+  }
+}

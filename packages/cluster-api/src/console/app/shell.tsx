@@ -1,0 +1,137 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { printable } from '../../operator/text.ts';
+import { Switch } from '../parts/controls.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { Notice } from '../parts/notice.tsx';
+import { useRoute } from '../state/route.ts';
+import { type Contact, useSession } from '../state/session.ts';
+import { applyTheme, storedTheme, THEMES } from '../state/theme.ts';
+import { useToast } from '../state/toast.ts';
+import { Page, SECTIONS, sectionOf } from './pages.tsx';
+
+const CONTACT: Readonly<Record<Contact, string>> = {
+  live: 'Live',
+  alone: 'No quorum',
+  lost: 'Not connected',
+};
+
+/** Everything around the page: navigation, the state of the connection, and messages. */
+export function Shell({ onSignOut }: { readonly onSignOut: () => void }) {
+  const { scopes, contact, version } = useSession();
+  const route = useRoute();
+  const main = useRef<HTMLElement>(null);
+  useEffect(() => {
+    addEventListener('keydown', focusSearch);
+    return () => removeEventListener('keydown', focusSearch);
+  }, []);
+  useEffect(() => main.current?.scrollTo(0, 0), [route.type]);
+  const current = sectionOf(route, scopes);
+  return (
+    <div class="shell">
+      <header class="side">
+        <button type="button" class="skip" onClick={() => main.current?.focus()}>
+          Skip to the content
+        </button>
+        <div class="brand">
+          <img src="icon.svg" alt="" />
+          metad
+        </div>
+        <nav aria-label="Sections">
+          {SECTIONS.filter(({ isOffered }) => isOffered(scopes)).map((section) => (
+            <a key={section.link} href={section.link} aria-current={section === current ? 'page' : undefined}>
+              <Icon name={section.icon} />
+              {section.title}
+            </a>
+          ))}
+        </nav>
+        <p class={`contact ${contact}`}>
+          {CONTACT[contact]} <span>version {version}</span>
+        </p>
+        <Account onSignOut={onSignOut} />
+      </header>
+      <main ref={main} tabIndex={-1}>
+        <ContactNotice contact={contact} />
+        <Page route={route} />
+        <Toasts />
+      </main>
+    </div>
+  );
+}
+
+function focusSearch(event: KeyboardEvent): void {
+  const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
+  const search = document.querySelector<HTMLElement>('input[type=search]');
+  if (event.key !== '/' || event.ctrlKey || event.metaKey || isTyping || search === null) return;
+  event.preventDefault();
+  search.focus();
+}
+
+function Account({ onSignOut }: { readonly onSignOut: () => void }) {
+  const { name, scopes, session } = useSession();
+  const [theme, setTheme] = useState(storedTheme);
+  return (
+    <div class="account">
+      <p>
+        <strong>
+          {name === null ? (session.hasToken ? 'Manage token' : 'No token needed') : printable(name)}
+        </strong>
+        <span>{Object.keys(scopes).join(', ')}</span>
+      </p>
+      {session.hasToken && (
+        <button type="button" onClick={onSignOut}>
+          Sign out
+        </button>
+      )}
+      <Switch
+        label="Theme"
+        options={THEMES}
+        value={theme}
+        onChange={(next) => {
+          applyTheme(next);
+          setTheme(next);
+        }}
+      />
+    </div>
+  );
+}
+
+function ContactNotice({ contact }: { readonly contact: Contact }) {
+  if (contact === 'live') return null;
+  return contact === 'alone' ? (
+    <Notice tone="warn" title="This node has no quorum">
+      <p>
+        You see its own data, which may be outdated, and nothing can be saved. Start a majority of the voters,
+        or open the console of another node.
+      </p>
+    </Notice>
+  ) : (
+    <Notice tone="bad" title="This node does not answer">
+      <p>
+        The console keeps trying, and keeps what you typed. Check the node and your tunnel or proxy, or open
+        the console of another node. After a restore of the cluster, reload this page.
+      </p>
+    </Notice>
+  );
+}
+
+function Toasts() {
+  const [toast, dismiss] = useToast();
+  return (
+    <div class="toasts" role="status">
+      {toast && (
+        <div class="toast">
+          <Icon name={toast.warnings.length > 0 ? 'warning' : 'check'} />
+          <div>
+            {toast.text}
+            {toast.warnings.map((warning) => (
+              <p key={warning}>Warning: {printable(warning)}</p>
+            ))}
+          </div>
+          <button type="button" class="quiet" aria-label="Dismiss" onClick={dismiss}>
+            <Icon name="close" />
+          </button>
+        </div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,164 @@
+import {
+  type ClusterView,
+  describeTolerance,
+  hasCaughtUp,
+  type Member,
+  viewOf,
+} from '../../operator/cluster-view.ts';
+import { formatBytes, printable } from '../../operator/text.ts';
+import { Badge, Card, PageHead, Table } from '../parts/layout.tsx';
+import { Empty, Loaded } from '../parts/notice.tsx';
+import { count, Text } from '../parts/text.tsx';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { Charts } from './charts.tsx';
+import { Health } from './health.tsx';
+import { MemberCommands } from './member-commands.tsx';
+import { Topology, toneOf } from './topology.tsx';
+
+/** Each time, the node asks all members. */
+const REFRESH_MS = 2000;
+
+export function ClusterPage() {
+  const { client } = useSession();
+  const read = useRead(
+    'members',
+    async ({ signal }) => {
+      const { asked, others } = await client.cluster.members({ signal });
+      return viewOf(asked, others);
+    },
+    { everyMs: REFRESH_MS },
+  );
+  const asked = read.value?.asked;
+  return (
+    <>
+      <PageHead title="Cluster">
+        {asked && (
+          <span class="muted">
+            as node {asked.id} {read.error === undefined ? 'sees it' : 'last saw it'}
+          </span>
+        )}
+      </PageHead>
+      <Loaded read={read}>
+        {(view) =>
+          view.members.length > 0 ? (
+            <Overview view={view} />
+          ) : (
+            <Empty icon="cluster" title="This node has no cluster yet">
+              <p>
+                {printable(
+                  view.asked.waits_for ?? 'It waits to be added. Run metadctl member add at a member.',
+                )}
+              </p>
+            </Empty>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function Overview({ view }: { readonly view: ClusterView }) {
+  return (
+    <>
+      <Summary view={view} />
+      <div class="columns">
+        <div class="stack">
+          <Card title="Nodes and links">
+            <Topology view={view} />
+          </Card>
+          <Charts node={view.asked.id} />
+        </div>
+        <Health view={view} />
+      </div>
+      <Card title="Members" actions={view.isChanging && <Badge tone="warn">the voters are changing</Badge>}>
+        <Table
+          label="All members"
+          heads={['Node', 'Role', 'Address', 'Links', 'Lag', 'Version', 'Free disk', 'Release']}
+        >
+          {view.members.map((member) => (
+            <MemberRow key={member.id} member={member} others={view.members.length - 1} />
+          ))}
+        </Table>
+        <MemberCommands view={view} />
+      </Card>
+    </>
+  );
+}
+
+function Summary({ view }: { readonly view: ClusterView }) {
+  const { leader, members, voters, faultTolerance, asked } = view;
+  const answering = members.filter(({ status }) => status !== null).length;
+  const learners = members.filter(({ isVoter }) => !isVoter).length;
+  // The leader may be known, although it does not answer.
+  const leaderId = leader?.id ?? asked.current_leader;
+  const tiles = [
+    leaderId === null
+      ? ['Leader', 'None', 'nothing can be written', 'bad']
+      : [
+          'Leader',
+          `Node ${leaderId}`,
+          leader === null ? 'it does not answer' : `in term ${leader.current_term}`,
+          leader === null ? 'warn' : '',
+        ],
+    leaderId === null
+      ? ['Failures it can stand', '0', 'it needs a majority of the voters', 'bad']
+      : [
+          'Failures it can stand',
+          String(faultTolerance),
+          describeTolerance(view),
+          faultTolerance === 0 ? 'warn' : '',
+        ],
+    [
+      'Members that answer',
+      `${answering} of ${members.length}`,
+      `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
+      answering < members.length ? 'warn' : '',
+    ],
+    ['Release', printable(asked.release), `feature level ${asked.feature_level}`, ''],
+  ];
+  return (
+    <dl class="tiles">
+      {tiles.map(([name, value, note, tone]) => (
+        <div key={name} class="card">
+          <dt>{name}</dt>
+          <dd class={`figure ${tone}`}>{value}</dd>
+          <dd class="muted">{note}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function MemberRow({ member, others }: { readonly member: Member; readonly others: number }) {
+  const { id, role, address, status, lag } = member;
+  const links = Object.values(status?.links ?? {});
+  return (
+    <tr>
+      <th scope="row">{id}</th>
+      <td>
+        <Badge tone={toneOf(member)}>{role}</Badge>
+      </td>
+      <td>
+        <Text of={address} />
+      </td>
+      {status === null ? (
+        <td colSpan={5} class="bad">
+          {member.isConnected ? 'connected, but does not answer' : 'not connected'}
+        </td>
+      ) : (
+        <>
+          <td>{others === 0 ? '–' : `${links.filter(Boolean).length} of ${links.length}`}</td>
+          <td class={lag === null || hasCaughtUp(member) ? '' : 'warn'}>
+            {lag?.toLocaleString('en') ?? '–'}
+          </td>
+          <td>{status.version ?? '–'}</td>
+          <td class={status.disk_short ? 'bad' : ''}>
+            {status.disk_free_bytes === null ? '–' : formatBytes(status.disk_free_bytes)}
+          </td>
+          <td>{printable(status.release)}</td>
+        </>
+      )}
+    </tr>
+  );
+}

@@ -1,0 +1,81 @@
+import type { ClusterView } from '../../operator/cluster-view.ts';
+import { type Finding, testCluster, warningsOf } from '../../operator/health.ts';
+import { printable } from '../../operator/text.ts';
+import { Icon } from '../parts/icon.tsx';
+import { Badge, Card } from '../parts/layout.tsx';
+import { count } from '../parts/text.tsx';
+
+const PASSED: Readonly<Record<string, string>> = {
+  leader: 'There is a leader',
+  connections: 'All members are connected',
+  quarantine: 'No member is in quarantine',
+  failures: 'Enough voters are running',
+  lag: 'No member is far behind',
+  disks: 'No disk is nearly full',
+  releases: 'The members run one release',
+  threads: 'No thread is stuck',
+};
+
+/** The tests and warnings of `metadctl check health`. */
+export function Health({ view }: { readonly view: ClusterView }) {
+  const tests = testCluster(view);
+  const failed = tests.filter(({ passed }) => !passed);
+  // Nodes with the same settings have the same warnings.
+  const warnings = [...Map.groupBy(view.members.flatMap(warningsOf), ({ remedy }) => remedy).values()];
+  return (
+    <Card
+      title="Health"
+      actions={
+        <>
+          {failed.length === 0 ? (
+            <Badge tone="good">all tests pass</Badge>
+          ) : (
+            <Badge tone="bad">{count(failed.length, 'failed test')}</Badge>
+          )}
+          {warnings.length > 0 && <Badge tone="warn">{count(warnings.length, 'warning')}</Badge>}
+        </>
+      }
+    >
+      <ul class="findings">
+        {[...failed.map((finding) => [finding]), ...warnings].map(
+          ([first, ...others]) => first && <Problem key={first.remedy} finding={first} others={others} />,
+        )}
+        {tests
+          .filter(({ passed }) => passed)
+          .map(({ test }) => (
+            <li key={test}>
+              <Icon name="check" />
+              {PASSED[test] ?? test}
+            </li>
+          ))}
+      </ul>
+    </Card>
+  );
+}
+
+function Problem({
+  finding: { test, passed, fault = '', remedy = '' },
+  others,
+}: {
+  readonly finding: Finding;
+  readonly others: readonly Finding[];
+}) {
+  return (
+    <li class={passed ? 'warn' : 'bad'}>
+      <Icon name="warning" />
+      <div>
+        <strong>{test}</strong>
+        <p>{printable(fault)}.</p>
+        {others.length > 0 && (
+          <details>
+            <summary>{others.length} more with this remedy</summary>
+            {others.map((other) => (
+              <p key={other.fault}>{printable(other.fault ?? '')}.</p>
+            ))}
+          </details>
+        )}
+        <p class="muted">To repair it, {printable(remedy)}.</p>
+      </div>
+    </li>
+  );
+}

@@ -1,0 +1,43 @@
+import { useState } from 'preact/hooks';
+import type { ClusterView, Member } from '../../operator/cluster-view.ts';
+import { Command, Select } from '../parts/controls.tsx';
+
+interface Change {
+  /** The members that it can apply to. Absent: it concerns a new node. */
+  readonly fits?: (member: Member) => boolean;
+  readonly words: (id: string, unused: number) => string;
+}
+
+const always = (): boolean => true;
+
+const CHANGES = {
+  'Add a voter': { words: (_, unused) => `member add ${unused} HOST:PORT` },
+  'Add a learner': { words: (_, unused) => `member add ${unused} HOST:PORT --learner` },
+  Replace: { fits: always, words: (id, unused) => `member replace ${id} ${unused} HOST:PORT` },
+  Promote: { fits: ({ isVoter }) => !isVoter, words: (id) => `member promote ${id}` },
+  Demote: { fits: ({ isVoter }) => isVoter, words: (id) => `member demote ${id}` },
+  Remove: { fits: always, words: (id) => `member remove ${id}` },
+} satisfies Record<string, Change>;
+type Name = keyof typeof CHANGES;
+
+/** The console changes no members itself: metadctl checks each step, and waits for the new node. */
+export function MemberCommands({ view: { members } }: { readonly view: ClusterView }) {
+  const [chosenName, setName] = useState<Name>('Add a voter');
+  const [chosenNode, setNode] = useState('');
+  const changeOf = (name: Name): Change => CHANGES[name];
+  const names = (Object.keys(CHANGES) as Name[]).filter((name) =>
+    members.some(changeOf(name).fits ?? always),
+  );
+  const name = names.includes(chosenName) ? chosenName : 'Add a voter';
+  const { fits, words } = changeOf(name);
+  const nodes = members.filter(fits ?? always).map(({ id }) => `node ${id}`);
+  const node = nodes.includes(chosenNode) ? chosenNode : (nodes.at(-1) ?? '');
+  const unused = Math.max(...members.map(({ id }) => id)) + 1;
+  return (
+    <footer class="row">
+      <Select label="Change of the members" options={names} value={name} onChange={setName} />
+      {fits && <Select label="Member" options={nodes} value={node} onChange={setNode} />}
+      <Command text={`metadctl ${words(node.replace('node ', ''), unused)}`} />
+    </footer>
+  );
+}

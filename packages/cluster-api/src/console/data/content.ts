@@ -1,0 +1,91 @@
+import { parentOf, ROOT } from '@metad/kv-store/internal/path';
+import type { MetadManageClient } from '@metad/metad-api/client';
+import { formatYaml } from '../../operator/files/format-yaml.ts';
+import { Leaves } from '../../operator/files/leaves.ts';
+import { parseTree } from '../../operator/files/parse-tree.ts';
+import { treeOf } from '../../operator/files/tree.ts';
+import { type Values, valuesAt } from '../../operator/values.ts';
+import type { ReadOptions } from '../state/use-read.ts';
+
+/** Larger branches are shown in part, and can't be edited as a whole. */
+export const MAX_VALUES = 200;
+export const MAX_CHARACTERS = 2 * 1024 * 1024;
+
+/** The values at and below a path. */
+export interface Content {
+  readonly path: string;
+  readonly values: Values;
+  readonly isComplete: boolean;
+  readonly isEditable: boolean;
+  readonly version: number;
+}
+
+export async function readContent(
+  client: MetadManageClient,
+  path: string,
+  options: ReadOptions,
+): Promise<Content> {
+  const { leaves, isComplete, version } = await client.data.firstLeaves(path, {
+    ...options,
+    pageSize: MAX_VALUES,
+  });
+  const characters = leaves.reduce((sum, [, value]) => sum + value.length, 0);
+  return {
+    path,
+    values: new Map(leaves),
+    isComplete,
+    isEditable: isComplete && characters <= MAX_CHARACTERS,
+    version,
+  };
+}
+
+/** The value above a missing path, which values at that path would hide. */
+export async function findValueAbove(
+  client: MetadManageClient,
+  path: string,
+  options: ReadOptions & { readonly mayRead: (path: string) => boolean },
+): Promise<string | null> {
+  for (let up = parentOf(path); up !== null && up !== ROOT && options.mayRead(up); up = parentOf(up)) {
+    const [first] = (await client.data.firstLeaves(up, { ...options, pageSize: 1 })).leaves;
+    if (first !== undefined) return first[0] === up ? up : null;
+  }
+  return null;
+}
+
+export const FORMATS = ['Value', 'YAML'] as const;
+
+/** Content as the user edits it. */
+export interface Source {
+  readonly format: (typeof FORMATS)[number];
+  readonly text: string;
+}
+
+export function sourceOf(path: string, values: Values): Source {
+  if (values.size === 0) return { format: path === ROOT ? 'YAML' : 'Value', text: '' };
+  const tree = treeOf(path, values);
+  // A text area would turn a carriage return into a line feed. YAML escapes it.
+  return typeof tree === 'string' && !tree.includes('\r')
+    ? { format: 'Value', text: tree }
+    : { format: 'YAML', text: formatYaml(tree) };
+}
+
+/** Throws a FileError with the line. */
+export function valuesIn(path: string, { format, text }: Source): Values {
+  if (format === 'Value') return new Map([[path, text]]);
+  const parsed = parseTree(text, 'line');
+  return parsed.form === 'empty' ? new Map() : valuesAt(path, parsed);
+}
+
+/** Applies my changes of `base` to theirs. Where both changed a value, mine wins. Null if a value would collide with a branch. */
+export function mergeValues({
+  base,
+  mine,
+  theirs,
+}: Readonly<Record<'base' | 'mine' | 'theirs', Values>>): Values | null {
+  const merged = new Leaves();
+  for (const path of new Set([...mine.keys(), ...theirs.keys()])) {
+    const value = mine.get(path) === base.get(path) ? theirs.get(path) : mine.get(path);
+    if (value !== undefined && merged.set(path, value) !== null) return null;
+  }
+  return merged.values;
+}

@@ -1,0 +1,48 @@
+import { useEffect, useState } from 'preact/hooks';
+import { SearchBox } from '../parts/controls.tsx';
+import { PageHead } from '../parts/layout.tsx';
+import { LINKS, navigate } from '../state/route.ts';
+import { pathsOf } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { Detail } from './detail.tsx';
+import { Matches, useSearch } from './search.tsx';
+import { Tree } from './tree.tsx';
+
+export function DataPage({ path }: { readonly path: string }) {
+  const roots = pathsOf(useSession().scopes, 'read');
+  // Not in the URL: people search for secrets, too.
+  const [query, setQuery] = useState('');
+  const search = useSearch(query, roots);
+  // Enter may come before the first result.
+  const [toOpen, setToOpen] = useState<string | null>(null);
+  const first = search.matches[0]?.[0];
+  useEffect(() => {
+    if (toOpen !== query || first === undefined) return;
+    setToOpen(null);
+    navigate(LINKS.data(first));
+  }, [toOpen, first]);
+  return (
+    <>
+      <PageHead title="Data" />
+      <div class="explorer">
+        <div class="card finder">
+          <div class="toolbar">
+            <SearchBox
+              label="Search data"
+              placeholder="Name, value or /path"
+              value={query}
+              onInput={setQuery}
+              onEnter={() => setToOpen(query)}
+            />
+          </div>
+          {query === '' ? (
+            <Tree roots={roots} selected={path} />
+          ) : (
+            <Matches search={search} selected={path} />
+          )}
+        </div>
+        <Detail path={path} />
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,237 @@
+import { canonicalPath, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
+import { useState } from 'preact/hooks';
+import { differencesOf } from '../../operator/values.ts';
+import { HistoryList } from '../history/history-list.tsx';
+import { Copy, Field, Switch, submitting } from '../parts/controls.tsx';
+import { Differences } from '../parts/differences.tsx';
+import { Dialog, Table } from '../parts/layout.tsx';
+import { Empty, Failure, Forbidden, Loaded, Notice } from '../parts/notice.tsx';
+import { Block, count, DataLink, shortened, Text } from '../parts/text.tsx';
+import { useDraft } from '../state/drafts.ts';
+import { LINKS, navigate } from '../state/route.ts';
+import { may } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { useWrite } from '../state/use-write.ts';
+import { type Content, readContent } from './content.ts';
+import { type Draft, draftOf, Editor } from './editor.tsx';
+
+const TABS = ['Content', 'History'] as const;
+const MAX_PATH_CHARACTERS = 4096;
+
+/** The selected path. Reading is the default: each change begins with a button. */
+export function Detail({ path }: { readonly path: string }) {
+  const { scopes } = useSession();
+  return (
+    <section class="card detail" aria-label="Selected path">
+      {may(scopes, 'read', path) ? (
+        <Readable key={path} path={path} />
+      ) : path === ROOT ? (
+        <Empty icon="branch" title="Choose a branch">
+          <p>The tree has the paths that your token may read.</p>
+        </Empty>
+      ) : (
+        <Forbidden needs={`the scope read for ${shortened(path)}`} />
+      )}
+    </section>
+  );
+}
+
+function Readable({ path }: { readonly path: string }) {
+  const { client, scopes } = useSession();
+  const [tab, setTab] = useState<(typeof TABS)[number]>('Content');
+  const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
+  const [deleting, setDeleting] = useState<Content | null>(null);
+  const [isNaming, setNaming] = useState(false);
+  const read = useRead(path, (options) => readContent(client, path, options));
+  const content = read.value;
+  const isOffered =
+    may(scopes, 'write', path) && content !== undefined && draft === null && tab === 'Content';
+  return (
+    <>
+      <header>
+        <Crumbs path={path} />
+        <div class="actions">
+          {isOffered && !content.values.has(path) && (content.values.size > 0 || path === ROOT) && (
+            <button type="button" onClick={() => setNaming(true)}>
+              New
+            </button>
+          )}
+          {isOffered && content.values.size > 0 && content.isEditable && (
+            <button type="button" onClick={() => setDraft(draftOf(content))}>
+              Edit
+            </button>
+          )}
+          {isOffered && content.values.size > 0 && path !== ROOT && (
+            <button type="button" class="bad" onClick={() => setDeleting(content)}>
+              Delete
+            </button>
+          )}
+          <Switch label="View" options={TABS} value={tab} onChange={setTab} />
+        </div>
+      </header>
+      {tab === 'History' && <HistoryList path={path} />}
+      {tab === 'Content' && draft !== null && <Editor draft={draft} present={content} onChange={setDraft} />}
+      {tab === 'Content' && draft === null && (
+        <Loaded read={read}>
+          {(loaded) => (
+            <Shown
+              content={loaded}
+              onCreate={isOffered && path !== ROOT ? () => setDraft(draftOf(loaded)) : null}
+            />
+          )}
+        </Loaded>
+      )}
+      {deleting && <DeleteDialog content={deleting} onClose={() => setDeleting(null)} />}
+      {isNaming && <NameDialog branch={path} onClose={() => setNaming(false)} />}
+    </>
+  );
+}
+
+function Crumbs({ path }: { readonly path: string }) {
+  const names = segmentsOf(path);
+  return (
+    <h2 class="crumbs mono">
+      {names.length === 0 && '/'}
+      {names.map((name, i) => (
+        <span key={i}>
+          <span class="muted">/</span>
+          {i === names.length - 1 ? (
+            <Text of={name} />
+          ) : (
+            <DataLink path={names.slice(0, i + 1).join('/')} text={name} />
+          )}
+        </span>
+      ))}
+    </h2>
+  );
+}
+
+function Shown({
+  content: { path, values, isComplete },
+  onCreate,
+}: {
+  readonly content: Content;
+  readonly onCreate: (() => void) | null;
+}) {
+  if (values.size === 0)
+    return (
+      <Empty icon="value" title={path === ROOT ? 'There are no data yet' : 'There is nothing at this path'}>
+        <p>
+          {path === ROOT
+            ? 'Add a value with New, or with metadctl put.'
+            : 'If it was deleted, its history can bring it back.'}
+        </p>
+        {onCreate && (
+          <button type="button" class="primary" onClick={onCreate}>
+            Create it
+          </button>
+        )}
+      </Empty>
+    );
+  const own = values.get(path);
+  if (own !== undefined && values.size === 1)
+    return (
+      <>
+        <Block label="Stored value" of={own} />
+        <footer class="row muted">
+          <span class="grow">{count(own.length, 'character')}</span>
+          <Copy text={own} label="Copy the value" />
+        </footer>
+      </>
+    );
+  return (
+    <>
+      <Table label="Values" heads={['Path', 'Value']}>
+        {[...values].map(([leaf, value]) => (
+          <tr key={leaf}>
+            <th scope="row">
+              <DataLink path={leaf} text={leaf.slice(path === ROOT ? 1 : path.length + 1)} />
+            </th>
+            <td>
+              <Text of={value} />
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <footer class="muted">
+        {isComplete
+          ? count(values.size, 'value')
+          : `The first ${count(values.size, 'value')}. Choose a smaller branch to see and edit all of it.`}
+      </footer>
+    </>
+  );
+}
+
+function DeleteDialog({
+  content: { path, values, isComplete, version },
+  onClose,
+}: {
+  readonly content: Content;
+  readonly onClose: () => void;
+}) {
+  const { client } = useSession();
+  const write = useWrite([path, version]);
+  const remove = async () => {
+    if (
+      await write.send('Deleted', (options) => client.data.delete(path, { ...options, onlyIf: { version } }))
+    )
+      onClose();
+  };
+  return (
+    <Dialog
+      title={`Delete ${shortened(path)}?`}
+      onClose={onClose}
+      actions={
+        <button type="button" class="danger" disabled={write.isBusy} onClick={() => void remove()}>
+          Delete {isComplete ? count(values.size, 'value') : 'the whole branch'}
+        </button>
+      }
+    >
+      {!isComplete && (
+        <Notice
+          tone="warn"
+          title={`The branch has more than these ${count(values.size, 'value')}. All of them are deleted.`}
+        />
+      )}
+      <Differences of={differencesOf({ path, before: values, after: new Map() })} first={12} />
+      <Failure error={write.error} />
+    </Dialog>
+  );
+}
+
+function NameDialog({ branch, onClose }: { readonly branch: string; readonly onClose: () => void }) {
+  const { client } = useSession();
+  const [name, setName] = useState('');
+  const path = joinPath(branch, canonicalPath(name));
+  const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
+  const begin = (): void => {
+    // If the path exists, the editor shows its content as a conflict.
+    setDraft(
+      draft ??
+        draftOf({ path, values: new Map(), isComplete: true, isEditable: true, version: client.version }),
+    );
+    navigate(LINKS.data(path));
+  };
+  return (
+    <Dialog
+      title={`New in ${shortened(branch)}`}
+      onClose={onClose}
+      actions={
+        <button type="submit" form="new-name" class="primary" disabled={path === branch}>
+          Continue
+        </button>
+      }
+    >
+      <form id="new-name" onSubmit={submitting(begin)}>
+        <Field
+          label="Name"
+          hint="A slash makes branches, as in web/port."
+          maxLength={MAX_PATH_CHARACTERS}
+          value={name}
+          onInput={setName}
+        />
+      </form>
+    </Dialog>
+  );
+}

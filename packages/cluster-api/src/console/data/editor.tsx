@@ -1,0 +1,207 @@
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { differencesOf, documentOf, type Values } from '../../operator/values.ts';
+import { Switch, VERBATIM } from '../parts/controls.tsx';
+import { Differences } from '../parts/differences.tsx';
+import { Failure, messageOf, Notice } from '../parts/notice.tsx';
+import { count, shortened } from '../parts/text.tsx';
+import { may } from '../state/scopes.ts';
+import { isKind, useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { useLateSuccess, useWrite } from '../state/use-write.ts';
+import {
+  type Content,
+  FORMATS,
+  findValueAbove,
+  MAX_CHARACTERS,
+  mergeValues,
+  type Source,
+  sourceOf,
+  valuesIn,
+} from './content.ts';
+
+export interface Draft extends Source {
+  /** The content that the user has edited. */
+  readonly base: Content;
+}
+
+export function draftOf(base: Content): Draft {
+  return { base, ...sourceOf(base.path, base.values) };
+}
+
+interface Props {
+  readonly draft: Draft;
+  /** The newest content. Undefined while it is unknown. */
+  readonly present: Content | undefined;
+  readonly onChange: (draft: Draft | null) => void;
+}
+
+/** Edits a value as text, or a branch as YAML. A save needs a look at the differences first. */
+export function Editor({ draft, present = draft.base, onChange }: Props) {
+  const { client } = useSession();
+  const { base, format, text } = draft;
+  const { path } = base;
+  const [review, setReview] = useState<Values | null>(null);
+  const [invalid, setInvalid] = useState<string | null>(null);
+  const theirs = useMemo(
+    () => differencesOf({ path, before: base.values, after: present.values }),
+    [base, present],
+  );
+  const isOvertaken = theirs.length > 0 || !present.isComplete;
+  // While the content equals the base, its newest version is the condition. A change that was reversed is no conflict.
+  const onlyIf = base.values.size === 0 ? 'absent' : { version: present.version };
+  const write = useWrite([text, format, onlyIf]);
+  const isApplied =
+    review !== null &&
+    present.isComplete &&
+    differencesOf({ path, before: present.values, after: review }).length === 0;
+  useLateSuccess(write, isApplied, () => onChange(null));
+  const area = useRef<HTMLTextAreaElement>(null);
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => (review === null ? area : heading).current?.focus(), [review === null]);
+
+  const parse = (): Values | null => {
+    try {
+      setInvalid(null);
+      return valuesIn(path, draft);
+    } catch (error) {
+      setInvalid(messageOf(error));
+      return null;
+    }
+  };
+  const merge = (): void => {
+    const mine = parse();
+    if (mine === null) return;
+    const merged = mergeValues({ base: base.values, mine, theirs: present.values });
+    onChange({ ...draft, ...(merged && sourceOf(path, merged)), base: present });
+    setReview(merged ?? mine);
+    write.clear();
+  };
+  const save = async (values: Values) => {
+    const isDone = await write.send('Saved', (options) =>
+      values.size === 0
+        ? client.data.delete(path, { ...options, onlyIf })
+        : client.data.replace(path, documentOf(path, values), { ...options, onlyIf }),
+    );
+    if (isDone) onChange(null);
+  };
+  const mine = review === null ? [] : differencesOf({ path, before: base.values, after: review });
+  return (
+    <>
+      <div class="padded stack">
+        {isOvertaken && !write.isBusy && (
+          <Notice tone="warn" title="This has changed since you began">
+            <Differences of={present.isComplete ? theirs : []} first={10} />
+            <p>
+              Your text is kept.{' '}
+              {present.isComplete
+                ? 'Where both changed a value, yours wins; you see the result before you save.'
+                : 'But the branch is now too large to edit as a whole. Copy your text, and edit its parts.'}
+            </p>
+            {present.isComplete && (
+              <button type="button" onClick={merge}>
+                Apply my changes on top
+              </button>
+            )}
+          </Notice>
+        )}
+        {base.values.size === 0 && <HiddenValue path={path} />}
+        {review === null ? (
+          <>
+            {base.values.size === 0 && path !== '/' && (
+              <Switch
+                label="Format"
+                options={FORMATS}
+                value={format}
+                onChange={(next) => onChange({ ...draft, format: next })}
+              />
+            )}
+            <textarea
+              ref={area}
+              class="source"
+              aria-label={format}
+              // YAML's names and quotes make the text longer than the values.
+              maxLength={2 * MAX_CHARACTERS}
+              rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
+              value={text}
+              onInput={(event) => onChange({ ...draft, text: event.currentTarget.value })}
+              onKeyDown={(event) =>
+                event.key === 'Enter' && (event.ctrlKey || event.metaKey) && setReview(parse())
+              }
+              {...VERBATIM}
+            />
+            {invalid !== null && (
+              <Notice tone="bad" title="This is not valid YAML">
+                <p>{invalid.replace(/^line:/, 'Line ')}</p>
+              </Notice>
+            )}
+          </>
+        ) : (
+          <>
+            <h3 ref={heading} tabIndex={-1}>
+              {mine.length === 0 ? 'Nothing changes' : count(mine.length, 'change')}
+            </h3>
+            <Differences of={mine} />
+          </>
+        )}
+        {!(isOvertaken && isKind(write.error, 'preconditionFailed')) && <Failure error={write.error} />}
+      </div>
+      <footer class="actions">
+        <span class="muted grow">
+          {write.isBusy && 'Saving…'}
+          {review === null &&
+            (format === 'YAML'
+              ? 'YAML or JSON. Every value is text.'
+              : 'The text is stored exactly as it is.')}
+        </span>
+        <button type="button" disabled={write.isBusy} onClick={() => onChange(null)}>
+          Discard
+        </button>
+        {review === null ? (
+          <button
+            key="review"
+            type="button"
+            class="primary"
+            aria-keyshortcuts="Control+Enter"
+            onClick={() => setReview(parse())}
+          >
+            Review changes
+          </button>
+        ) : (
+          <>
+            <button
+              type="button"
+              disabled={write.isBusy}
+              onClick={() => {
+                write.clear();
+                setReview(null);
+              }}
+            >
+              Back to the text
+            </button>
+            <button
+              type="button"
+              class="primary"
+              disabled={mine.length === 0 || isOvertaken || write.isBusy}
+              onClick={() => void save(review)}
+            >
+              Save
+            </button>
+          </>
+        )}
+      </footer>
+    </>
+  );
+}
+
+function HiddenValue({ path }: { readonly path: string }) {
+  const { client, scopes } = useSession();
+  const { value: above } = useRead(path, (options) =>
+    findValueAbove(client, path, { ...options, mayRead: (up) => may(scopes, 'read', up) }),
+  );
+  if (!above) return null;
+  return (
+    <Notice tone="warn" title={`${shortened(above)} is a value`}>
+      <p>Nobody can read it while there are values below it.</p>
+    </Notice>
+  );
+}

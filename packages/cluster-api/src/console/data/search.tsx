@@ -1,0 +1,119 @@
+import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
+import type { MetadManageClient } from '@metad/metad-api/client';
+import { useEffect, useState } from 'preact/hooks';
+import { Empty, Failure } from '../parts/notice.tsx';
+import { count, Text } from '../parts/text.tsx';
+import { LINKS } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
+import type { ReadOptions } from '../state/use-read.ts';
+
+const MAX_MATCHES = 100;
+/** A search may read all data, so it waits for a pause in the typing. */
+const TYPING_MS = 150;
+const CONTEXT_CHARACTERS = 20;
+
+type Match = readonly [path: string, value: string];
+
+export interface Search {
+  readonly query: string;
+  readonly matches: readonly Match[];
+  readonly isDone: boolean;
+  readonly error?: unknown;
+}
+
+/** A query that is a path first finds the names that complete it, which takes no search. */
+async function* matchesOf(
+  client: MetadManageClient,
+  query: string,
+  roots: readonly string[],
+  options: ReadOptions,
+): AsyncGenerator<Match> {
+  const slash = query.lastIndexOf('/');
+  const branch = canonicalPath(query.slice(0, slash + 1));
+  let isCompleted = false;
+  if (query.startsWith('/') && roots.some((root) => isAtOrBelow(branch, root))) {
+    for await (const name of client.data.names(branch, { ...options, prefix: query.slice(slash + 1) })) {
+      isCompleted = true;
+      yield [`${branch.replace(/\/$/, '')}/${name}`, ''];
+    }
+  }
+  for (const path of isCompleted ? [] : roots) yield* client.data.find(query, { ...options, path });
+}
+
+/** Shows matches as they arrive. It is not live: each change would start it again. */
+export function useSearch(query: string, roots: readonly string[]): Search {
+  const { client } = useSession();
+  const [search, setSearch] = useState<Search>({ query, matches: [], isDone: false });
+  useEffect(() => {
+    if (query === '') return undefined;
+    const leaving = new AbortController();
+    const run = async () => {
+      let matches: readonly Match[] = [];
+      try {
+        for await (const match of matchesOf(client, query, roots, {
+          signal: leaving.signal,
+          consistency: 'local',
+        })) {
+          matches = [...matches, match];
+          if (matches.length === MAX_MATCHES) break;
+          setSearch({ query, matches, isDone: false });
+        }
+        setSearch({ query, matches, isDone: true });
+      } catch (error) {
+        if (!leaving.signal.aborted) setSearch({ query, matches, isDone: true, error });
+      }
+    };
+    const timer = setTimeout(() => void run(), TYPING_MS);
+    return () => {
+      clearTimeout(timer);
+      leaving.abort();
+    };
+  }, [query, client]);
+  return search.query === query ? search : { query, matches: [], isDone: false };
+}
+
+export function Matches({
+  search: { query, matches, isDone, error },
+  selected,
+}: {
+  readonly search: Search;
+  readonly selected: string;
+}) {
+  if (isDone && matches.length === 0 && error === undefined)
+    return (
+      <Empty icon="search" title="Nothing matches">
+        <p>No name and no value contains this text. Try a shorter one.</p>
+      </Empty>
+    );
+  const summary =
+    matches.length === MAX_MATCHES
+      ? `The first ${MAX_MATCHES} results. Type more to narrow them.`
+      : count(matches.length, 'result');
+  return (
+    <div class="matches">
+      <Failure error={error} />
+      <p class="muted" role="status">
+        {isDone ? summary : 'Searching…'}
+      </p>
+      <ul aria-label="Results">
+        {matches.map(([path, value]) => (
+          <li key={path}>
+            <a href={LINKS.data(path)} aria-current={canonicalPath(path) === selected}>
+              <Text of={path} />
+              {value !== '' && (
+                <span class="muted">
+                  <Text of={excerpt(value, query)} />
+                </span>
+              )}
+            </a>
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function excerpt(value: string, query: string): string {
+  const start = value.toLowerCase().indexOf(query.toLowerCase()) - CONTEXT_CHARACTERS;
+  return start > 0 ? `…${value.slice(start)}` : value;
+}

@@ -1,0 +1,66 @@
+import { isAtOrBelow, joinPath, segmentsOf } from '@metad/kv-store/internal/path';
+
+/** One request of the node. */
+export const PAGE_NAMES = 1000;
+/** Each change of the state reads the shown names again. The search finds the others. */
+export const MAX_NAMES = 10_000;
+
+/** The first names in a branch. Those of branches end with a slash. */
+export interface Listing {
+  readonly names: readonly string[];
+  /** How many were asked for. */
+  readonly limit: number;
+  readonly version: number;
+}
+
+export interface Row {
+  /** `more` stands for the unread names of the branch `path`. */
+  readonly type: 'branch' | 'value' | 'more';
+  readonly path: string;
+  readonly name: string;
+  readonly level: number;
+  readonly isOpen: boolean;
+}
+
+interface Shape {
+  readonly open: ReadonlyMap<string, unknown>;
+  readonly listings: ReadonlyMap<string, Listing>;
+  readonly selected: string;
+}
+
+/** The visible rows, from top to bottom. */
+export function rowsOf(roots: readonly string[], shape: Shape): Row[] {
+  const rows: Row[] = [];
+  const visit = (path: string, name: string, level: number): void => {
+    const isOpen = shape.open.has(path);
+    rows.push({ type: 'branch', path, name, level, isOpen });
+    const listing = shape.listings.get(path);
+    if (!isOpen || listing === undefined) return;
+    const isCut = listing.names.length >= listing.limit;
+    for (const listed of isCut ? withSelected(path, listing.names, shape.selected) : listing.names) {
+      const own = listed.replace(/\/$/, '');
+      const child = joinPath(path, `/${own}`);
+      if (own !== listed) visit(child, own, level + 1);
+      else rows.push({ type: 'value', path: child, name: own, level: level + 1, isOpen: false });
+    }
+    if (isCut)
+      rows.push({
+        type: 'more',
+        path,
+        name: listing.limit < MAX_NAMES ? 'Show more' : 'Search for the others',
+        level: level + 1,
+        isOpen: false,
+      });
+  };
+  for (const root of roots) visit(root, root, 1);
+  return rows;
+}
+
+/** A deep link may lead beyond the names that were read. Its row then follows them. */
+function withSelected(branch: string, names: readonly string[], selected: string): readonly string[] {
+  const name = isAtOrBelow(selected, branch) ? segmentsOf(selected)[segmentsOf(branch).length] : undefined;
+  // Whether it is a branch is unknown. As one, it can be opened.
+  return name === undefined || names.includes(name) || names.includes(`${name}/`)
+    ? names
+    : [...names, `${name}/`];
+}

@@ -1,0 +1,89 @@
+import { ROOT } from '@metad/kv-store/internal/path';
+import type { HistoryEntry } from '@metad/metad-api/client';
+import { useState } from 'preact/hooks';
+import { branchesOf, differencesIn, reversed } from '../../operator/differences.ts';
+import { Differences } from '../parts/differences.tsx';
+import { Dialog } from '../parts/layout.tsx';
+import { Failure, Loaded } from '../parts/notice.tsx';
+import { may } from '../state/scopes.ts';
+import { isKind, useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { useWrite } from '../state/use-write.ts';
+
+const OVERRIDES = [
+  ['overwrite', 'Overwrite later changes of the same paths'],
+  ['expose', 'Restore it even if newer rules or mappings show it to other hosts'],
+] as const;
+
+export function UndoDialog({
+  entry: listed,
+  onClose,
+}: {
+  readonly entry: HistoryEntry;
+  readonly onClose: () => void;
+}) {
+  const { client, scopes } = useSession();
+  const { version } = listed;
+  // The history of a path lists only a part of a version, but an undo reverses all of it.
+  const read = useRead(String(version), async (options) => {
+    const { changes } = await client.history(ROOT, {
+      ...options,
+      before: version + 1,
+      limit: 1,
+      partial: true,
+    });
+    return changes.find((entry) => entry.version === version) ?? listed;
+  });
+  const [overrides, setOverrides] = useState<{ overwrite?: boolean; expose?: boolean }>({});
+  const write = useWrite([version, overrides]);
+  const undo = async () => {
+    if (
+      await write.send(`Undid version ${version}`, (options) =>
+        client.undo(version, { ...options, ...overrides }),
+      )
+    )
+      onClose();
+  };
+  const isContested = isKind(write.error, 'preconditionFailed') || Object.keys(overrides).length > 0;
+  return (
+    <Dialog
+      title={`Undo version ${version}?`}
+      onClose={onClose}
+      actions={
+        <button
+          type="button"
+          class="primary"
+          disabled={write.isBusy || read.value === undefined}
+          onClick={() => void undo()}
+        >
+          Undo
+        </button>
+      }
+    >
+      <Loaded read={read}>
+        {(entry) =>
+          entry.changed === null ? (
+            <p>This restores too many values to list{branchesOf(entry)}.</p>
+          ) : (
+            <Differences of={differencesIn(entry.changed, entry.records).map(reversed)} />
+          )
+        }
+      </Loaded>
+      {!may(scopes, 'read', ROOT) && (
+        <p class="muted">The version may also have changed paths that your token can't read.</p>
+      )}
+      <Failure error={write.error} />
+      {isContested &&
+        OVERRIDES.map(([name, text]) => (
+          <label key={name} class="check">
+            <input
+              type="checkbox"
+              checked={overrides[name] ?? false}
+              onChange={(event) => setOverrides({ ...overrides, [name]: event.currentTarget.checked })}
+            />
+            {text}
+          </label>
+        ))}
+    </Dialog>
+  );
+}

@@ -1,0 +1,270 @@
+import { canonicalPath } from '@metad/kv-store/internal/path';
+import type { AccessRule, ManagedHost } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { MAX_VALUES } from '../../operator/explanation.ts';
+import type { Grant } from '../../operator/grant.ts';
+import { editGrant } from '../../operator/grant-edit.ts';
+import { ruleText } from '../../operator/text.ts';
+import { submitting, VERBATIM } from '../parts/controls.tsx';
+import { Differences } from '../parts/differences.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { Badge, Card } from '../parts/layout.tsx';
+import { Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { count, shortened, Text } from '../parts/text.tsx';
+import { useDraft } from '../state/drafts.ts';
+import { mayChangeHost } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { useLateSuccess, useWrite } from '../state/use-write.ts';
+import { readEffect } from './rule-effect.ts';
+
+const MAX_PATH_CHARACTERS = 4096;
+const MAX_LISTED = 50;
+
+interface Draft {
+  /** The host's rules when the user last looked at them. */
+  readonly base: Grant['rules'];
+  readonly rules: Grant['rules'];
+  /** The path of the next rule. */
+  readonly typed: string;
+}
+
+interface Subject {
+  readonly host: ManagedHost;
+  /** The version at which the host was read. */
+  readonly version: number;
+  readonly grant: Grant;
+}
+
+interface Editing extends Subject {
+  readonly draft: Draft | null;
+  readonly setDraft: (draft: Draft | null) => void;
+}
+
+export function useRulesDraft(subject: Subject): Editing {
+  const [draft, setDraft] = useDraft<Draft>(`rules ${subject.host.name}`);
+  return { ...subject, draft, setDraft };
+}
+
+const isSame = (one: Grant['rules'], other: Grant['rules']): boolean =>
+  JSON.stringify(one) === JSON.stringify(other);
+
+export function Rules({ host, grant: { rules }, draft, setDraft }: Editing) {
+  const { scopes } = useSession();
+  const edit = mayChangeHost(scopes, host) && (
+    <button
+      type="button"
+      disabled={draft !== null}
+      onClick={() => setDraft({ base: rules, rules, typed: '' })}
+    >
+      Edit rules
+    </button>
+  );
+  return (
+    <Card title="Rules" actions={edit}>
+      <RuleList rules={rules} />
+    </Card>
+  );
+}
+
+function RuleList({
+  rules,
+  action,
+}: {
+  readonly rules: Grant['rules'];
+  readonly action?: (rule: AccessRule) => ComponentChildren;
+}) {
+  if (rules === null) return <p class="padded muted">None, so it may read what its mapping shows.</p>;
+  if (rules.length === 0) return <p class="padded muted">The list is empty, so it may read nothing.</p>;
+  return (
+    <ol class="rules">
+      {rules.map((rule, i) => (
+        <li key={i}>
+          <span class="muted">{i + 1}</span>
+          {rule.mode === 1 ? <Badge tone="good">allow</Badge> : <Badge tone="bad">forbid</Badge>}
+          <Text of={rule.path} />
+          {action?.(rule)}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+export function RulesEditor({ draft, ...rest }: Editing & { readonly address: string | undefined }) {
+  return draft && <Editor draft={draft} {...rest} />;
+}
+
+function Editor({
+  host,
+  version,
+  grant,
+  address,
+  draft,
+  setDraft,
+}: Editing & { readonly draft: Draft; readonly address: string | undefined }) {
+  const { client } = useSession();
+  const { base, rules, typed } = draft;
+  const write = useWrite([rules, version]);
+  const after = { ...grant, rules };
+  const isPath = typed.startsWith('/');
+  const add = (kind: 'allow' | 'forbid') =>
+    isPath &&
+    setDraft({ base, rules: editGrant(after, { [kind]: [canonicalPath(typed)] }).rules, typed: '' });
+  const isUnchanged = isSame(rules, grant.rules);
+  // The page is live, so most conflicts show before the user saves. The condition catches the others.
+  const isOvertaken = !isSame(base, grant.rules) && !isUnchanged;
+  useLateSuccess(write, isUnchanged, () => setDraft(null));
+  const input = useRef<HTMLInputElement>(null);
+  useEffect(() => input.current?.focus(), []);
+  const save = async () => {
+    const isDone = await write.send('Saved the rules', (options) =>
+      client.hosts.patch(host.name, { rules }, { ...options, onlyIf: { version } }),
+    );
+    if (isDone) setDraft(null);
+  };
+  return (
+    <Card
+      title="Edit the rules"
+      actions={
+        rules !== null && (
+          <button type="button" onClick={() => setDraft({ ...draft, rules: null })}>
+            Allow only its mapping
+          </button>
+        )
+      }
+    >
+      <RuleList
+        rules={rules}
+        action={(rule) => (
+          <button
+            type="button"
+            class="quiet"
+            aria-label={`Remove ${ruleText(rule)}`}
+            onClick={() =>
+              setDraft({ ...draft, rules: editGrant(after, { remove_rule: [rule.path] }).rules })
+            }
+          >
+            <Icon name="close" />
+          </button>
+        )}
+      />
+      <form class="toolbar" onSubmit={submitting(() => undefined)}>
+        <input
+          type="text"
+          class="grow"
+          ref={input}
+          aria-label="Path of a new rule"
+          placeholder="/roles/*/secret"
+          maxLength={MAX_PATH_CHARACTERS}
+          value={typed}
+          onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
+          {...VERBATIM}
+        />
+        <button type="button" disabled={!isPath} onClick={() => add('allow')}>
+          Allow
+        </button>
+        <button type="button" disabled={!isPath} onClick={() => add('forbid')}>
+          Forbid
+        </button>
+      </form>
+      <div class="padded stack">
+        {isUnchanged && (
+          <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
+        )}
+        {!isUnchanged && address !== undefined && <Preview address={address} before={grant} after={after} />}
+        {Object.keys(host.differs).length > 0 && (
+          <Notice
+            tone="warn"
+            title="All addresses get these rules. The preview is only for the chosen one."
+          />
+        )}
+        {isOvertaken && (
+          <Notice tone="warn" title="Somebody else has changed the rules meanwhile">
+            <Differences of={[{ place: 'their change', from: base, to: grant.rules }]} />
+            <button
+              type="button"
+              onClick={() => {
+                write.clear();
+                setDraft({ ...draft, base: grant.rules });
+              }}
+            >
+              Continue with my list
+            </button>
+          </Notice>
+        )}
+        {!isUnchanged && !isOvertaken && <Failure error={write.error} />}
+      </div>
+      <footer class="actions">
+        <button type="button" onClick={() => setDraft(null)}>
+          {isUnchanged ? 'Close' : 'Discard'}
+        </button>
+        <button
+          type="button"
+          class="primary"
+          disabled={isUnchanged || isOvertaken || write.isBusy}
+          onClick={() => void save()}
+        >
+          Save rules
+        </button>
+      </footer>
+    </Card>
+  );
+}
+
+function Preview(change: { readonly address: string; readonly before: Grant; readonly after: Grant }) {
+  const { client } = useSession();
+  const key = JSON.stringify([
+    change.address,
+    change.before.rules,
+    change.after.rules,
+    [...change.after.mapping],
+  ]);
+  const read = useRead(key, (options) => readEffect(client, change, options));
+  return (
+    <Loaded read={read}>
+      {({ gains, losses, unchecked }) => (
+        <>
+          <div class="effect">
+            <Paths verb="Gains" tone="good" paths={gains} />
+            <Paths verb="Loses" tone="bad" paths={losses} />
+          </div>
+          {unchecked.length > 0 && (
+            <Notice tone="warn" title="It may gain or lose more">
+              <p>
+                The preview checks up to {count(MAX_VALUES, 'value')} of a branch. It is incomplete for{' '}
+                {shortened(unchecked.join(', '))}.
+              </p>
+            </Notice>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Paths({
+  verb,
+  tone,
+  paths,
+}: {
+  readonly verb: string;
+  readonly tone: string;
+  readonly paths: readonly string[];
+}) {
+  return (
+    <div>
+      <h3
+        class={paths.length === 0 ? 'muted' : tone}
+      >{`${verb} ${paths.length === 0 ? 'nothing' : count(paths.length, 'value')}`}</h3>
+      <ul aria-label={verb}>
+        {paths.slice(0, MAX_LISTED).map((path) => (
+          <li key={path}>
+            <Text of={path} />
+          </li>
+        ))}
+        {paths.length > MAX_LISTED && <li class="muted">and {paths.length - MAX_LISTED} more</li>}
+      </ul>
+    </div>
+  );
+}

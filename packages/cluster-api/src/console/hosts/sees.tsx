@@ -1,0 +1,225 @@
+import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
+import type { ExplainedLeaf, Explanation } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { MAX_VALUES, reasonOf } from '../../operator/explanation.ts';
+import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
+import { Badge, Card, Table } from '../parts/layout.tsx';
+import { Empty, Loaded } from '../parts/notice.tsx';
+import { Block, count, DataLink, shortened, Text } from '../parts/text.tsx';
+import { LINKS } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+const SELF = '/self';
+const VIEWS = ['Explained', 'Response'] as const;
+const MAX_PATH_CHARACTERS = 4096;
+const MAX_OTHER_PATHS = 5;
+
+interface Question {
+  readonly address: string;
+  readonly path: string;
+}
+
+/** Answers "what does it see, and why?". The node decides; the console only shows its explanation. */
+export function Sees({
+  address,
+  otherPaths,
+  namesOwner = false,
+  children,
+}: {
+  readonly address: string;
+  /** The paths outside `/self` that its rules allow. */
+  readonly otherPaths: readonly string[];
+  readonly namesOwner?: boolean;
+  readonly children?: ComponentChildren;
+}) {
+  const [view, setView] = useState<(typeof VIEWS)[number]>('Explained');
+  const [path, setPath] = useState(SELF);
+  const [typed, setTyped] = useState(SELF);
+  const ask = (text: string): void => {
+    setPath(canonicalPath(text || SELF));
+    setTyped(canonicalPath(text || SELF));
+  };
+  return (
+    <Card
+      title="What it sees"
+      actions={<Switch label="View" options={VIEWS} value={view} onChange={setView} />}
+    >
+      <form class="toolbar" onSubmit={submitting(() => ask(typed))}>
+        {children}
+        <input
+          type="text"
+          class="grow"
+          aria-label="Path that it reads"
+          maxLength={MAX_PATH_CHARACTERS}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+          {...VERBATIM}
+        />
+        <button type="submit">Explain</button>
+        {[SELF, ...otherPaths.slice(0, MAX_OTHER_PATHS)]
+          .filter((other) => other !== path)
+          .map((other) => (
+            <button key={other} type="button" class="chip" onClick={() => ask(other)}>
+              {other === '/' ? 'everything' : <Text of={other} />}
+            </button>
+          ))}
+      </form>
+      {view === 'Explained' ? (
+        <Explained address={address} path={path} namesOwner={namesOwner} />
+      ) : (
+        <Response address={address} path={path} />
+      )}
+    </Card>
+  );
+}
+
+function Response({ address, path }: Question) {
+  const { client } = useSession();
+  const read = useRead(`${address} ${path}`, (options) => client.preview({ ip: address, path }, options));
+  return (
+    <Loaded read={read}>
+      {(state) => (state.found ? <Block label="Response" of={textOf(state.value)} /> : <Nothing />)}
+    </Loaded>
+  );
+}
+
+function textOf(document: unknown): string {
+  return typeof document === 'string' ? document : JSON.stringify(document, null, 2);
+}
+
+function Nothing() {
+  return (
+    <Empty icon="lock" title="It sees nothing here">
+      <p>It gets 404. No key of its mapping leads to a value at this path, and no rule allows one.</p>
+    </Empty>
+  );
+}
+
+function Explained({ address, path, namesOwner }: Question & { readonly namesOwner: boolean }) {
+  const { client } = useSession();
+  const read = useRead(`${address} ${path}`, (options) =>
+    client.explain({ ip: address, path, limit: MAX_VALUES }, options),
+  );
+  return (
+    <Loaded read={read}>
+      {(explanation) => (
+        <>
+          {namesOwner && <Owner explanation={explanation} />}
+          <Verdicts explanation={explanation} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Owner({ explanation: { host, range } }: { readonly explanation: Explanation }) {
+  if (host)
+    return (
+      <p class="padded">
+        This address belongs to <a href={LINKS.host(host)}>{shortened(host)}</a>.
+      </p>
+    );
+  return (
+    <p class="padded">
+      {range ? `The range ${range} serves this address.` : 'No host and no range has this address.'}
+    </p>
+  );
+}
+
+function Verdicts({ explanation }: { readonly explanation: Explanation }) {
+  const { branches, bootFiles, answer, truncated } = explanation;
+  if (bootFiles !== undefined && answer.status === 200)
+    return (
+      <>
+        <Block label="Response" of={textOf(answer.document)} />
+        <footer class="muted">This comes from its boot files. No rule applies to them.</footer>
+      </>
+    );
+  // For one path, the layer that wins comes first.
+  const leaves = branches
+    .flatMap(({ layer, leaves }) => leaves.map((leaf) => ({ leaf, layer })))
+    .sort(
+      (a, b) =>
+        a.leaf.path.localeCompare(b.leaf.path, 'en', { numeric: true }) || (b.layer ?? 0) - (a.layer ?? 0),
+    );
+  const empty = branches.filter((branch) => branch.leaves.length === 0 && branch.key !== undefined);
+  if (leaves.length + empty.length === 0) return <Nothing />;
+  const visible = leaves.filter(({ leaf }) => leaf.visible).length;
+  return (
+    <>
+      <div class="sees">
+        <Table label="Values and reasons" heads={['Path', 'Value', 'Comes from', 'Decided by']}>
+          {leaves.map(({ leaf, layer }, i) => (
+            <Verdict key={i} leaf={leaf} layer={layer} explanation={explanation} />
+          ))}
+          {empty.map(({ path, data }) => (
+            <tr key={`${path} ${data}`} class="dim">
+              <th scope="row">
+                <Text of={below(explanation, path)} />
+              </th>
+              <td>
+                <Badge>empty</Badge>
+              </td>
+              <td>
+                <DataLink path={data} />
+              </td>
+              <td>there is no value</td>
+            </tr>
+          ))}
+        </Table>
+      </div>
+      <footer class="muted">
+        It sees {visible} of {count(leaves.length, 'value')} here.
+        {(truncated || answer.truncated) && ' There are more: enter a longer path to see them.'}
+        {answer.status === 413 && ' The whole response is too large, so it gets 413.'}
+      </footer>
+    </>
+  );
+}
+
+function Verdict({
+  leaf,
+  layer,
+  explanation,
+}: {
+  readonly leaf: ExplainedLeaf;
+  readonly layer: number | undefined;
+  readonly explanation: Explanation;
+}) {
+  const { path, data, visible, shadowedBy } = leaf;
+  const value = valueAt(explanation, path);
+  return (
+    <tr class={visible ? '' : 'dim'}>
+      <th scope="row">
+        <Text of={below(explanation, path)} />
+      </th>
+      <td>
+        {visible && (value === null ? '–' : <Text of={value} />)}
+        {!visible && (shadowedBy === undefined ? <Badge tone="bad">hidden</Badge> : <Badge>shadowed</Badge>)}
+      </td>
+      <td>
+        <DataLink path={data} />{' '}
+        {layer !== undefined && <Badge tone={visible ? 'accent' : 'plain'}>layer {layer + 1}</Badge>}
+      </td>
+      <td>
+        <bdi>{shadowedBy === undefined ? reasonOf(leaf) : `${shortened(shadowedBy)} wins`}</bdi>
+      </td>
+    </tr>
+  );
+}
+
+/** Takes the value from the client's own response, so that the table can't show more than the client gets. */
+function valueAt({ path: asked, answer }: Explanation, path: string): string | null {
+  let part = answer.document;
+  for (const name of segmentsOf(path).slice(segmentsOf(asked).length))
+    part =
+      typeof part === 'object' && part !== null && Object.hasOwn(part, name) ? Reflect.get(part, name) : null;
+  return typeof part === 'string' ? part : null;
+}
+
+/** The asked path is in the field above the table, so the rows don't repeat it. */
+function below({ path: asked }: Explanation, path: string): string {
+  return asked === '/' || asked === path ? path : path.slice(asked.length + 1);
+}

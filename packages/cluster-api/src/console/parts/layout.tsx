@@ -1,0 +1,136 @@
+import type { ComponentChildren } from 'preact';
+import { useEffect, useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { Icon } from './icon.tsx';
+import { shortened } from './text.tsx';
+
+interface Titled {
+  readonly title: string;
+  readonly actions?: ComponentChildren;
+  readonly children?: ComponentChildren;
+}
+
+/** The title of a page, and of the browser's tab. The children follow it on the same line. */
+export function PageHead({
+  title,
+  parent,
+  actions,
+  children,
+}: Titled & { readonly parent?: readonly [text: string, link: string] }) {
+  const text = shortened(title);
+  useEffect(() => {
+    document.title = `${text} · metad`;
+  }, [text]);
+  return (
+    <header class="page-head">
+      {parent && (
+        <a class="parent" href={parent[1]}>
+          {parent[0]}
+          <Icon name="chevron" />
+        </a>
+      )}
+      <h1>
+        <bdi>{text}</bdi>
+      </h1>
+      {children}
+      <div class="actions">{actions}</div>
+    </header>
+  );
+}
+
+export function Card({ title, actions, children }: Titled) {
+  const id = useId();
+  return (
+    <section class="card" aria-labelledby={id}>
+      <header>
+        <h2 id={id}>{title}</h2>
+        <div class="actions">{actions}</div>
+      </header>
+      {children}
+    </section>
+  );
+}
+
+export type Tone = 'good' | 'warn' | 'bad' | 'accent' | 'plain';
+
+export function Badge({
+  tone = 'plain',
+  children,
+}: {
+  readonly tone?: Tone;
+  readonly children: ComponentChildren;
+}) {
+  return <span class={`badge ${tone}`}>{children}</span>;
+}
+
+/** A table that scrolls sideways in a narrow window. */
+export function Table({
+  label,
+  heads,
+  children,
+}: {
+  readonly label: string;
+  readonly heads: readonly string[];
+  readonly children: ComponentChildren;
+}) {
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+    <section class="table" aria-label={label} tabIndex={0}>
+      <table>
+        <thead>
+          <tr>
+            {heads.map((head) => (
+              <th key={head} scope="col">
+                {head}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{children}</tbody>
+      </table>
+    </section>
+  );
+}
+
+/** Names and values. Rows without a value are left out. */
+export function Facts({
+  rows,
+}: {
+  readonly rows: readonly (readonly [name: string, value: ComponentChildren])[];
+}) {
+  return (
+    <dl class="facts">
+      {rows
+        .filter(([, value]) => value)
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
+
+/** A modal dialog. The browser keeps the focus inside, and closes it on Escape. */
+export function Dialog({ title, actions, children, onClose }: Titled & { readonly onClose: () => void }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const opener = document.activeElement;
+    dialog.current?.showModal();
+    // The page behind the dialog takes no focus until the dialog is gone.
+    return () => queueMicrotask(() => opener instanceof HTMLElement && opener.focus());
+  }, []);
+  return (
+    <dialog ref={dialog} aria-labelledby={id} onClose={onClose}>
+      <h2 id={id}>{title}</h2>
+      <div class="stack">{children}</div>
+      <div class="actions">
+        <button type="button" onClick={onClose}>
+          Cancel
+        </button>
+        {actions}
+      </div>
+    </dialog>
+  );
+}

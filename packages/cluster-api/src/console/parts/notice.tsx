@@ -1,0 +1,104 @@
+import { MetadError } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import type { Read } from '../state/use-read.ts';
+import { Icon, type IconName } from './icon.tsx';
+import { shortened } from './text.tsx';
+
+const MAX_MESSAGE_CHARACTERS = 1000;
+
+interface Message {
+  readonly title: string;
+  readonly children?: ComponentChildren;
+}
+
+export function Notice({ tone, title, children }: Message & { readonly tone: 'info' | 'warn' | 'bad' }) {
+  return (
+    <div class={`notice ${tone}`} role={tone === 'bad' ? 'alert' : 'status'}>
+      <Icon name={tone === 'info' ? 'info' : 'warning'} />
+      <div>
+        <strong>{title}</strong>
+        {children}
+      </div>
+    </div>
+  );
+}
+
+/** Fills a place that has nothing to show, and says what to do. */
+export function Empty({ icon, title, children }: Message & { readonly icon: IconName }) {
+  return (
+    <div class="empty">
+      <Icon name={icon} />
+      <strong>{title}</strong>
+      {children}
+    </div>
+  );
+}
+
+export function Forbidden({ needs }: { readonly needs: string }) {
+  return (
+    <Empty icon="lock" title="Your token may not see this">
+      <p>
+        This needs {needs}. Sign in with another token, or ask an administrator for one from{' '}
+        <code>metadctl token</code>.
+      </p>
+    </Empty>
+  );
+}
+
+const ADVICE: Readonly<Record<MetadError['kind'], readonly [title: string, advice: string]>> = {
+  unavailable: [
+    'The cluster is not available',
+    'Check the connection to the node, and that it has a quorum.',
+  ],
+  unknownOutcome: [
+    'No answer arrived',
+    'The change may have been applied. Try again: it is applied only once.',
+  ],
+  forbidden: ['The node refuses this', 'Your token may lack a scope. A proxy must pass the Host header on.'],
+  preconditionFailed: [
+    'Somebody else was faster',
+    'Nothing was changed. Look at the present state, and decide again.',
+  ],
+  invalid: ['The node does not accept this', ''],
+  notFound: ['Not found', ''],
+  keyReused: ['The node does not accept this', 'Try again.'],
+  stateFull: ['The state is full', 'Delete data, or raise max_state_size.'],
+  gone: ['That version is no longer kept', 'A backup may still have it.'],
+};
+
+export function messageOf(error: unknown): string {
+  const text = shortened(error instanceof Error ? error.message : String(error), MAX_MESSAGE_CHARACTERS);
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}
+
+/** Shows nothing without an error. */
+export function Failure({ error }: { readonly error: unknown }) {
+  if (error === null || error === undefined) return null;
+  const [title, advice] = error instanceof MetadError ? ADVICE[error.kind] : ['That does not work', ''];
+  return (
+    <Notice tone="bad" title={title}>
+      <p>{messageOf(error)}</p>
+      {advice !== '' && <p>{advice}</p>}
+    </Notice>
+  );
+}
+
+export function Loading() {
+  return (
+    <p class="loading" role="status">
+      Loading…
+    </p>
+  );
+}
+
+/** Shows the value of a read, or why there is none. */
+export function Loaded<T>({
+  read,
+  children,
+}: {
+  readonly read: Read<T>;
+  readonly children: (value: T) => ComponentChildren;
+}) {
+  if (read.value !== undefined) return <>{children(read.value)}</>;
+  return read.error === undefined ? <Loading /> : <Failure error={read.error} />;
+}

@@ -1,0 +1,53 @@
+import { printable } from '../../operator/text.ts';
+import { LINKS } from '../state/route.ts';
+
+// Names, values and reports come from users and guests. Control and bidi characters in them could make one text look like another.
+
+const MAX_UNBROKEN_CHARACTERS = 24;
+const MAX_LINE_CHARACTERS = 300;
+const MAX_BLOCK_CHARACTERS = 200_000;
+
+/** Like `printable`, but keeps line breaks and tabs. */
+export function printableLines(text: string): string {
+  return text.replace(/[^\n\t]+/g, printable);
+}
+
+export function shortened(text: string, max = MAX_LINE_CHARACTERS): string {
+  return text.length > max ? `${printable(text.slice(0, max))}…` : printable(text);
+}
+
+/** Foreign text on one line. */
+export function Text({ of }: { readonly of: string }) {
+  if (of === '') return <span class="muted">(empty)</span>;
+  const text = shortened(of);
+  return <bdi class={text.length <= MAX_UNBROKEN_CHARACTERS ? 'mono short' : 'mono'}>{text}</bdi>;
+}
+
+/** Foreign text with its line breaks. */
+export function Block({ of, label }: { readonly of: string; readonly label: string }) {
+  const left = of.length - MAX_BLOCK_CHARACTERS;
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+    <section class="block" aria-label={label} tabIndex={0}>
+      <pre>{printableLines(of.slice(0, MAX_BLOCK_CHARACTERS))}</pre>
+      {of === '' && <p class="muted">(empty)</p>}
+      {left > 0 && <p class="muted">… and {count(left, 'more character')}. metadctl shows all.</p>}
+    </section>
+  );
+}
+
+export function DataLink({ path, text = path }: { readonly path: string; readonly text?: string }) {
+  return (
+    <a href={LINKS.data(path)}>
+      <Text of={text} />
+    </a>
+  );
+}
+
+export function count(number: number, noun: string): string {
+  return `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`;
+}
+
+export function Time({ iso }: { readonly iso: string }) {
+  return <time dateTime={iso}>{`${iso.slice(0, 10)} ${iso.slice(11, 19)} UTC`}</time>;
+}

@@ -1,0 +1,54 @@
+import type { WriteOptions, WriteResult } from '@metad/metad-api/client';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { isKind, useSession } from './session.ts';
+import { announce } from './toast.ts';
+
+export interface Write {
+  readonly isBusy: boolean;
+  /** The failure of the last attempt, or null. */
+  readonly error: unknown;
+  readonly clear: () => void;
+  /** Resolves to whether the write was applied. `done` is the message for that case. */
+  readonly send: (done: string, write: (options: WriteOptions) => Promise<WriteResult>) => Promise<boolean>;
+}
+
+/** Sends a write. `request` must describe it fully: after a lost answer, the same request is repeated with the same key. */
+export function useWrite(request: unknown): Write {
+  const { session } = useSession();
+  const [state, setState] = useState<{ isBusy: boolean; error: unknown }>({ isBusy: false, error: null });
+  const unsettled = useRef<{ readonly request: string; readonly key: string } | null>(null);
+  const send: Write['send'] = async (done, write) => {
+    const text = JSON.stringify(request);
+    const key = unsettled.current?.request === text ? unsettled.current.key : newKey();
+    unsettled.current = { request: text, key };
+    setState({ isBusy: true, error: null });
+    try {
+      const { version, warnings = [], isFinal } = await write({ idempotencyKey: key });
+      unsettled.current = null;
+      setState({ isBusy: false, error: null });
+      announce({ text: `${done} as version ${version}.${isFinal ? " It can't be undone." : ''}`, warnings });
+      return true;
+    } catch (error) {
+      if (!isKind(error, 'unknownOutcome') && !isKind(error, 'unavailable')) unsettled.current = null;
+      setState({ isBusy: false, error });
+      return false;
+    } finally {
+      session.noteChange();
+    }
+  };
+  return { ...state, send, clear: () => setState((last) => ({ ...last, error: null })) };
+}
+
+/** After a lost answer, the live page may show that the write was applied. Then its form closes as usual. */
+export function useLateSuccess({ error }: Write, isApplied: boolean, close: () => void): void {
+  const isSettled = isApplied && isKind(error, 'unknownOutcome');
+  useEffect(() => {
+    if (!isSettled) return;
+    announce({ text: 'Saved. The answer was lost, but the node has your change.', warnings: [] });
+    close();
+  }, [isSettled]);
+}
+
+function newKey(): string {
+  return `console-${crypto.getRandomValues(new BigUint64Array(2)).join('-')}`;
+}
