@@ -1,0 +1,113 @@
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import type { Browser, Locator, Page } from 'playwright-core';
+import { expect } from 'vitest';
+import { waitUntil } from '../harness/wait-until.ts';
+
+const LIMIT_MS = 60_000;
+export const PATIENT = { timeout: LIMIT_MS, interval: 25 };
+const WIDE = { width: 1280, height: 800 };
+const NARROW = { width: 380, height: 800 };
+const AXE = fileURLToPath(import.meta.resolve('axe-core/axe.min.js'));
+/** On a loaded machine, a write can end like this. A user then presses the button again. */
+const TRY_AGAIN = /The cluster is not available|No answer arrived/;
+
+/** One tab with the console. It finds things as a user does, by role and text, and waits for them. */
+export class Tab {
+  /** Exceptions, breaches of the page's policy, and requests that left the console's address. */
+  readonly incidents: string[] = [];
+  readonly urls: string[] = [];
+  readonly page: Page;
+  readonly #base: string;
+
+  /** `base` is the address of the manage port, as the browser knows it. */
+  static async open(browser: Browser, base: string): Promise<Tab> {
+    return new Tab(await browser.newPage({ viewport: WIDE }), base);
+  }
+
+  constructor(page: Page, base: string) {
+    this.page = page;
+    this.#base = base;
+    page.setDefaultTimeout(LIMIT_MS);
+    page.on('pageerror', (error) => this.incidents.push(String(error.stack)));
+    page.on('console', (message) => {
+      // The browser logs each 404 and each broken connection.
+      const isExpected = message.type() !== 'error' || message.text().startsWith('Failed to load resource');
+      if (!isExpected) this.incidents.push(message.text());
+    });
+    page.on('request', (request) => {
+      this.urls.push(request.url());
+      if (!request.url().startsWith(`${base}/`)) this.incidents.push(`request for ${request.url()}`);
+    });
+    page.on('dialog', (dialog) => void dialog.accept());
+  }
+
+  async go(fragment: string): Promise<void> {
+    await this.page.goto(`${this.#base}/console/${fragment}`);
+  }
+
+  async signIn(token: string): Promise<void> {
+    await this.field('Token').fill(token);
+    await this.page.keyboard.press('Enter');
+  }
+
+  button(name: string): Locator {
+    return this.page.getByRole('button', { name, exact: true });
+  }
+
+  field(label: string): Locator {
+    return this.page.getByLabel(label, { exact: true }).and(this.page.locator('input, textarea, select'));
+  }
+
+  region(name: string): Locator {
+    return this.page.getByRole('region', { name, exact: true });
+  }
+
+  sees(text: string | RegExp): Promise<void> {
+    return this.page.getByText(text).first().waitFor();
+  }
+
+  /** Waits until the elements have these texts, with single spaces. */
+  async shows(elements: Locator, texts: readonly unknown[]): Promise<void> {
+    const read = async () => (await elements.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim());
+    await expect.poll(read, PATIENT).toEqual(texts);
+  }
+
+  /** Presses a button that sends a write, and waits until its form has closed. */
+  async submit(name: string): Promise<void> {
+    await this.button(name).click();
+    await this.settle(name, async () => (await this.button(name).count()) === 0);
+  }
+
+  /** Waits for the outcome of a write. Presses its button again only if the console asks for that. */
+  async settle(name: string, isDone: () => Promise<boolean>): Promise<void> {
+    await waitUntil(
+      async () => {
+        if (await isDone()) return true;
+        if (await this.page.getByRole('alert').getByText(TRY_AGAIN).isVisible())
+          await this.button(name).click({ timeout: 1000 });
+        return false;
+      },
+      `the outcome of "${name}"`,
+      2 * LIMIT_MS,
+    );
+  }
+
+  /** Expects that axe-core finds nothing in the light and the dark theme, and that a narrow window needs no scrolling sideways. */
+  async expectAccessible(): Promise<void> {
+    const { page } = this;
+    if (await page.evaluate('typeof axe === "undefined"')) await page.evaluate(readFileSync(AXE, 'utf8'));
+    const violations = (options: object) => () =>
+      page.evaluate(`axe.run(${JSON.stringify({ preload: false, resultTypes: ['violations'], ...options })})
+        .then(({ violations }) => violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)))`);
+    // The page is live, and may change under a run. A real violation stays.
+    await expect.poll(violations({}), PATIENT).toEqual([]);
+    await page.emulateMedia({ colorScheme: 'dark' });
+    await expect.poll(violations({ runOnly: ['color-contrast'] }), PATIENT).toEqual([]);
+    await page.emulateMedia({ colorScheme: 'light' });
+    await page.setViewportSize(NARROW);
+    const overflow = `Math.max(...['html', 'main'].map((name) => document.querySelector(name)).map((one) => one.scrollWidth - one.clientWidth))`;
+    await expect.poll(() => page.evaluate(overflow), PATIENT).toBe(0);
+    await page.setViewportSize(WIDE);
+  }
+}
