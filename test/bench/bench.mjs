@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureApply } from './suites/apply.ts';
+import { measureConsole } from './suites/console.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureLearners } from './suites/learners.ts';
@@ -33,6 +34,7 @@ const SUITES = {
   waits: measureWaits,
   tree: measureTree,
   operator: measureOperator,
+  console: measureConsole,
   apply: measureApply,
   identity: measureIdentity,
   memory: measureMemory,
@@ -54,6 +56,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
+  console     opening a branch and finding a host in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
   learners    what 10 and 50 learners cost the leader; needs 8 GiB
   overwrites  file sizes during a million overwrites of a thousand keys

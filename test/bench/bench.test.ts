@@ -2,6 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { CHROMIUM } from '../console/chromium.ts';
 import { LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
@@ -26,6 +27,7 @@ const TABLES = {
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'goal'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'goal'],
+  ...(CHROMIUM !== undefined && { console: ['the console with', 'find a host by address', 'goal'] }),
   apply: ['apply of a table', 'goal'],
   overwrites: ['overwrites; MB', 'the most of each'],
 };
