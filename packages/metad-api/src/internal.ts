@@ -15,6 +15,7 @@ export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';
 export { CONFIGURATION_PATH, KEY_SET_PATH, keysInLine, noticeMs } from './identity/issuer.ts';
+export { spacedBarriers } from './identity/spaced-barriers.ts';
 export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from './identity/token-claims.ts';
 export { HEALTH, UP } from './manage/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write.ts';

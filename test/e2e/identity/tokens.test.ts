@@ -1,5 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { CryptoQueue, MAX_WAITING } from '../../../packages/cluster-api/src/node/signing/crypto-queue.ts';
+import { spacedBarriers } from '../../../packages/metad-api/src/identity/spaced-barriers.ts';
 import {
   ADDRESS,
   PROXY,
@@ -211,11 +212,11 @@ test('a full queue refuses tokens', async () => {
     Array.from({ length: MAX_WAITING + 10 }, () => issuer.signer(1).sign(order)),
   );
   expect(outcomes.flatMap((one) => (one.type === 'ok' ? [] : one.problem.reason))).toEqual(
-    Array(8).fill('unavailable'),
+    Array(7).fill('unavailable'),
   );
 });
 
-test("at most two jobs take threads of libuv's pool, and a failed one frees its thread", async () => {
+test("at most three jobs take threads of libuv's pool, and a failed one frees its thread", async () => {
   const queue = new CryptoQueue();
   const started: PromiseWithResolvers<void>[] = [];
   const job = () => {
@@ -223,10 +224,19 @@ test("at most two jobs take threads of libuv's pool, and a failed one frees its 
     started.push(end);
     return end.promise;
   };
-  void Promise.allSettled([1, 2, 3, 4].map(() => queue.run(job)));
-  await settle();
-  expect(started).toHaveLength(2);
-  started[0]?.reject(new Error('failed'));
+  void Promise.allSettled([1, 2, 3, 4, 5].map(() => queue.run(job)));
   await settle();
   expect(started).toHaveLength(3);
+  started[0]?.reject(new Error('failed'));
+  await settle();
+  expect(started).toHaveLength(4);
+});
+
+test('requests that come close together share a barrier, but never one that began before them', async () => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(1000);
+  onTestFinished(() => clock.mockRestore());
+  let begun = 0;
+  const pass = spacedBarriers(async () => ++begun);
+  expect(await Promise.all([pass(), pass(), pass()])).toEqual([1, 2, 2]);
+  expect(await pass()).toBe(3);
 });

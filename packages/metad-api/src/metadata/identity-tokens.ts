@@ -15,6 +15,7 @@ import { readBody } from '../http/read-body.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { AUDIENCE } from '../identity/host-identity.ts';
 import { ALGORITHM, findIdentityLevelProblem } from '../identity/issuer.ts';
+import { spacedBarriers } from '../identity/spaced-barriers.ts';
 import { NO_IDENTITY, type TokenSigner } from '../identity/token-claims.ts';
 import type { Freshness } from '../read/freshness.ts';
 import { checkDocument } from '../routes/invalid.ts';
@@ -59,19 +60,21 @@ interface TokenParts {
 export class IdentityTokens {
   readonly #parts: TokenParts;
   readonly #pace: Pace;
+  readonly #passBarrier: () => Promise<Problem | null>;
 
   constructor(parts: TokenParts) {
     this.#parts = parts;
     this.#pace = new Pace(parts.clock, PACE);
+    this.#passBarrier = spacedBarriers(() => parts.freshness.passBarrier());
   }
 
   /** Returns a JWT for the machine that had the caller's address when the request arrived, if it still has it. */
   async issue(request: ApiRequest, caller: Caller): Promise<Checked<string>> {
-    const { callers, freshness, feed, sessions, signer } = this.#parts;
+    const { callers, feed, sessions, signer } = this.#parts;
     const first = this.#bindingOf(caller);
     const body = await this.#readRequest(request, caller);
     if (body.type === 'problem') return body;
-    const stale = await freshness.passBarrier();
+    const stale = await this.#passBarrier();
     if (stale !== null) return refuse(stale);
     const stored = feed.read((view) => view.setting(ISSUER_SETTING));
     if (stored === undefined || signer === undefined)

@@ -1,8 +1,8 @@
 /**
- * jose computes in libuv's pool of four threads, which also runs the log's fsync. Two threads always stay free for that and
- * for other files.
+ * jose computes in libuv's pool of four threads, which also runs the log's fsync. With fewer jobs than threads, no signature
+ * is ever queued there ahead of an fsync.
  */
-const MAX_RUNNING = 2;
+const MAX_RUNNING = 3;
 /** Less than a second of RS256. */
 export const MAX_WAITING = 1024;
 

@@ -1,5 +1,5 @@
 import { writeOf } from '@metad/kv-store';
-import { keyExpiry, MAX_NODE_KEYS, readKeySet, type SigningAlgorithm } from '@metad/kv-store/internal';
+import { type KeySet, keyExpiry, MAX_NODE_KEYS, type SigningAlgorithm } from '@metad/kv-store/internal';
 import type { Replica } from '@metad/metad-api';
 import { clusterTimeOf, keysInLine, noticeMs } from '@metad/metad-api/internal';
 import type { Logger } from 'pino';
@@ -8,6 +8,7 @@ import type { OwnKeys } from './own-keys.ts';
 export interface KeyKeeperOptions {
   readonly node: number;
   readonly replica: Replica;
+  readonly keySet: () => KeySet;
   readonly keys: OwnKeys;
   readonly logger: Logger;
 }
@@ -50,8 +51,8 @@ export class KeyKeeper {
 
   #findWork(): Work | null {
     if (this.#isStopped) return null;
-    const { node, replica, keys } = this.#options;
-    const { issuer, keys: published } = replica.state.read(readKeySet);
+    const { node, replica, keySet, keys } = this.#options;
+    const { issuer, keys: published } = keySet();
     const now = clusterTimeOf(replica);
     const own = published.filter((key) => key.node === node && keyExpiry(key) > now);
     const usable = own.filter((key) => key.signsUntil > now && keys.get(key.id) !== null);

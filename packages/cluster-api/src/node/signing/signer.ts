@@ -6,6 +6,7 @@ import {
   keysInLine,
   noticeMs,
   readClaims,
+  spacedBarriers,
   type TokenClaims,
   type TokenOrder,
   type TokenSigner,
@@ -44,6 +45,7 @@ export class Signer implements TokenSigner {
   readonly #queue = new CryptoQueue();
   readonly #keys: OwnKeys;
   readonly #keeper: KeyKeeper;
+  readonly #passBarrier = spacedBarriers(() => this.#options.replica.readBarrier());
   readonly #metrics = new MetricRegistry();
   readonly #signed = this.#metrics.counter(
     'metad_identity_tokens_signed_total',
@@ -68,7 +70,7 @@ export class Signer implements TokenSigner {
   constructor(options: SignerOptions) {
     this.#options = options;
     this.#keys = new OwnKeys({ ...options, queue: this.#queue });
-    this.#keeper = new KeyKeeper({ ...options, keys: this.#keys });
+    this.#keeper = new KeyKeeper({ ...options, keys: this.#keys, keySet: () => this.#keySet() });
   }
 
   /** Looks after the keys until `stop`. */
@@ -114,7 +116,7 @@ export class Signer implements TokenSigner {
 
   /** The peer's state may be old, and so may this node's. */
   async signForPeer(order: TokenOrder): Promise<Checked<string>> {
-    const barrier = await this.#options.replica.readBarrier();
+    const barrier = await this.#passBarrier();
     return barrier.type === 'ready' && !this.#isStopped ? await this.#signHere(order) : NO_KEY;
   }
 
@@ -124,10 +126,10 @@ export class Signer implements TokenSigner {
     const key = this.#ownKey(order.algorithm);
     if (key === null) return NO_KEY;
     if (this.#queue.isFull) return BUSY;
-    const token = await this.#queue.run(() => key.sign(claims.value));
     const { name: host, sub, aud, jti, exp } = claims.value;
     const audit = { app: 'identity', address: order.client, host, sub, aud, jti, exp, key: key.id };
     this.#options.logger.info({ audit }, 'audit');
+    const token = await this.#queue.run(() => key.sign(claims.value));
     this.#signed.inc({ algorithm: order.algorithm });
     return ok(token);
   }
