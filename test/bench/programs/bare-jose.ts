@@ -14,16 +14,20 @@ const job: { algorithm: string; claims: object; connections: number; seconds: nu
 const { privateKey } = await generateKeyPair(job.algorithm);
 const header = { alg: job.algorithm, kid: '0'.repeat(32), typ: 'JWT' };
 
-async function signFor(seconds: number): Promise<number> {
-  const start = performance.now();
+async function signFor(seconds: number): Promise<{ perSecond: number; perCpuSecond: number }> {
+  const [start, cpuBefore] = [performance.now(), process.cpuUsage()];
   let done = 0;
   const loop = async (): Promise<void> => {
     for (; performance.now() - start < seconds * 1000; done += 1)
       await new SignJWT({ ...job.claims, jti: randomUUID() }).setProtectedHeader(header).sign(privateKey);
   };
   await Promise.all(Array.from({ length: job.connections }, loop));
-  return (1000 * done) / (performance.now() - start);
+  const { user, system } = process.cpuUsage(cpuBefore);
+  return {
+    perSecond: (1000 * done) / (performance.now() - start),
+    perCpuSecond: (1e6 * done) / (user + system),
+  };
 }
 
 await signFor(job.seconds / 2);
-console.log(JSON.stringify({ perSecond: await signFor(job.seconds), failed: 0, firstFailure: null }));
+console.log(JSON.stringify({ ...(await signFor(job.seconds)), failed: 0, firstFailure: null }));

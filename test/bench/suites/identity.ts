@@ -1,9 +1,9 @@
 import { loadCell, measure, until, warmUp } from '../cells.mjs';
 import { put, startCluster, untilReady } from '../cluster.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
-import { runJob, startJob } from '../processes.mjs';
+import { cpuSeconds, runJob, startJob } from '../processes.mjs';
 import { clientAddress } from '../programs/http-messages.mjs';
-import { printGoals, printRates } from '../report.mjs';
+import { digits, printGoals, printRates, printTable } from '../report.mjs';
 
 const ALGORITHMS = ['RS256', 'ES256'] as const;
 const CONNECTIONS = 64;
@@ -28,16 +28,17 @@ interface BenchNode {
   readonly id: number;
   readonly metadata: number;
   readonly manage: number;
+  readonly child: { readonly pid: number };
 }
 
 /** Measures identity tokens, compared with jose alone, and the latency of reads meanwhile. */
 export async function measureIdentity({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
   // The audit line is part of a token's cost.
   const cluster = await startCluster(dir, { logLevel: 'info' });
-  const learner = (await cluster.addLearner()) as BenchNode;
+  const learner = (await cluster.addLearner()) as unknown as BenchNode;
   await untilReady(learner);
   const leader: BenchNode = await cluster.leader();
-  const follower = cluster.nodes.find(({ id }) => id !== leader.id) as BenchNode;
+  const follower = cluster.nodes.find(({ id }) => id !== leader.id) as unknown as BenchNode;
   const hosts = Math.max(HOSTS * scale, MIN_HOSTS);
   await prepare(leader, hosts);
 
@@ -64,7 +65,10 @@ export async function measureIdentity({ dir, seconds, passes, scale }: SuiteOpti
       connections: CONNECTIONS,
       run: () => runJob('bare-jose.ts', { algorithm, claims: CLAIMS, connections: CONNECTIONS, seconds }),
     },
-    nodes: [tokens(algorithm, follower, 'a follower'), tokens(algorithm, learner, 'a learner')],
+    nodes: [
+      withCpu(tokens(algorithm, follower, 'a follower'), follower),
+      tokens(algorithm, learner, 'a learner'),
+    ],
   }));
   const reads = loadCell({
     name: 'without tokens',
@@ -97,6 +101,13 @@ export async function measureIdentity({ dir, seconds, passes, scale }: SuiteOpti
 
   const bareOf = (at: number): number => rows[at - (at % 3)].perSecond;
   printRates('identity tokens', rows, (row: object) => bareOf(rows.indexOf(row)));
+  printTable(
+    ['tokens per CPU-second of the process', 'jose alone', 'a follower', 'ratio'],
+    ALGORITHMS.map((algorithm, i) => {
+      const [bare, own] = [rows[3 * i].perCpuSecond, rows[3 * i + 1].perCpuSecond];
+      return [algorithm, digits(bare, 0), digits(own, 0), digits(own / bare, 2)];
+    }),
+  );
   printRates('reads at the signing follower', readRows, () => READS_PER_SECOND);
   printGoals(
     ALGORITHMS.map((algorithm, i) => ({
@@ -105,6 +116,18 @@ export async function measureIdentity({ dir, seconds, passes, scale }: SuiteOpti
       atLeast: 0.7,
     })),
   );
+}
+
+/** The rate per CPU-second leaves out the load generator and the other nodes, which share the cores. */
+function withCpu(cell: ReturnType<typeof loadCell>, { child }: BenchNode): ReturnType<typeof loadCell> {
+  return {
+    ...cell,
+    async run() {
+      const before = cpuSeconds(child);
+      const result = await cell.run();
+      return { ...result, perCpuSecond: result.total / (cpuSeconds(child) - before) };
+    },
+  };
 }
 
 async function prepare(node: BenchNode, hosts: number): Promise<void> {
