@@ -19,6 +19,7 @@ export const QUESTIONS = [
   ...['/', '/self', '/nodes/web/secret'].map((path) => `${CLIENT} ${path}`),
   `${GUARDED_CLIENT} /self`,
   'fd00::3 /self',
+  'manage /.well-known/openid-configuration',
   ...['hosts', 'clients', 'ranges', 'networks', 'reports', 'mapping?network=red'].map(
     (name) => `manage /v1/${name}`,
   ),

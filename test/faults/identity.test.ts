@@ -1,5 +1,8 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { KEY_FOLDER } from '../../packages/cluster-api/src/node/signing/own-keys.ts';
 import { askToken, decoded, keySetOf, verified } from '../e2e/identity/verifier.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
@@ -94,6 +97,8 @@ test('through rotations, a leader kill and a replaced voter, each token verifies
     );
     serving = [1, 2, LEARNER, NEWCOMER];
     await rotated(9);
+    const folder = join(cluster.node(REPLACED).dataDir, KEY_FOLDER);
+    await waitUntil(() => readdirSync(folder).length === 0, 'the removed node to delete its keys');
   };
   const load = [verifier(), ...[0, 25, 50, 75].map(guest)];
   await Promise.all([

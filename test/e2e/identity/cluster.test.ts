@@ -81,6 +81,7 @@ test('after the setup every node gives tokens that every node and metadctl verif
     code: 3,
     output: expect.stringContaining('identity is off'),
   });
+  expect(await verify('')).toMatchObject({ code: 3, output: expect.stringContaining('identity is off') });
   await ctlOk('identity', 'setup', '--issuer', ISSUER);
   expect(await ctlOk('identity', 'setup', '--lifetime', '1h')).toMatch(
     /id.example.com\n.*RS256\n.*1h\n.*30d\n$/,
@@ -197,17 +198,20 @@ test('a node that is cut off signs nothing after the address has changed owners'
   expect(await nameAt(cutOff)).toBe('next');
 });
 
-test('a rotation keeps tokens valid; a removal and a withdrawal do not', async () => {
+test('a rotation keeps tokens valid; a demotion and a withdrawal do not', async () => {
   const first = await untilSigning(VOTERS);
   const token = await tokenFrom(cluster, LEARNER, WEB);
   await ctlOk('identity', 'rotate', '--after', '0s');
   await waitUntil(async () => (await untilSigning(VOTERS)).every((id) => !first.includes(id)), 'new keys');
   expect(await verify(token)).toMatchObject({ code: 0 });
 
-  await waitUntil(async () => 'Ok' in (await cluster.changeMembership(1, [1, 2])), 'the removal');
+  await waitUntil(async () => {
+    await ctl('member', 'demote', '3');
+    return (await cluster.metrics(1)).Ok.membership_config.membership.configs.join() === '1,2';
+  }, 'the demotion');
   await untilSigning([1, 2]);
   await waitUntil(() => keyFiles(3).length === 0, 'node 3 to delete its key');
-  const last = await tokenFrom(cluster, LEARNER, WEB);
+  const last = await tokenFrom(cluster, 3, WEB);
 
   await ctlOk('identity', 'withdraw', 'all', '--dry_run');
   expect(await verify(last)).toMatchObject({ code: 0 });

@@ -163,6 +163,8 @@ async function expectNewFeaturesRefused(node: number): Promise<void> {
     ['PUT', '/v1/mapping', { '10.0.0.1@red': { role: '/roles/web' } }],
     ['PUT', '/v1/mapping', { '10.0.0.1': { layers: ['/roles/web', '/nodes/web'] } }],
     ['PUT', '/v1/rule', { '10.0.0.1@red': [] }],
+    ['PUT', '/v1/identity', { issuer: 'https://id.example.com' }],
+    ['PATCH', '/v1/hosts/web', { identity: { audiences: ['vault'] } }],
   ] as const) {
     const { status, text } = await cluster.manage(node, method, path, body);
     expect.soft([status, text], `${method} ${path}`).toEqual([409, expect.stringMatching(/upgrade/i)]);

@@ -23,6 +23,7 @@ import {
   seconds,
 } from '../identity/issuer.ts';
 import { type Document, record } from '../render/document.ts';
+import { problemAnswer } from '../render/render.ts';
 import { clusterTimeOf } from '../replica.ts';
 import type { PortApp, PortContext } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
@@ -166,7 +167,8 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
       const problem = await freshness.passBarrier();
       if (problem !== null) return respond(c, problem);
       const keySet = feed.read(readKeySet);
-      if (keySet.issuer === null) return respond(c, OFF);
+      // The version tells the typed client that this 404 is not a proxy's.
+      if (keySet.issuer === null) return respond(c, problemAnswer(OFF, c.var.form, feed.version));
       const keys = publishedKeys(keySet, clusterTimeOf(replica));
       const body = JSON.stringify(
         path === KEY_SET_PATH ? jwkSet(keys) : openidConfiguration(keySet.issuer, keys),

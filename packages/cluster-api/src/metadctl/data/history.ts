@@ -123,7 +123,7 @@ async function findEntry(
   if (whole === null && entry?.version !== version) return null;
   if (entry?.version !== version)
     throw new CommandError(
-      `the history has no version ${version}; metadctl history lists them. Changes of credentials and session settings can't be undone`,
+      `the history has no version ${version}; metadctl history lists them. Changes of credentials, session settings and signing keys can't be undone`,
       EXIT.notFound,
     );
   if (entry.undo) return whole === null ? { ...entry, partial: true } : entry;
