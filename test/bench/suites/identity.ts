@@ -12,7 +12,8 @@ const HOSTS = 10_000;
 const MIN_HOSTS = 1000;
 const BATCH = 500;
 const READS_PER_SECOND = 500;
-const WARM_UP_SECONDS = 2;
+/** Tokens are slower than reads, so V8 needs longer until it has compiled their path. */
+const WARM_UP_SECONDS = 8;
 const CLAIMS = {
   ...{
     iss: 'https://id.example.com',
