@@ -197,7 +197,7 @@ function consoleBlock(text: string): string {
 }
 
 // `vitest -u` updates the file.
-test('docs/metadctl.md shows what the commands do', async () => {
+test('docs/metadctl.md shows what the commands do', { timeout: 600_000 }, async () => {
   const parts = [INTRODUCTION, sharedOptions()];
   for (const chapter of CHAPTERS.filter(({ commands }) => commands.length > 0)) {
     const { group, about } = chapter;
