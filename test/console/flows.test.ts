@@ -107,7 +107,7 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await tab.sees('all tests pass');
     await tab.field('Change of the members').selectOption('Replace');
     await tab.field('Member').selectOption('node 2');
-    await tab.sees('metadctl member replace 2 4 HOST:PORT');
+    await tab.sees('metadctl member replace 2 NEW_ID HOST:PORT');
 
     const headers = { 'X-Forwarded-For': '10.0.0.11', Accept: 'text/event-stream' };
     const stream = await fetch(`http://127.0.0.1:${cluster.node(1).ports.metadata}/self`, { headers });

@@ -1,8 +1,9 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { printable } from '../../operator/text.ts';
 import { Switch } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { Notice } from '../parts/notice.tsx';
+import { messageOf, Notice } from '../parts/notice.tsx';
 import { useRoute } from '../state/route.ts';
 import { type Contact, useSession } from '../state/session.ts';
 import { applyTheme, storedTheme, THEMES } from '../state/theme.ts';
@@ -51,10 +52,26 @@ export function Shell({ onSignOut }: { readonly onSignOut: () => void }) {
       </header>
       <main ref={main} tabIndex={-1}>
         <ContactNotice contact={contact} />
-        <Page route={route} />
+        <Contained key={current?.title}>
+          <Page route={route} />
+        </Contained>
         <Toasts />
       </main>
     </div>
+  );
+}
+
+/** A fault in one page must leave the navigation, and the drafts of other pages. */
+function Contained({ children }: { readonly children: ComponentChildren }) {
+  const [error, retry] = useErrorBoundary((thrown) => console.error(thrown));
+  if (error === undefined) return <>{children}</>;
+  return (
+    <Notice tone="bad" title="The console can't show this page">
+      <p>{messageOf(error)} metadctl may still work.</p>
+      <button type="button" onClick={retry}>
+        Try again
+      </button>
+    </Notice>
   );
 }
 

@@ -5,15 +5,16 @@ import { Command, Select } from '../parts/controls.tsx';
 interface Change {
   /** The members that it can apply to. Absent: it concerns a new node. */
   readonly fits?: (member: Member) => boolean;
-  readonly words: (id: string, unused: number) => string;
+  readonly words: (id: string) => string;
 }
 
 const always = (): boolean => true;
 
+/** They suggest no id for a new node: the next number may have belonged to a removed one. */
 const CHANGES = {
-  'Add a voter': { words: (_, unused) => `member add ${unused} HOST:PORT` },
-  'Add a learner': { words: (_, unused) => `member add ${unused} HOST:PORT --learner` },
-  Replace: { fits: always, words: (id, unused) => `member replace ${id} ${unused} HOST:PORT` },
+  'Add a voter': { words: () => 'member add NEW_ID HOST:PORT' },
+  'Add a learner': { words: () => 'member add NEW_ID HOST:PORT --learner' },
+  Replace: { fits: always, words: (id) => `member replace ${id} NEW_ID HOST:PORT` },
   Promote: { fits: ({ isVoter }) => !isVoter, words: (id) => `member promote ${id}` },
   Demote: { fits: ({ isVoter }) => isVoter, words: (id) => `member demote ${id}` },
   Remove: { fits: always, words: (id) => `member remove ${id}` },
@@ -32,12 +33,11 @@ export function MemberCommands({ view: { members } }: { readonly view: ClusterVi
   const { fits, words } = changeOf(name);
   const nodes = members.filter(fits ?? always).map(({ id }) => `node ${id}`);
   const node = nodes.includes(chosenNode) ? chosenNode : (nodes.at(-1) ?? '');
-  const unused = Math.max(...members.map(({ id }) => id)) + 1;
   return (
     <footer class="row">
       <Select label="Change of the members" options={names} value={name} onChange={setName} />
       {fits && <Select label="Member" options={nodes} value={node} onChange={setNode} />}
-      <Command text={`metadctl ${words(node.replace('node ', ''), unused)}`} />
+      <Command text={`metadctl ${words(node.replace('node ', ''))}`} />
     </footer>
   );
 }
