@@ -1,6 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
@@ -48,6 +48,25 @@ test('check health warns of a port without a token until a credential closes it'
   expect(await check()).toMatch(/^WARNING +security: node 3: the cluster port .* has no token/m);
   await metadctlOk('token', 'create', 'reader', '--scope', 'read', ...flags);
   expect(await check()).not.toContain('WARNING');
+});
+
+describe('two nodes with credentials and no cluster token', () => {
+  const two = useCluster();
+
+  test('are told why they know nothing of each other', async () => {
+    const token = 'a-long-enough-manage-token';
+    const tokenFile = join(two.scratch('token'), 'token');
+    writeFileSync(tokenFile, token, { mode: 0o600 });
+    await two.form(2, '--manage_token_file', tokenFile);
+    const follower = 3 - (await two.leader());
+    const flags = ['--token_file', tokenFile, ...two.endpoints(follower)];
+    await metadctlOk('token', 'create', 'reader', '--scope', 'read', ...flags);
+    const output = await waitUntil(async () => {
+      const ran = await metadctl('check', 'health', ...flags);
+      return ran.output.includes('credentials but no cluster token') && ran.output;
+    }, 'the warning');
+    expect(output).not.toContain('nothing can be written');
+  });
 });
 
 test('a token that is added by a reload ends the warning', async () => {

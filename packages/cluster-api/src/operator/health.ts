@@ -50,18 +50,7 @@ export function warningsOf({ id, status }: Member): Finding[] {
 }
 
 const TESTS: readonly Test[] = [
-  {
-    name: 'leader',
-    findFault: ({ leader }) =>
-      leader === null
-        ? {
-            fault: 'there is none, so nothing can be written',
-            remedy:
-              'start a majority of the voters. If their addresses have changed, run metadctl member move. If they are lost for good, ' +
-              'restore a backup',
-          }
-        : null,
-  },
+  { name: 'leader', findFault: findLeaderFault },
   {
     name: 'connections',
     findFault: ({ asked, members }) =>
@@ -141,6 +130,22 @@ const TESTS: readonly Test[] = [
       })),
   },
 ];
+
+function findLeaderFault({ asked, leader, members }: ClusterView): Fault | null {
+  if (leader !== null) return null;
+  const silent = members.find(({ role, isConnected }) => role === 'leader' && isConnected);
+  if (silent !== undefined)
+    return {
+      fault: `node ${asked.id} follows node ${silent.id}, but gets no status from it`,
+      remedy: `check that node ${silent.id} does not hang, and that all nodes have a cluster token`,
+    };
+  return {
+    fault: 'there is none, so nothing can be written',
+    remedy:
+      'start a majority of the voters. If their addresses have changed, run metadctl member move. If they are lost for good, ' +
+      'restore a backup',
+  };
+}
 
 function faultOf(
   members: readonly Member[],

@@ -203,6 +203,7 @@ export function metricsOf({
     droppedLogLines: droppedLogLines(),
     exposures: findExposures(currentConfig(), {
       hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
+      hasPeers: status.membership.membership.nodes.size > 1,
     }),
   });
 }

@@ -18,18 +18,28 @@ type PortSettings = Pick<
 interface ExposureOptions {
   /** The first credential closes a port that has no token. Only a running node knows whether one exists. */
   readonly hasCredentials?: boolean;
+  /** Whether the cluster has other members. */
+  readonly hasPeers?: boolean;
   readonly ports?: readonly GuardedPort[];
 }
 
 /** Returns the exposures of the cluster and the manage port. A node on loopback without any token has none. */
 export function findExposures(
   config: PortSettings,
-  { hasCredentials = false, ports = GUARDED_PORTS }: ExposureOptions = {},
+  { hasCredentials = false, hasPeers = false, ports = GUARDED_PORTS }: ExposureOptions = {},
 ): Exposure[] {
+  const isMute = hasCredentials && hasPeers && config.clusterTokens.length === 0;
   return ports
     .flatMap((port) => [findPlainHttp(config, port), hasCredentials ? null : findMissingToken(config, port)])
+    .concat(isMute ? [CLOSED_TO_MEMBERS] : [])
     .filter((exposure) => exposure !== null);
 }
+
+const CLOSED_TO_MEMBERS: Exposure = {
+  fault:
+    "the cluster has credentials but no cluster token, so members can't read each other's status, and no node can join",
+  remedy: 'set cluster_token_file on all nodes',
+};
 
 const LISTEN = { cluster: 'listenCluster', manage: 'listenManage' } as const;
 const CERTIFICATE_SETTINGS = { cluster: 'tls_cert, tls_key and tls_ca', manage: 'tls_cert and tls_key' };
