@@ -70,6 +70,13 @@ describe('a host with an identity', () => {
     });
   });
 
+  test('keeps its tenure of an address, with which its session tokens and streams would end', async () => {
+    const { limited } = await open();
+    const address = '/v1/hosts/web/addresses/10.0.0.1';
+    const rebound = await limited('POST /v1/batch', { do: [{ delete: address }, { put: address }] });
+    expect(rebound).toMatchObject({ status: 403, body: { message: expect.stringContaining('"admin"') } });
+  });
+
   test('others may write what leaves it unchanged', async () => {
     const { get, limited } = await open();
     const web = await get('/v1/hosts/web');

@@ -17,6 +17,9 @@ export function findGuardedHost(hosts: HostEdits, grants: PlannedGrants): string
   const { stored } = hosts.records;
   const hasIdentity = (name: string) => stored.host(name)?.identity !== undefined;
   for (const { kind, name } of hosts.records.changed()) {
+    // An address that is released and bound again leaves the host's record unchanged, but has a new tenure.
+    const owner = kind === 'address' ? stored.binding(name)?.host : undefined;
+    if (owner !== undefined && hasIdentity(owner)) return owner;
     if (kind !== 'host' && kind !== 'file' && kind !== 'session') continue;
     const [host = name] = name.split('/', 1);
     if (hasIdentity(host) || hosts.host(host)?.identity !== undefined) return host;
