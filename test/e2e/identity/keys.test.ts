@@ -66,6 +66,20 @@ test('a rotation on request replaces the present and the next key, and keeps the
   expect(filesOf(issuer, 1)).toHaveLength(1);
 });
 
+test('the new key of a rotation on request waits as long as asked, also if the present key ends sooner', async () => {
+  const issuer = await LocalIssuer.open([1], SHORT);
+  await issuer.pass(250);
+  await issuer.pass(140);
+  const copied = await issuer.get<JwkSet>('/.well-known/jwks.json');
+  await issuer.port.write('POST', '/v1/identity/rotate', { after: 60 });
+  await issuer.checkKeys();
+  expect(await statesOf(issuer)).toEqual(['1 signing', '1 next', '1 next']);
+  await issuer.pass(59);
+  expect(verified(await issuer.token(), copied)).not.toBeNull();
+  await issuer.pass(1);
+  expect(verified(await issuer.token(), copied)).toBeNull();
+});
+
 test('a withdrawn key signs nothing more, and neither an undo nor its file brings it back', async () => {
   const issuer = await LocalIssuer.open();
   const token = await issuer.token();
@@ -109,13 +123,17 @@ test('a new voter lets the others sign until verifiers have had time to fetch it
   expect(await issuer.signingNode()).toBe(2);
 });
 
-test.for(['lost', 'damaged'])('a %s key file is replaced, and its tokens stay valid', async (fault) => {
+test.for([
+  ['is lost', null],
+  ['is not JSON', '"d":'],
+  ['has only the public half', '"D":"'],
+] as const)('a key file that %s is replaced, and its tokens stay valid', async ([, damage]) => {
   const issuer = await LocalIssuer.open();
   const token = await issuer.token();
   const [file = ''] = filesOf(issuer, 1);
   const text = readFileSync(file, 'utf8');
-  if (fault === 'lost') rmSync(file);
-  else writeFileSync(file, text.replace('"d":"', '"d":'));
+  if (damage === null) rmSync(file);
+  else writeFileSync(file, text.replace('"d":"', damage));
   await issuer.restart(1).checkKeys();
   expect(await statesOf(issuer)).toEqual(['1 retired', '1 signing']);
   expect([await issuer.claims(token), await issuer.claims()]).not.toContain(null);

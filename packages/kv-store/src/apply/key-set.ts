@@ -72,7 +72,7 @@ function keysAfter(
       const start = Math.max(time, own.find((key) => key.id === follows)?.signsUntil ?? time);
       const signsUntil = start + issuer.rotationSeconds * 1000;
       const isReplaced = (key: SigningKey) =>
-        key.node === node && key.algorithm === algorithm && key.id !== follows;
+        key.node === node && key.algorithm === algorithm && key.id !== follows && key.signsUntil >= start;
       return [
         ...keys.map((key) => (isReplaced(key) ? endingBy(key, time) : key)),
         {

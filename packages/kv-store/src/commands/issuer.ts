@@ -44,7 +44,7 @@ export type IssuerCommand =
   | { readonly type: 'setIssuer'; readonly issuer: Issuer | null }
   /**
    * The new key signs after the key `follows`, or at once if that is empty. The node's other keys of this algorithm stop
-   * signing. No effect unless the node is a voter and the issuer has the algorithm.
+   * signing, unless they end before that. No effect unless the node is a voter and the issuer has the algorithm.
    */
   | ({ readonly type: 'addKey'; readonly follows: string } & Pick<
       SigningKey,

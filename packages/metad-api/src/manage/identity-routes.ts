@@ -181,8 +181,10 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
 function identityDocument(keySet: KeySet, now: number): Document {
   const { issuer } = keySet;
   const keys = publishedKeys(keySet, now).sort((a, b) => a.node - b.node || a.published - b.published);
-  const stateOf = (key: SigningKey) =>
-    ['signing', 'next'][keysInLine(keys, key, now).indexOf(key)] ?? 'retired';
+  const stateOf = (key: SigningKey) => {
+    if (key.signsUntil <= now) return 'retired';
+    return keysInLine(keys, key, now)[0] === key ? 'signing' : 'next';
+  };
   return record({
     settings:
       issuer &&

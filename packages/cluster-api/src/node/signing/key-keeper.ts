@@ -60,8 +60,10 @@ export class KeyKeeper {
     const mayAdd = issuer !== null && replica.status().isVoter === true && own.length < MAX_NODE_KEYS;
     const due = (mayAdd ? issuer.algorithms : []).flatMap((algorithm) => {
       const line = keysInLine(usable, { node, algorithm }, now);
-      const isCovered = issuer !== null && line.some(({ signsUntil }) => signsUntil - now > noticeMs(issuer));
-      return isCovered ? [] : { algorithm, follows: line[0]?.id ?? '' };
+      const end = line.at(-1)?.signsUntil ?? now;
+      const isCovered = issuer !== null && end - now > noticeMs(issuer);
+      // Of keys that end together, only the first one ever signs.
+      return isCovered ? [] : { algorithm, follows: line.find((key) => key.signsUntil === end)?.id ?? '' };
     });
     return spent.length + due.length === 0 ? null : { spent, due };
   }

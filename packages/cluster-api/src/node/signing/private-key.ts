@@ -19,10 +19,11 @@ export async function generateKeyText(algorithm: SigningAlgorithm): Promise<stri
   return JSON.stringify({ ...(await exportJWK(privateKey)), alg: algorithm });
 }
 
-/** Rejects if the text is not a key. */
+/** Rejects if the text is not a private key. */
 export async function readKeyText(text: string): Promise<PrivateKey> {
   const jwk: JWK = JSON.parse(text);
   const { kty, n, e, crv, x, y, alg = '' } = jwk;
+  if (jwk.d === undefined) throw new TypeError('the key has no private half');
   const key = await importJWK(jwk);
   const id = Buffer.from(await calculateJwkThumbprint(jwk), 'base64url').toString('hex', 0, 16);
   const header = { alg, kid: id, typ: 'JWT' };
