@@ -6,8 +6,10 @@ import { MetadClient } from '../src/client/index.ts';
 
 /** A node whose tokens last 300 seconds by a wrong clock, and a client whose time passes only when a test says so. */
 async function open() {
-  const world = { status: 200, issued: 0, now: 1_000_000 };
+  const world = { status: 200, isSilent: false, asked: 0, issued: 0, now: 1_000_000 };
   const server = createServer((_request, response) => {
+    world.asked += 1;
+    if (world.isSilent) return;
     if (world.status === 200) world.issued += 1;
     const claims = Buffer.from(JSON.stringify({ iat: 5, exp: 305 })).toString('base64url');
     response.writeHead(world.status).end(`head.${claims}.${world.issued}`);
@@ -50,4 +52,23 @@ test('an outage leaves the token until it expires, and a refusal ends it at once
   expect(await numberAfter(0)).toBe(2);
   world.status = 403;
   await expect(numberAfter(160)).rejects.toMatchObject({ kind: 'forbidden' });
+});
+
+test('during an outage, not every use of the kept token waits for a renewal', async () => {
+  const { world, numberAfter } = await open();
+  await numberAfter(0);
+  world.status = 503;
+  expect([await numberAfter(160), await numberAfter(1), await numberAfter(60)]).toEqual([1, 1, 1]);
+  expect(world.asked).toBe(2);
+  world.status = 200;
+  expect(await numberAfter(20)).toBe(2);
+});
+
+test("a caller's time limit counts, also if another caller waits longer", async () => {
+  const { world, client } = await open();
+  world.isSilent = true;
+  void Promise.allSettled([client.identityToken('vault', { timeoutMs: 600_000 })]);
+  await expect(client.identityToken('vault', { timeoutMs: 1 })).rejects.toMatchObject({
+    kind: 'unavailable',
+  });
 });

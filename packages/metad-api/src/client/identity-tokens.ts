@@ -21,14 +21,17 @@ interface Fetched extends IdentityToken {
   readonly lifetimeMs: number;
   /** By this machine's clock, which may differ from the cluster's. Unlike a monotonic one, it counts a suspension. */
   readonly askedAt: number;
+  /** It is renewed when less than this is left. */
+  renewalMs: number;
 }
 
 /** Keeps a token for each audience, and renews it after half of its lifetime. */
 export class IdentityTokens {
   readonly #connection: Connection;
   readonly #attemptTimeoutMs: number;
-  /** Both by the body of the request. */
+  /** By the body of the request. */
   readonly #tokens = new Map<string, Fetched>();
+  /** By the time limit and the body. */
   readonly #renewals = new Map<string, Promise<Fetched>>();
 
   constructor(connection: Connection, attemptTimeoutMs: number) {
@@ -43,11 +46,12 @@ export class IdentityTokens {
     signal?.throwIfAborted();
     const body = JSON.stringify({ audience, algorithm });
     let kept = this.#tokens.get(body);
-    if (kept === undefined || leftMs(kept) < kept.lifetimeMs / 2) {
+    if (kept === undefined || leftMs(kept) < kept.renewalMs) {
       // Callers share a renewal, so the signal of one must not end it.
+      const key = `${timeoutMs} ${body}`;
       const renewal =
-        this.#renewals.get(body) ?? this.#renew(body, timeoutMs).finally(() => this.#renewals.delete(body));
-      this.#renewals.set(body, renewal);
+        this.#renewals.get(key) ?? this.#renew(body, timeoutMs).finally(() => this.#renewals.delete(key));
+      this.#renewals.set(key, renewal);
       kept = await unlessAborted(renewal, signal);
     }
     return { token: kept.token, expires: kept.expires };
@@ -76,7 +80,11 @@ export class IdentityTokens {
       return fetched;
     } catch (error) {
       const isOutage = error instanceof MetadError && error.kind === 'unavailable';
-      if (isOutage && old !== undefined && leftMs(old) > 0) return old;
+      if (isOutage && old !== undefined && leftMs(old) > 0) {
+        // Otherwise each use during the outage would wait for the whole time limit.
+        old.renewalMs = leftMs(old) / 2;
+        return old;
+      }
       this.#tokens.delete(body);
       throw error;
     }
@@ -98,7 +106,13 @@ function judgeToken(answer: NodeAnswer, askedAt: number): Judgement<Fetched> {
     return unusable('sent a body that is not a JWT');
   // `iat` is rounded down to whole seconds.
   const lifetimeMs = (claims.exp - claims.iat - 1) * 1000;
-  return done({ token, expires: new Date(claims.exp * 1000), lifetimeMs, askedAt });
+  return done({
+    token,
+    expires: new Date(claims.exp * 1000),
+    lifetimeMs,
+    askedAt,
+    renewalMs: lifetimeMs / 2,
+  });
 }
 
 function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
