@@ -103,11 +103,12 @@ test('after the setup every node gives tokens that every node and metadctl verif
     code: 0,
     output: expect.stringMatching(/name: +web/),
   });
-  for (const ran of [
-    await verify(token, '--audience', 'aws'),
-    await verify(token.replace('.ey', '.eY')),
-    await verify(''),
-  ])
+  expect(await verify(token, '--audience', 'aws')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('its audience is vault, not aws'),
+  });
+  const unsigned = `${Buffer.from('{"alg":"none"}').toString('base64url')}.${token.split('.')[1]}.`;
+  for (const ran of [await verify(token.replace('.ey', '.eY')), await verify(unsigned), await verify('')])
     expect(ran).toMatchObject({ code: 1, output: expect.stringContaining('the token is not valid') });
 
   const folder = cluster.scratch('www');
@@ -209,14 +210,25 @@ test('a rotation keeps tokens valid; a demotion and a withdrawal do not', async 
     await ctl('member', 'demote', '3');
     return (await cluster.metrics(1)).Ok.membership_config.membership.configs.join() === '1,2';
   }, 'the demotion');
+  // An election can end the command after the node has left, and before it is added again.
+  await waitUntil(async () => 'Ok' in (await cluster.addLearner(1, 3)), 'node 3 as a learner');
   await untilSigning([1, 2]);
   await waitUntil(() => keyFiles(3).length === 0, 'node 3 to delete its key');
   const last = await tokenFrom(cluster, 3, WEB);
 
   await ctlOk('identity', 'withdraw', 'all', '--dry_run');
   expect(await verify(last)).toMatchObject({ code: 0 });
+  await ctlOk('identity', 'setup', '--issuer', `${ISSUER}/2`);
+  expect(await verify(last)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining(`its issuer is ${ISSUER}, not ${ISSUER}/2`),
+  });
+  const folder = cluster.scratch('exported');
+  await ctlOk('identity', 'export', folder);
   await ctlOk('identity', 'withdraw', 'all', '--yes');
   expect(await verify(last)).toMatchObject({ code: 1, output: expect.stringContaining('withdrawn') });
   await ctlOk('identity', 'off', '--yes');
   await waitUntil(() => keyFiles(1).length + keyFiles(2).length === 0, 'the voters to delete their keys');
+  expect(await ctl('identity', 'export', folder)).toMatchObject({ code: 3 });
+  expect(JSON.parse(readFileSync(join(folder, '.well-known/jwks.json'), 'utf8'))).toEqual({ keys: [] });
 });

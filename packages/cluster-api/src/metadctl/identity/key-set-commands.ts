@@ -1,19 +1,15 @@
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
 import type { Discovery } from '@metad/metad-api/client';
 import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
+import type { errors as JoseErrors, JWTVerifyOptions } from 'jose';
 import { reasonOf } from '../../base/process/reason.ts';
 import { readUserText } from '../../base/process/user-file.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import {
-  type ManageSession,
-  manageCommand,
-  type ProgramOptions,
-  withClient,
-} from '../command/manage-command.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
 
 // These commands use only the public documents, so they need no token.
@@ -29,11 +25,15 @@ export function exportCommand(options: ProgramOptions): Command {
     .argument('<folder>', "The folder that the server shows at the issuer's URL")
     .action((folder: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { configuration, keySet } = await readDiscovery(session);
-        const files = [
-          publish(join(folder, KEY_SET_PATH), keySet),
-          publish(join(folder, CONFIGURATION_PATH), configuration),
-        ];
+        const keyFile = join(folder, KEY_SET_PATH);
+        const discovery = await session.client.identity.discovery({ signal: session.signal });
+        // Otherwise the web server would show the withdrawn keys for ever.
+        if (discovery === null && existsSync(keyFile)) {
+          publish(keyFile, { keys: [] });
+          session.warn(`removed all keys from ${printable(keyFile)}`);
+        }
+        const { configuration, keySet } = enabled(discovery);
+        const files = [publish(keyFile, keySet), publish(join(folder, CONFIGURATION_PATH), configuration)];
         const text = () => files.map(printable).join('\n');
         session.show({ files }, { table: text, value: text });
       }),
@@ -63,7 +63,8 @@ export function verifyCommand(options: ProgramOptions): Command {
     .action((file: string, { audience }: { readonly audience?: string }, command: Command) => {
       const token = readUserText(file, MAX_TOKEN_FILE_BYTES).trim();
       return withClient(command, options, async (session) => {
-        const claims = await verify(token, await readDiscovery(session), audience);
+        const discovery = await session.client.identity.discovery({ signal: session.signal });
+        const claims = await verify(token, enabled(discovery), audience);
         const rows = Object.entries(claims).map(([name, value]) =>
           [
             `${name}:`,
@@ -82,25 +83,37 @@ async function verify(
 ): Promise<Readonly<Record<string, unknown>>> {
   const { createLocalJWKSet, errors, jwtVerify } = await import('jose');
   const keys = createLocalJWKSet({ keys: [...keySet.keys] });
+  const expected = {
+    issuer,
+    algorithms: [...SIGNING_ALGORITHMS],
+    ...(audience !== undefined && { audience }),
+  };
   try {
-    const expected = {
-      issuer,
-      algorithms: [...SIGNING_ALGORITHMS],
-      ...(audience !== undefined && { audience }),
-    };
     return (await jwtVerify(token, keys, expected)).payload;
   } catch (error) {
     if (!(error instanceof errors.JOSEError)) throw error;
-    let reason = printable(error.message);
+    let reason = error.message;
+    if (error instanceof errors.JWTClaimValidationFailed) reason = describeClaim(error, expected);
     if (error instanceof errors.JWTExpired) reason = 'it has expired';
     if (error instanceof errors.JWKSNoMatchingKey)
       reason = 'its key was withdrawn, has expired, or belongs to another cluster';
-    throw new CommandError(`the token is not valid: ${reason}`);
+    throw new CommandError(`the token is not valid: ${printable(reason)}`);
   }
 }
 
-async function readDiscovery({ client, signal }: ManageSession): Promise<Discovery> {
-  const discovery = await client.identity.discovery({ signal });
+/** The token's signature is valid. */
+function describeClaim(
+  { claim, payload }: JoseErrors.JWTClaimValidationFailed,
+  expected: JWTVerifyOptions,
+): string {
+  if (claim === 'iss') return `its issuer is ${payload.iss}, not ${expected.issuer}`;
+  if (claim === 'aud') return `its audience is ${payload.aud}, not ${expected.audience}`;
+  return claim === 'nbf'
+    ? "it is from the future; check this machine's clock"
+    : `its claim ${claim} is wrong`;
+}
+
+function enabled(discovery: Discovery | null): Discovery {
   if (discovery === null) throw new CommandError(IDENTITY_OFF, EXIT.notFound);
   return discovery;
 }
