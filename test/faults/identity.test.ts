@@ -57,7 +57,8 @@ test('through rotations, a leader kill and a replaced voter, each token verifies
       else await sleep(20);
     }
   };
-  const isOfReplaced = (kid: string) => cluster.process(REPLACED).log.includes(`"key":"${kid}","algorithm"`);
+  // Any line counts: during an election a node can't know whether it has published a key.
+  const isOfReplaced = (kid: string) => cluster.process(REPLACED).log.includes(`"key":"${kid}"`);
   /** Each token's signature is checked once. Its key is looked for in every key set that is fetched while it is valid. */
   const verifier = async (): Promise<void> => {
     for (let checked = 0; isRunning; await sleep(100)) {

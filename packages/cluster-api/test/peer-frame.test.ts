@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { encodeCommand, version, writeOf } from '@metad/kv-store';
-import { WireError } from '@metad/kv-store/internal';
+import { SIGNING_ALGORITHMS, WireError } from '@metad/kv-store/internal';
 import { type LogId, logIndex, type Membership, type Message, nodeId, term } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -17,10 +17,26 @@ import { PEER_PROTOCOL_VERSION } from '../src/peers/wire/protocol.ts';
 import type { SnapshotFrame } from '../src/peers/wire/snapshot-frame.ts';
 import { callOutcomes, calls, digestMarks, messages, snapshotFrames } from './peer-arbitraries.ts';
 
+const tokenOrders = fc.record({
+  client: fc.string(),
+  tenure: fc.string(),
+  audience: fc.string(),
+  algorithm: fc.constantFrom(...SIGNING_ALGORITHMS),
+});
+const tokenOutcomes = fc.oneof(
+  fc.record({ type: fc.constant('ok' as const), value: fc.string() }),
+  fc.record({
+    type: fc.constant('problem' as const),
+    problem: fc.record({ reason: fc.constantFrom('forbidden', 'unavailable'), message: fc.string() }),
+  }),
+);
+
 const frames: fc.Arbitrary<PeerFrame> = fc.oneof(
   fc.record({ type: fc.constant('messages' as const), messages: fc.array(messages, { maxLength: 5 }) }),
   fc.record({ type: fc.constant('call' as const), id: fc.maxSafeNat(), call: calls }),
   fc.record({ type: fc.constant('answer' as const), id: fc.maxSafeNat(), outcome: callOutcomes }),
+  fc.record({ type: fc.constant('tokenCall' as const), id: fc.maxSafeNat(), order: tokenOrders }),
+  fc.record({ type: fc.constant('tokenAnswer' as const), id: fc.maxSafeNat(), outcome: tokenOutcomes }),
   fc.record({ type: fc.constant('snapshot' as const), frame: snapshotFrames }),
   fc.record({ type: fc.constant('digests' as const), marks: fc.array(digestMarks, { maxLength: 3 }) }),
   fc.record({ type: fc.constant('disk' as const), writableBytes: fc.maxSafeNat() }),

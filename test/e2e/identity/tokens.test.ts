@@ -15,6 +15,11 @@ import { GUEST, ISSUER, LocalIssuer } from './local-issuer.ts';
 
 const VAULT = { identity: { audiences: ['vault'] } };
 
+function stopMonotonicClock(): void {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(1000);
+  onTestFinished(() => clock.mockRestore());
+}
+
 /** Runs `change` during the next read barrier of a node, as if that node had been behind. */
 function duringBarrier(issuer: LocalIssuer, change: () => Promise<unknown>): void {
   vi.spyOn(issuer.port.replica, 'readBarrier').mockImplementationOnce(async () => {
@@ -182,6 +187,7 @@ test('a voter judges a forwarded request by itself, after its own read barrier',
 
 test('a learner asks the next voter when one is gone', async () => {
   const issuer = await LocalIssuer.open([1, 2, 3]);
+  stopMonotonicClock();
   issuer.asked = 4;
   const three = async () =>
     [await issuer.signingNode(), await issuer.signingNode(), await issuer.signingNode()].sort();
@@ -233,8 +239,7 @@ test("at most three jobs take threads of libuv's pool, and a failed one frees it
 });
 
 test('requests that come close together share a barrier, but never one that began before them', async () => {
-  const clock = vi.spyOn(performance, 'now').mockReturnValue(1000);
-  onTestFinished(() => clock.mockRestore());
+  stopMonotonicClock();
   let begun = 0;
   const pass = spacedBarriers(async () => ++begun);
   expect(await Promise.all([pass(), pass(), pass()])).toEqual([1, 2, 2]);
