@@ -164,6 +164,21 @@ test('a subject belongs to one host: an undo brings both back, and no successor 
   expect(await subject()).toEqual(expect.not.stringContaining(String(first)));
 });
 
+test.for([
+  ['address', 'next', ADDRESS],
+  ['name', 'web', '10.0.0.6'],
+] as const)('an undo does not give a subject to the next owner of its %s', async ([, name, client]) => {
+  const issuer = await LocalIssuer.open();
+  const first = await issuer.claims();
+  const version = await issuer.port.write('DELETE', '/v1/hosts/web');
+  await issuer.port.register(name, client, VAULT);
+  const undone = await issuer.port.manage('POST', '/v1/undo', { version, overwrite: true, expose: true });
+  expect(undone.status).toBe(409);
+  expect((await issuer.claims(issuer.token({ client })))?.sub).toEqual(
+    expect.not.stringContaining(String(first?.sub)),
+  );
+});
+
 test('a request from before a new owner gets no token of either', async () => {
   const issuer = await LocalIssuer.open();
   duringBarrier(issuer, () => issuer.port.register('next', ADDRESS, { ...VAULT, takeOver: true }));
