@@ -295,6 +295,7 @@ test('the audit log has refusals and administrative actions, without tokens', as
   const { admin, make, audit } = guarded();
   const ci = await make('ci', { read: true, write: ['/a'] });
   await ci('GET', '/v1/data');
+  await ci('GET', '/v1/whoami');
   await ci('PUT', '/v1/data/a', '1');
   await ci('PUT', '/v1/data/b', '1');
   await ci('GET', '/metrics');

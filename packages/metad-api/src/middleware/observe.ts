@@ -1,5 +1,5 @@
 import type { MiddlewareHandler } from 'hono';
-import type { Identity, Scope } from '../credentials/credential.ts';
+import { ALL_SCOPES, type Identity, type Scope } from '../credentials/credential.ts';
 import { REQUEST_ID_HEADER } from '../http/headers.ts';
 import { negotiate } from '../http/negotiate.ts';
 import { waitRoute } from '../http/observer.ts';
@@ -39,7 +39,9 @@ export function describeRequest(port: PortOptions, endpoints: Endpoints): Middle
 export const observe: MiddlewareHandler<PortEnv> = async (c, next) => {
   const { observer, name } = c.get('port');
   const exchange = observer.begin(name, c.get('http').method);
-  exchange.isAudited = c.get('endpoint').need?.scopes.some((scope) => AUDITED.has(scope)) ?? false;
+  const scopes = c.get('endpoint').need?.scopes ?? [];
+  // A route that takes any scope needs none of these.
+  exchange.isAudited = scopes.length < ALL_SCOPES.length && scopes.some((scope) => AUDITED.has(scope));
   c.set('exchange', exchange);
   await next();
   try {
