@@ -40,6 +40,20 @@ test.for([
   expect((await ask(path)).status).toBe(401);
 });
 
+test.for([
+  ['GET', '/console', 302],
+  ['GET', '/console/missing', 401],
+  ['POST', '/console/', 401],
+] as const)('the answer to %s %s forbids framing, too', async ([method, path, status]) => {
+  expect(await ask(path, { method })).toMatchObject({
+    status,
+    headers: {
+      'content-security-policy': expect.stringContaining("frame-ancestors 'none'"),
+      'x-frame-options': 'DENY',
+    },
+  });
+});
+
 test('a node without a built console says how to build it', async () => {
   const [port = 0] = await cluster.ports(1);
   const server = createServer(

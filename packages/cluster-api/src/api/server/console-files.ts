@@ -14,6 +14,8 @@ interface Source {
   readonly type: string;
 }
 
+const CONSOLE_TARGET = /^\/console(?:[/?]|$)/;
+
 /** Only these targets are served, so no part of a request becomes the name of a file. */
 const FILES: ReadonlyMap<string, Source> = new Map([
   ['/console/', { name: 'index.html', type: 'text/html; charset=utf-8' }],
@@ -82,11 +84,13 @@ export function withConsole(next: RequestListener, folder: URL = BUILT): Request
   };
   return (request, response) => {
     const { method, url = '' } = request;
-    if (!url.startsWith('/console') || (method !== 'GET' && method !== 'HEAD'))
-      return next(request, response);
+    if (!CONSOLE_TARGET.test(url)) return next(request, response);
+    // The manage app's refusals get them, too.
+    for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
+    if (method !== 'GET' && method !== 'HEAD') return next(request, response);
     const send = ({ status, headers, body }: Reply): void => {
       const length = status === 304 ? {} : { 'Content-Length': body?.length ?? 0 };
-      response.writeHead(status, { ...HEADERS, ...headers, ...length }).end(body);
+      response.writeHead(status, { ...headers, ...length }).end(body);
     };
     const [path = ''] = url.split('?', 1);
     // A relative address also works below the path of a proxy.
