@@ -1,4 +1,4 @@
-import type { MetadataValue } from '@metad/metad-api/client';
+import type { BatchOperation, MetadataValue } from '@metad/metad-api/client';
 import type { Difference } from './differences.ts';
 import { Leaves } from './files/leaves.ts';
 import type { Parsed } from './files/tree.ts';
@@ -33,4 +33,18 @@ export function documentOf(path: string, values: Values): MetadataValue {
   if (own !== undefined) return own;
   const start = path === '/' ? 1 : path.length + 1;
   return Object.fromEntries([...values].map(([place, value]) => [place.slice(start), value]));
+}
+
+/** The target of a batch operation. */
+export function targetOf(
+  tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/ranges',
+  path: string,
+): string {
+  return `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;
+}
+
+/** A merge has no limit for the number of places. */
+export function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
+  const values = new Map(differences.map(({ place, to }) => [place, String(to)]));
+  return { put: targetOf('/v1/data', path), value: documentOf(path, values) };
 }

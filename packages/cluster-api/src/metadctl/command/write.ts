@@ -162,11 +162,3 @@ async function withAdvice<T>(writing: Promise<T>): Promise<T> {
     throw error;
   }
 }
-
-/** The target of a batch operation. */
-export function targetOf(
-  tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/ranges',
-  path: string,
-): string {
-  return `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;
-}

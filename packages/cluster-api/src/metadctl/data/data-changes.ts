@@ -4,9 +4,9 @@ import type { Difference } from '../../operator/differences.ts';
 import type { Leaves } from '../../operator/files/leaves.ts';
 import { branchesAbove } from '../../operator/files/tree.ts';
 import type { Values } from '../../operator/values.ts';
-import { differencesOf, documentOf, type PlaceChange } from '../../operator/values.ts';
+import { differencesOf, documentOf, mergeOf, type PlaceChange, targetOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { type PlannedWrite, targetOf } from '../command/write.ts';
+import type { PlannedWrite } from '../command/write.ts';
 import type { Content } from './selection.ts';
 
 /** Maximum number of operations in a batch. */
@@ -73,12 +73,6 @@ export function planChanges(
       do: removes ? rewrite(changes, content) : [mergeOf(path, differences)],
     },
   };
-}
-
-/** A merge has no limit for the number of places. */
-export function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
-  const values = new Map(differences.map(({ place, to }) => [place, String(to)]));
-  return { put: targetOf('/v1/data', path), value: documentOf(path, values) };
 }
 
 function rewrite(changes: readonly PlaceChange[], { path, values }: Content): BatchOperation[] {

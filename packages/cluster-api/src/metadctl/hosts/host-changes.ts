@@ -8,7 +8,8 @@ import {
   isSame,
   NO_GRANT,
 } from '../../operator/grant.ts';
-import { type PlannedWrite, targetOf } from '../command/write.ts';
+import { targetOf } from '../../operator/values.ts';
+import type { PlannedWrite } from '../command/write.ts';
 import { type Client, differs, firstGrant, type Host } from './host-record.ts';
 
 /** The parts of a host that all its addresses share. An omitted one stays. */

@@ -9,6 +9,7 @@ import {
 } from '../../operator/grant.ts';
 import { editGrant, type GrantFlags } from '../../operator/grant-edit.ts';
 import { printable } from '../../operator/text.ts';
+import { targetOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing } from '../command/listing.ts';
 import {
@@ -17,13 +18,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
-import {
-  type PlannedWrite,
-  targetOf,
-  type WriteFlags,
-  writeCommand,
-  writeRetrying,
-} from '../command/write.ts';
+import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
 import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../grants/grant.ts';
 import { addGrantOptions, REMOVE_RULE } from '../grants/grant-edit.ts';
 import { expectLevel } from '../grants/level.ts';
