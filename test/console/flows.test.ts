@@ -173,14 +173,19 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await tab.shows(tab.page.getByRole('list', { name: 'Gains' }), ['/roles/db/port']);
     await tab.shows(tab.page.getByRole('list', { name: 'Loses' }), ['/roles/web/secret']);
     await tab.expectAccessible();
-    proxy.beforeWrite = () => client.hosts.patch('web-2', { rules: [] });
+    const rules = [
+      { path: '/roles/web', mode: 1 },
+      { path: '/roles/web/workers', mode: 0 },
+    ] as const;
+    proxy.beforeWrite = () => client.hosts.patch('web-2', { rules });
     await tab.button('Save rules').click();
-    await tab.button('Continue with my list').waitFor();
-    expect(await client.hosts.get('web-2')).toMatchObject({ value: { rules: [] } });
-    await tab.button('Continue with my list').click();
+    await tab.button('Apply my changes on top').waitFor();
+    expect(await client.hosts.get('web-2')).toMatchObject({ value: { rules } });
+    await tab.button('Apply my changes on top').click();
     await tab.submit('Save rules');
+    await tab.focuses(tab.button('Edit rules'));
     expect(await client.preview({ ip: '10.0.0.12', path: '/roles' })).toEqual(
-      expect.objectContaining({ value: { db: { port: '5432' }, web: { port: '8443', workers: '16' } } }),
+      expect.objectContaining({ value: { db: { port: '5432' }, web: { port: '8443' } } }),
     );
   });
 
@@ -260,6 +265,7 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await tab.expectAccessible();
     await tab.button('Apply my changes on top').click();
     await tab.submit('Save');
+    await tab.focuses(tab.region('Selected path'));
     expect(await valueAt('/roles/db')).toEqual({ port: '6432', max_connections: '800', version: '1.10' });
   });
 
@@ -328,7 +334,7 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await tab.sees('This link leads nowhere');
   });
 
-  test('offers only what a token may do, and keeps a draft when the token is revoked', async () => {
+  test('offers only what a token may do, and keeps a draft only for a token of the same name', async () => {
     const scopes = { read: ['/roles', '/sites'], write: ['/roles/web'] };
     const scoped = await openTab();
     await scoped.go('');
@@ -351,11 +357,17 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await scoped.field('Value').fill('typed before');
     // A retry after a lost answer finds nothing to revoke.
     await client.credentials.revoke('web-team').catch((error) => expect(error.kind).toBe('notFound'));
-    await scoped.sees('Your unsaved changes are kept.');
+    await scoped.sees('Your unsaved changes are kept');
+    await scoped.page.reload();
     await scoped.signIn(await makeToken('web-team', scopes));
     await scoped.button('Review changes').click();
     await scoped.submit('Save');
     expect(await valueAt('/roles/web/motd')).toBe('typed before');
+
+    await scoped.button('Edit').click();
+    await client.credentials.revoke('web-team').catch((error) => expect(error.kind).toBe('notFound'));
+    await scoped.signIn(await makeToken('others', scopes));
+    await scoped.shows(scoped.region('Stored value'), ['typed before']);
     await scoped.button('Sign out').click();
     await scoped.field('Token').waitFor();
     expect(await scoped.page.evaluate('sessionStorage.length')).toBe(0);
@@ -378,6 +390,12 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await scoped.go('#/hosts/web-1');
     await scoped.region('user-data').waitFor();
     expect(await scoped.button('Edit rules').count()).toBe(0);
+
+    const guarded = await client.hosts.patch('web-1', { rules: [] });
+    const free = await client.hosts.patch('canary-1', { rules: [] });
+    await scoped.go('#/history');
+    await scoped.button(`Undo version ${free.version}`).waitFor();
+    expect(await scoped.button(`Undo version ${guarded.version}`).count()).toBe(0);
     await scoped.page.close();
   });
 
@@ -393,6 +411,34 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await overwrite.check();
     await tab.submit('Undo');
     expect(await valueAt('/sites/fra/dns')).toBe('10.0.0.2');
+  });
+
+  test('lists the addresses that have no host', LONG_ONLY, async () => {
+    await client.mapping.merge('/10.9.9.9', { cluster: '/clusters/shop' });
+    await tab.go('#/hosts');
+    await tab.region('Addresses').getByRole('link', { name: '10.9.9.9' }).click();
+    await tab.sees('This address has a mapping or rules of its own');
+  });
+
+  test('draws only the start of a value with very many lines', LONG_ONLY, async () => {
+    await client.data.merge('/lines', 'x\n'.repeat(400_000));
+    await tab.go('#/data/lines');
+    await tab.sees('790,001 more characters');
+    await tab.sees('too large to edit here');
+  });
+
+  test('does not take a reversed edit for a saved one', LONG_ONLY, async () => {
+    await tab.go('#/hosts/web-2');
+    await tab.button('Edit rules').click();
+    await tab.field('Path of a new rule').fill('/sites');
+    await tab.button('Allow').click();
+    proxy.fault = 'cut';
+    await tab.button('Save rules').click();
+    await tab.sees('No answer arrived');
+    proxy.fault = null;
+    await tab.button('Remove allow /sites').click();
+    await tab.button('Close').click();
+    expect(await tab.page.getByText('The node has your change').count()).toBe(0);
   });
 
   test('lists many hosts in pages', LONG_ONLY, async () => {

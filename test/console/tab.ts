@@ -5,9 +5,11 @@ import { expect } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
 
 const LIMIT_MS = 60_000;
+/** The form may close before the click, so it can't have the whole limit. */
+const RETRY_CLICK_MS = 10_000;
 export const PATIENT = { timeout: LIMIT_MS, interval: 25 };
 const WIDE = { width: 1280, height: 800 };
-const NARROW = { width: 380, height: 800 };
+const NARROW = { width: 360, height: 800 };
 const AXE = fileURLToPath(import.meta.resolve('axe-core/axe.min.js'));
 /** On a loaded machine, a write can end like this. A user then presses the button again. */
 const TRY_AGAIN = /The cluster is not available|No answer arrived/;
@@ -44,6 +46,10 @@ export class Tab {
 
   async go(fragment: string): Promise<void> {
     await this.page.goto(`${this.#base}/console/${fragment}`);
+    // The browser sends this event later. Until then, a test would find the buttons of the previous page.
+    await this.page.evaluate(
+      'dispatchEvent(new HashChangeEvent("hashchange")); new Promise((done) => setTimeout(done))',
+    );
   }
 
   async signIn(token: string): Promise<void> {
@@ -67,6 +73,11 @@ export class Tab {
     return this.page.getByText(text).first().waitFor();
   }
 
+  /** Waits until the element has the focus. */
+  focuses(element: Locator): Promise<void> {
+    return element.and(this.page.locator(':focus')).waitFor();
+  }
+
   /** Waits until the elements have these texts, with single spaces. */
   async shows(elements: Locator, texts: readonly unknown[]): Promise<void> {
     const read = async () => (await elements.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim());
@@ -85,7 +96,7 @@ export class Tab {
       async () => {
         if (await isDone()) return true;
         if (await this.page.getByRole('alert').getByText(TRY_AGAIN).isVisible())
-          await this.button(name).click({ timeout: 1000 });
+          await this.button(name).click({ timeout: RETRY_CLICK_MS });
         return false;
       },
       `the outcome of "${name}"`,

@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { Loading } from '../parts/notice.tsx';
-import { dropDrafts, hasDrafts } from '../state/drafts.ts';
+import { claimDrafts, dropDrafts, hasDrafts } from '../state/drafts.ts';
 import { isKind, type Pulse, Session, SessionContext } from '../state/session.ts';
 import { recall, store } from '../state/storage.ts';
 import { Shell } from './shell.tsx';
@@ -24,6 +24,7 @@ export function App() {
     try {
       const first: Pulse = { ...(await session.identify()), contact: 'live' };
       store('sessionStorage', 'token', token);
+      claimDrafts(first.name);
       setState({ type: 'signedIn', session, first });
     } catch (error) {
       const asksForToken = token === null && isKind(error, 'forbidden') && error.status === 401;

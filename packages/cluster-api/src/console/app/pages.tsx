@@ -59,13 +59,20 @@ export const SECTIONS: readonly Section[] = [
 
 /** The console starts with the first section that the token may see. */
 export function sectionOf({ type }: Route, scopes: CredentialScopes): Section | undefined {
-  if (type === 'start') return SECTIONS.find(({ isOffered }) => isOffered(scopes)) ?? SECTIONS[0];
+  if (type === 'start') return SECTIONS.find(({ isOffered }) => isOffered(scopes));
   return SECTIONS.find(({ routes: [own, ...others] }) => own.type === type || others.includes(type));
 }
 
 export function Page({ route: given }: { readonly route: Route }) {
   const { scopes } = useSession();
   const section = sectionOf(given, scopes);
+  if (!SECTIONS.some(({ isOffered }) => isOffered(scopes)))
+    return (
+      <>
+        <PageHead title="No pages for this token" />
+        <Forbidden needs="one of the scopes read, rules and metrics" />
+      </>
+    );
   if (section !== undefined && !section.isOffered(scopes))
     return (
       <>

@@ -35,7 +35,10 @@ export function SignIn({
         </h1>
         {isRefused ? (
           <Notice tone="bad" title="The token is wrong, expired or revoked">
-            <p>Enter another one.{hasDrafts() && ' Your unsaved changes are kept.'}</p>
+            <p>
+              Enter another one.
+              {hasDrafts() && ' Your unsaved changes are kept for a token of the same name.'}
+            </p>
           </Notice>
         ) : (
           <Failure error={error} />

@@ -2,9 +2,9 @@ import { type ClusterView, hasCaughtUp, isStuck, type Member } from '../../opera
 import { formatBytes } from '../../operator/text.ts';
 import type { Tone } from '../parts/layout.tsx';
 
-const [WIDTH, HEIGHT] = [560, 270];
+const [WIDTH, HEIGHT] = [560, 280];
 const RADIUS = 23;
-/** The table lists all of them. */
+/** Those in trouble are drawn first. The table lists all of them. */
 const MAX_LEARNERS = 6;
 
 interface Placed {
@@ -29,7 +29,9 @@ export function Topology({ view }: { readonly view: ClusterView }) {
     view.members.filter(({ isVoter }) => isVoter),
     learners.length === 0 ? WIDTH / 2 : 175,
   );
-  const drawn = grid(learners.slice(0, MAX_LEARNERS));
+  const isFine = (member: Member): number => Number(toneOf(member) === 'plain');
+  const chosen = learners.toSorted((a, b) => isFine(a) - isFine(b)).slice(0, MAX_LEARNERS);
+  const drawn = grid(learners.filter((learner) => chosen.includes(learner)));
   const source = voters.find(({ member }) => member.id === (view.leader ?? view.asked).id);
   const pairs = [
     ...voters.flatMap((one, i) => voters.slice(i + 1).map((other) => [one, other] as const)),
@@ -54,7 +56,7 @@ export function Topology({ view }: { readonly view: ClusterView }) {
         <NodeMark key={placed.member.id} {...placed} />
       ))}
       {learners.length > drawn.length && (
-        <text class="note" x={450} y={HEIGHT - 2}>
+        <text class="note" x={450} y={HEIGHT - 4}>
           and {learners.length - drawn.length} more
         </text>
       )}

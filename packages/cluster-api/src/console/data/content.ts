@@ -1,15 +1,24 @@
 import { parentOf, ROOT } from '@metad/kv-store/internal/path';
-import type { MetadManageClient } from '@metad/metad-api/client';
+import type { BatchOperation, MetadManageClient } from '@metad/metad-api/client';
 import { formatYaml } from '../../operator/files/format-yaml.ts';
 import { Leaves } from '../../operator/files/leaves.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
-import { treeOf } from '../../operator/files/tree.ts';
-import { type Values, valuesAt } from '../../operator/values.ts';
+import { branchesAbove, treeOf } from '../../operator/files/tree.ts';
+import {
+  differencesOf,
+  mergeOf,
+  type PlaceChange,
+  targetOf,
+  type Values,
+  valuesAt,
+} from '../../operator/values.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
 /** Larger branches are shown in part, and can't be edited as a whole. */
 export const MAX_VALUES = 200;
 export const MAX_CHARACTERS = 2 * 1024 * 1024;
+/** A text area with many more lines blocks the page. */
+const MAX_LINES = 20_000;
 
 /** The values at and below a path. */
 export interface Content {
@@ -30,11 +39,12 @@ export async function readContent(
     pageSize: MAX_VALUES,
   });
   const characters = leaves.reduce((sum, [, value]) => sum + value.length, 0);
+  const lines = leaves.reduce((sum, [, value]) => sum + value.split('\n', MAX_LINES + 1).length, 0);
   return {
     path,
     values: new Map(leaves),
     isComplete,
-    isEditable: isComplete && characters <= MAX_CHARACTERS,
+    isEditable: isComplete && characters <= MAX_CHARACTERS && lines <= MAX_LINES,
     version,
   };
 }
@@ -88,4 +98,23 @@ export function mergeValues({
     if (value !== undefined && merged.set(path, value) !== null) return null;
   }
   return merged.values;
+}
+
+/**
+ * Writes only the differences. Replacing the whole path would also delete the values that untouched branches hide. An emptied branch is
+ * deleted as a whole, so that its hidden value does not come back.
+ */
+export function operationsOf(change: PlaceChange): BatchOperation[] {
+  const differences = differencesOf(change);
+  const staying = branchesAbove(change.after.keys());
+  const topOf = (place: string): string => {
+    const up = parentOf(place);
+    return place === change.path || up === null || staying.has(up) ? place : topOf(up);
+  };
+  const removed = new Set(differences.filter(({ to }) => to === null).map(({ place }) => topOf(place)));
+  const written = differences.filter(({ to }) => to !== null);
+  return [
+    ...[...removed].map((place) => ({ delete: targetOf('/v1/data', place) })),
+    ...(written.length === 0 ? [] : [mergeOf(change.path, written)]),
+  ];
 }

@@ -6,7 +6,7 @@ import { Copy, Field, Switch, submitting } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog, Table } from '../parts/layout.tsx';
 import { Empty, Failure, Forbidden, Loaded, Notice } from '../parts/notice.tsx';
-import { Block, count, DataLink, shortened, Text } from '../parts/text.tsx';
+import { Block, comparePaths, count, DataLink, shortened, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { may } from '../state/scopes.ts';
@@ -23,7 +23,7 @@ const MAX_PATH_CHARACTERS = 4096;
 export function Detail({ path }: { readonly path: string }) {
   const { scopes } = useSession();
   return (
-    <section class="card detail" aria-label="Selected path">
+    <section class="card detail" aria-label="Selected path" tabIndex={-1}>
       {may(scopes, 'read', path) ? (
         <Readable key={path} path={path} />
       ) : path === ROOT ? (
@@ -108,7 +108,7 @@ function Crumbs({ path }: { readonly path: string }) {
 }
 
 function Shown({
-  content: { path, values, isComplete },
+  content: { path, values, isComplete, isEditable },
   onCreate,
 }: {
   readonly content: Content;
@@ -130,12 +130,13 @@ function Shown({
       </Empty>
     );
   const own = values.get(path);
+  const limit = isEditable ? '' : '. That is too large to edit here; use metadctl edit.';
   if (own !== undefined && values.size === 1)
     return (
       <>
         <Block label="Stored value" of={own} />
         <footer class="row muted">
-          <span class="grow">{count(own.length, 'character')}</span>
+          <span class="grow">{count(own.length, 'character') + limit}</span>
           <Copy text={own} label="Copy the value" />
         </footer>
       </>
@@ -143,20 +144,22 @@ function Shown({
   return (
     <>
       <Table label="Values" heads={['Path', 'Value']}>
-        {[...values].map(([leaf, value]) => (
-          <tr key={leaf}>
-            <th scope="row">
-              <DataLink path={leaf} text={leaf.slice(path === ROOT ? 1 : path.length + 1)} />
-            </th>
-            <td>
-              <Text of={value} />
-            </td>
-          </tr>
-        ))}
+        {[...values]
+          .sort(([a], [b]) => comparePaths(a, b))
+          .map(([leaf, value]) => (
+            <tr key={leaf}>
+              <th scope="row">
+                <DataLink path={leaf} text={leaf.slice(path === ROOT ? 1 : path.length + 1)} />
+              </th>
+              <td>
+                <Text of={value} />
+              </td>
+            </tr>
+          ))}
       </Table>
       <footer class="muted">
         {isComplete
-          ? count(values.size, 'value')
+          ? count(values.size, 'value') + limit
           : `The first ${count(values.size, 'value')}. Choose a smaller branch to see and edit all of it.`}
       </footer>
     </>

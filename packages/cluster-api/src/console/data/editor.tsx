@@ -1,7 +1,9 @@
+import type { BatchCondition } from '@metad/metad-api/client';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { differencesOf, documentOf, type Values } from '../../operator/values.ts';
+import { differencesOf, type Values } from '../../operator/values.ts';
 import { Switch, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
+import { useFocusReturn } from '../parts/layout.tsx';
 import { Failure, messageOf, Notice } from '../parts/notice.tsx';
 import { count, shortened } from '../parts/text.tsx';
 import { may } from '../state/scopes.ts';
@@ -14,6 +16,7 @@ import {
   findValueAbove,
   MAX_CHARACTERS,
   mergeValues,
+  operationsOf,
   type Source,
   sourceOf,
   valuesIn,
@@ -48,13 +51,15 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
   );
   const isOvertaken = theirs.length > 0 || !present.isComplete;
   // While the content equals the base, its newest version is the condition. A change that was reversed is no conflict.
-  const onlyIf = base.values.size === 0 ? 'absent' : { version: present.version };
-  const write = useWrite([text, format, onlyIf]);
+  const condition: BatchCondition =
+    base.values.size === 0 ? { path, absent: true } : { path, version: present.version };
+  const write = useWrite([text, format, condition]);
   const isApplied =
     review !== null &&
     present.isComplete &&
     differencesOf({ path, before: present.values, after: review }).length === 0;
   useLateSuccess(write, isApplied, () => onChange(null));
+  useFocusReturn();
   const area = useRef<HTMLTextAreaElement>(null);
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => (review === null ? area : heading).current?.focus(), [review === null]);
@@ -77,11 +82,8 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
     write.clear();
   };
   const save = async (values: Values) => {
-    const isDone = await write.send('Saved', (options) =>
-      values.size === 0
-        ? client.data.delete(path, { ...options, onlyIf })
-        : client.data.replace(path, documentOf(path, values), { ...options, onlyIf }),
-    );
+    const batch = { if: [condition], do: operationsOf({ path, before: base.values, after: values }) };
+    const isDone = await write.send('Saved', (options) => client.batch(batch, options));
     if (isDone) onChange(null);
   };
   const mine = review === null ? [] : differencesOf({ path, before: base.values, after: review });

@@ -6,10 +6,10 @@ import { Differences } from '../parts/differences.tsx';
 import { Badge, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
 import { count, shortened, Time } from '../parts/text.tsx';
-import { mayUndo } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { UndoDialog } from './undo-dialog.tsx';
+import { useMayUndo } from './use-may-undo.ts';
 
 const PAGE_VERSIONS = 20;
 const FIRST_DIFFERENCES = 6;
@@ -29,7 +29,7 @@ export function HistoryPage() {
 
 /** The changes of the data at and below a path. Null: all changes that the token may read. */
 export function HistoryList({ path }: { readonly path: string | null }) {
-  const { client, scopes } = useSession();
+  const { client } = useSession();
   const [starts, setStarts] = useState<readonly number[]>([]);
   const [undoing, setUndoing] = useState<HistoryEntry | null>(null);
   const before = starts.at(-1);
@@ -37,7 +37,8 @@ export function HistoryList({ path }: { readonly path: string | null }) {
   const read = useRead(
     `${before} ${path}`,
     (options) => client.history(path ?? ROOT, { ...options, ...part, before, limit: PAGE_VERSIONS }),
-    { keepsLast: true },
+    // For a path that rarely changes, the node searches all versions.
+    { keepsLast: true, isCostly: path !== null },
   );
   return (
     <Loaded read={read}>
@@ -54,11 +55,7 @@ export function HistoryList({ path }: { readonly path: string | null }) {
           )}
           <ol class="history">
             {changes.map((entry) => (
-              <Entry
-                key={entry.version}
-                entry={entry}
-                onUndo={mayUndo(scopes, entry) ? () => setUndoing(entry) : null}
-              />
+              <Entry key={entry.version} entry={entry} onUndo={() => setUndoing(entry)} />
             ))}
           </ol>
           {(next !== null || before !== undefined) && (
@@ -86,8 +83,9 @@ export function HistoryList({ path }: { readonly path: string | null }) {
   );
 }
 
-function Entry({ entry, onUndo }: { readonly entry: HistoryEntry; readonly onUndo: (() => void) | null }) {
+function Entry({ entry, onUndo }: { readonly entry: HistoryEntry; readonly onUndo: () => void }) {
   const { version, time, author, changed, records, erased = [], undo } = entry;
+  const isOffered = useMayUndo(entry);
   return (
     <li aria-label={`Version ${version}`}>
       <div class="who">
@@ -108,7 +106,7 @@ function Entry({ entry, onUndo }: { readonly entry: HistoryEntry; readonly onUnd
         {erased.length > 0 && <p class="muted">Erased: {count(erased.length, 'old value')}.</p>}
       </div>
       {!undo && <Badge>can't be undone</Badge>}
-      {onUndo && (
+      {isOffered && (
         <button type="button" aria-label={`Undo version ${version}`} onClick={onUndo}>
           Undo
         </button>

@@ -10,7 +10,7 @@ import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { BootFiles } from './boot-files.tsx';
-import { Rules, RulesEditor, useRulesDraft } from './rules.tsx';
+import { LeftRules, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
 import { Sees } from './sees.tsx';
 
 const PARENT = ['Hosts', LINKS.hosts()] as const;
@@ -42,6 +42,7 @@ export function HostPage({ name }: { readonly name: string }) {
           )
         }
       </Loaded>
+      {read.value?.host.found === false && <LeftRules host={name} />}
     </>
   );
 }

@@ -1,4 +1,9 @@
-import type { ManagedHost, MetadManageClient } from '@metad/metad-api/client';
+import {
+  type ManagedHost,
+  MetadError,
+  type MetadManageClient,
+  type UnnamedClient,
+} from '@metad/metad-api/client';
 import { isKind } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
@@ -13,6 +18,10 @@ export interface Found {
   readonly cursor: string | null;
   /** Set if the query is an address. */
   readonly address: string | null;
+  /** The first addresses that have a mapping or rules, and no host. Only for the first page without a query. */
+  readonly clients: readonly UnnamedClient[];
+  /** False below feature level 3. */
+  readonly hasHosts: boolean;
 }
 
 /** Finds hosts by `PREFIX`, `ADDRESS`, `@NETWORK`, or either with `@NETWORK`. Each of these has an index in the node. */
@@ -29,12 +38,25 @@ export async function findHosts(
     pageSize: PAGE_HOSTS,
   };
   const address = ADDRESS.test(text) ? [text, network].filter(Boolean).join('@') : null;
-  const [named, bound] = await Promise.all([
-    pageOrNothing(client, byName),
-    address === null || options.cursor !== null ? [] : findOwners(client, address, options),
-  ]);
-  const hosts = new Map([...bound, ...named.items].map((host) => [host.name, host]));
-  return { hosts: [...hosts.values()], cursor: named.cursor, address };
+  const isFirstPage = options.cursor === null;
+  try {
+    const [named, bound, unnamed] = await Promise.all([
+      pageOrNothing(client, byName),
+      isFirstPage && address !== null ? findOwners(client, address, options) : [],
+      isFirstPage && query === '' ? client.clients.page({ ...options, pageSize: PAGE_HOSTS }) : null,
+    ]);
+    const hosts = new Map([...bound, ...named.items].map((host) => [host.name, host]));
+    return {
+      hosts: [...hosts.values()],
+      cursor: named.cursor,
+      address,
+      clients: unnamed?.items ?? [],
+      hasHosts: true,
+    };
+  } catch (error) {
+    if (!(error instanceof MetadError && error.status === 409)) throw error;
+    return { hosts: [], cursor: null, address, clients: [], hasHosts: false };
+  }
 }
 
 async function findOwners(

@@ -1,16 +1,17 @@
-import type { ManagedHost } from '@metad/metad-api/client';
+import type { Grant, ManagedHost, UnnamedClient } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { grantOf } from '../../operator/grant.ts';
 import { SearchBox } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { Badge, PageHead, Table } from '../parts/layout.tsx';
+import { Badge, Card, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
 import { LINKS, navigate } from '../state/route.ts';
 import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { type Found, findHosts } from './host-search.ts';
+import { type Found, findHosts, PAGE_HOSTS } from './host-search.ts';
 
 const MAX_LISTED = 3;
 
@@ -39,7 +40,8 @@ export function HostsPage({ query }: { readonly query: string }) {
       <PageHead
         title="Hosts"
         actions={
-          has(scopes, 'rules') && (
+          has(scopes, 'rules') &&
+          read.value?.hasHosts !== false && (
             <a class="button primary" href={LINKS.addHost}>
               <Icon name="plus" />
               Add a host
@@ -79,12 +81,13 @@ export function HostsPage({ query }: { readonly query: string }) {
           </footer>
         )}
       </div>
+      <Clients clients={read.value?.clients ?? []} />
     </>
   );
 }
 
 function Results({
-  found: { hosts, address },
+  found: { hosts, address, hasHosts },
   isSearch,
 }: {
   readonly found: Found;
@@ -105,6 +108,13 @@ function Results({
           A range or a mapping may still serve it:{' '}
           <a href={LINKS.client(address)}>see what {shortened(address)} sees</a>.
         </p>
+        {hasHosts && !address.includes('@') && <p>If it is in another network, add @NETWORK.</p>}
+      </Empty>
+    );
+  if (!hasHosts)
+    return (
+      <Empty icon="hosts" title="Hosts need feature level 3">
+        <p>Upgrade all nodes. Until then, type a whole address to see what its mapping and rules give it.</p>
       </Empty>
     );
   return isSearch ? (
@@ -125,7 +135,7 @@ function Results({
 }
 
 function HostRow({ host }: { readonly host: ManagedHost }) {
-  const { name, addresses, networks, rules, files, differs } = host;
+  const { name, addresses, networks, files, differs } = host;
   return (
     <tr>
       <th scope="row">
@@ -135,15 +145,49 @@ function HostRow({ host }: { readonly host: ManagedHost }) {
       </th>
       <td>{addresses.length === 0 ? <span class="muted">none</span> : <Text of={some(addresses)} />}</td>
       <td>{some(networks)}</td>
-      <td>
-        <bdi>{shortened(some([...grantOf(host).mapping.keys()].map((key) => key.slice(1))))}</bdi>
-      </td>
-      <td>
-        {rules === null ? <span class="muted">its mapping</span> : count(rules.length, 'rule')}{' '}
+      <GrantCells of={host}>
         {Object.keys(differs).length > 0 && <Badge tone="warn">addresses differ</Badge>}
-      </td>
+      </GrantCells>
       <td>{files.join(', ') || <span class="muted">–</span>}</td>
     </tr>
+  );
+}
+
+function GrantCells({ of, children }: { readonly of: Grant; readonly children?: ComponentChildren }) {
+  return (
+    <>
+      <td>
+        <bdi>{shortened(some([...grantOf(of).mapping.keys()].map((key) => key.slice(1))))}</bdi>
+      </td>
+      <td>
+        {of.rules === null ? <span class="muted">its mapping</span> : count(of.rules.length, 'rule')}{' '}
+        {children}
+      </td>
+    </>
+  );
+}
+
+/** A cluster that was upgraded from release 0.2.0 has only these. */
+function Clients({ clients }: { readonly clients: readonly UnnamedClient[] }) {
+  if (clients.length === 0) return null;
+  return (
+    <Card title="Addresses without a host">
+      <Table label="Addresses" heads={['Address', 'Keys in /self', 'Rules']}>
+        {clients.map((client) => (
+          <tr key={client.address}>
+            <th scope="row">
+              <a href={LINKS.client(client.address)}>
+                <Text of={client.address} />
+              </a>
+            </th>
+            <GrantCells of={client} />
+          </tr>
+        ))}
+      </Table>
+      {clients.length === PAGE_HOSTS && (
+        <footer class="muted">There may be more. Search for a whole address.</footer>
+      )}
+    </Card>
   );
 }
 

@@ -65,3 +65,16 @@ function changedBranches(before: Grant, after: Grant): string[] {
 function rulesOf(grant: Grant): readonly AccessRule[] {
   return grant.rules ?? targetsOf(grant).map((path) => ({ path, mode: 1 }));
 }
+
+/** Applies my changes of `base` to their rules. Where both changed the rule of a path, mine wins. */
+export function mergeRules(
+  { base, mine }: Readonly<Record<'base' | 'mine', Grant['rules']>>,
+  theirs: Grant,
+): Grant['rules'] {
+  if (mine === null) return base === null ? theirs.rules : null;
+  const modesOf = (rules: Grant['rules']) =>
+    new Map(rulesOf({ ...theirs, rules }).map(({ path, mode }) => [path, mode]));
+  const [old, next] = [modesOf(base), modesOf(mine)];
+  const isMine = ({ path }: AccessRule): boolean => old.get(path) !== next.get(path);
+  return [...rulesOf(theirs).filter((rule) => !isMine(rule)), ...mine.filter(isMine)];
+}

@@ -9,7 +9,7 @@ import { ruleText } from '../../operator/text.ts';
 import { submitting, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { Badge, Card } from '../parts/layout.tsx';
+import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
@@ -17,7 +17,7 @@ import { mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
-import { readEffect } from './rule-effect.ts';
+import { mergeRules, readEffect } from './rule-effect.ts';
 
 const MAX_PATH_CHARACTERS = 4096;
 const MAX_LISTED = 50;
@@ -42,9 +42,27 @@ interface Editing extends Subject {
   readonly setDraft: (draft: Draft | null) => void;
 }
 
+const useDraftOf = (host: string) => useDraft<Draft>(`rules ${host}`);
+
 export function useRulesDraft(subject: Subject): Editing {
-  const [draft, setDraft] = useDraft<Draft>(`rules ${subject.host.name}`);
+  const [draft, setDraft] = useDraftOf(subject.host.name);
   return { ...subject, draft, setDraft };
+}
+
+/** The unsaved rules of a host that somebody has removed. */
+export function LeftRules({ host }: { readonly host: string }) {
+  const [draft, setDraft] = useDraftOf(host);
+  if (draft === null) return null;
+  const discard = (
+    <button type="button" onClick={() => setDraft(null)}>
+      Discard
+    </button>
+  );
+  return (
+    <Card title="Your unsaved rules" actions={discard}>
+      <RuleList rules={draft.rules} />
+    </Card>
+  );
 }
 
 const isSame = (one: Grant['rules'], other: Grant['rules']): boolean =>
@@ -108,14 +126,20 @@ function Editor({
   const write = useWrite([rules, version]);
   const after = { ...grant, rules };
   const isPath = typed.startsWith('/');
+  const input = useRef<HTMLInputElement>(null);
+  const change = (parts: Partial<Draft>): void => {
+    write.clear();
+    setDraft({ ...draft, ...parts });
+    // The pressed button is now gone or disabled.
+    input.current?.focus();
+  };
   const add = (kind: 'allow' | 'forbid') =>
-    isPath &&
-    setDraft({ base, rules: editGrant(after, { [kind]: [canonicalPath(typed)] }).rules, typed: '' });
+    change({ rules: editGrant(after, { [kind]: [canonicalPath(typed)] }).rules, typed: '' });
   const isUnchanged = isSame(rules, grant.rules);
   // The page is live, so most conflicts show before the user saves. The condition catches the others.
   const isOvertaken = !isSame(base, grant.rules) && !isUnchanged;
   useLateSuccess(write, isUnchanged, () => setDraft(null));
-  const input = useRef<HTMLInputElement>(null);
+  useFocusReturn();
   useEffect(() => input.current?.focus(), []);
   const save = async () => {
     const isDone = await write.send('Saved the rules', (options) =>
@@ -128,7 +152,7 @@ function Editor({
       title="Edit the rules"
       actions={
         rules !== null && (
-          <button type="button" onClick={() => setDraft({ ...draft, rules: null })}>
+          <button type="button" onClick={() => change({ rules: null })}>
             Allow only its mapping
           </button>
         )
@@ -141,9 +165,7 @@ function Editor({
             type="button"
             class="quiet"
             aria-label={`Remove ${ruleText(rule)}`}
-            onClick={() =>
-              setDraft({ ...draft, rules: editGrant(after, { remove_rule: [rule.path] }).rules })
-            }
+            onClick={() => change({ rules: editGrant(after, { remove_rule: [rule.path] }).rules })}
           >
             <Icon name="close" />
           </button>
@@ -184,25 +206,26 @@ function Editor({
             <Differences of={[{ place: 'their change', from: base, to: grant.rules }]} />
             <button
               type="button"
-              onClick={() => {
-                write.clear();
-                setDraft({ ...draft, base: grant.rules });
-              }}
+              onClick={() => change({ base: grant.rules, rules: mergeRules({ base, mine: rules }, grant) })}
             >
-              Continue with my list
+              Apply my changes on top
             </button>
           </Notice>
         )}
         {!isUnchanged && !isOvertaken && <Failure error={write.error} />}
       </div>
       <footer class="actions">
+        <span class="muted grow">
+          {typed !== '' &&
+            (isPath ? 'Allow or forbid the typed path before you save.' : 'A path starts with /.')}
+        </span>
         <button type="button" onClick={() => setDraft(null)}>
           {isUnchanged ? 'Close' : 'Discard'}
         </button>
         <button
           type="button"
           class="primary"
-          disabled={isUnchanged || isOvertaken || write.isBusy}
+          disabled={isUnchanged || isOvertaken || typed !== '' || write.isBusy}
           onClick={() => void save()}
         >
           Save rules

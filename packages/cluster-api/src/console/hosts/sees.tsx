@@ -6,7 +6,7 @@ import { MAX_VALUES, reasonOf } from '../../operator/explanation.ts';
 import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Badge, Card, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
-import { Block, count, DataLink, shortened, Text } from '../parts/text.tsx';
+import { Block, comparePaths, count, DataLink, shortened, Text } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -114,16 +114,19 @@ function Explained({ address, path, namesOwner }: Question & { readonly namesOwn
   );
 }
 
-function Owner({ explanation: { host, range } }: { readonly explanation: Explanation }) {
+function Owner({ explanation: { host, range, mapping, rules } }: { readonly explanation: Explanation }) {
   if (host)
     return (
       <p class="padded">
         This address belongs to <a href={LINKS.host(host)}>{shortened(host)}</a>.
       </p>
     );
+  if (range) return <p class="padded">{`The range ${range} serves this address.`}</p>;
   return (
     <p class="padded">
-      {range ? `The range ${range} serves this address.` : 'No host and no range has this address.'}
+      {mapping === null && rules === null
+        ? 'No host, range or mapping has this address.'
+        : 'This address has a mapping or rules of its own, and no host.'}
     </p>
   );
 }
@@ -140,10 +143,7 @@ function Verdicts({ explanation }: { readonly explanation: Explanation }) {
   // For one path, the layer that wins comes first.
   const leaves = branches
     .flatMap(({ layer, leaves }) => leaves.map((leaf) => ({ leaf, layer })))
-    .sort(
-      (a, b) =>
-        a.leaf.path.localeCompare(b.leaf.path, 'en', { numeric: true }) || (b.layer ?? 0) - (a.layer ?? 0),
-    );
+    .sort((a, b) => comparePaths(a.leaf.path, b.leaf.path) || (b.layer ?? 0) - (a.layer ?? 0));
   const empty = branches.filter((branch) => branch.leaves.length === 0 && branch.key !== undefined);
   if (leaves.length + empty.length === 0) return <Nothing />;
   const visible = leaves.filter(({ leaf }) => leaf.visible).length;

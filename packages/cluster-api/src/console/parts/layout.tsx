@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from './icon.tsx';
 import { shortened } from './text.tsx';
 
@@ -111,16 +111,25 @@ export function Facts({
   );
 }
 
+/** When a form closes, the focus returns to the button that opened it. If that is gone, it goes to the page's content. */
+export function useFocusReturn(): void {
+  const [opener] = useState(document.activeElement);
+  const restore = (): void => {
+    const places = [opener, document.querySelector('main [tabindex="-1"]'), document.querySelector('main')];
+    for (const place of places)
+      if (document.activeElement === document.body && place instanceof HTMLElement)
+        place.focus({ preventScroll: true });
+  };
+  // The form keeps the focus until it has left the page.
+  useLayoutEffect(() => () => queueMicrotask(restore), []);
+}
+
 /** A modal dialog. The browser keeps the focus inside, and closes it on Escape. */
 export function Dialog({ title, actions, children, onClose }: Titled & { readonly onClose: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
-  useLayoutEffect(() => {
-    const opener = document.activeElement;
-    dialog.current?.showModal();
-    // The page behind the dialog takes no focus until the dialog is gone.
-    return () => queueMicrotask(() => opener instanceof HTMLElement && opener.focus());
-  }, []);
+  useFocusReturn();
+  useLayoutEffect(() => dialog.current?.showModal(), []);
   return (
     <dialog ref={dialog} aria-labelledby={id} onClose={onClose}>
       <h2 id={id}>{title}</h2>

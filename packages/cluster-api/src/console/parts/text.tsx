@@ -1,11 +1,16 @@
+import { canonicalPath } from '@metad/kv-store/internal/path';
 import { printable } from '../../operator/text.ts';
 import { LINKS } from '../state/route.ts';
+import { may } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
 
 // Names, values and reports come from users and guests. Control and bidi characters in them could make one text look like another.
 
 const MAX_UNBROKEN_CHARACTERS = 24;
 const MAX_LINE_CHARACTERS = 300;
 const MAX_BLOCK_CHARACTERS = 200_000;
+/** The time for the layout grows with the lines. */
+const MAX_BLOCK_LINES = 5000;
 
 /** Like `printable`, but keeps line breaks and tabs. */
 export function printableLines(text: string): string {
@@ -25,24 +30,30 @@ export function Text({ of }: { readonly of: string }) {
 
 /** Foreign text with its line breaks. */
 export function Block({ of, label }: { readonly of: string; readonly label: string }) {
-  const left = of.length - MAX_BLOCK_CHARACTERS;
+  const shown = of.slice(0, MAX_BLOCK_CHARACTERS).split('\n', MAX_BLOCK_LINES).join('\n');
+  const left = of.length - shown.length;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
     <section class="block" aria-label={label} tabIndex={0}>
-      <pre>{printableLines(of.slice(0, MAX_BLOCK_CHARACTERS))}</pre>
+      <pre>{printableLines(shown)}</pre>
       {of === '' && <p class="muted">(empty)</p>}
       {left > 0 && <p class="muted">… and {count(left, 'more character')}. metadctl shows all.</p>}
     </section>
   );
 }
 
+/** Plain text if the token may not read the path. */
 export function DataLink({ path, text = path }: { readonly path: string; readonly text?: string }) {
+  if (!may(useSession().scopes, 'read', canonicalPath(path))) return <Text of={text} />;
   return (
     <a href={LINKS.data(path)}>
       <Text of={text} />
     </a>
   );
 }
+
+/** Puts item 10 of a list after item 9. */
+export const comparePaths = new Intl.Collator('en', { numeric: true }).compare;
 
 export function count(number: number, noun: string): string {
   return `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`;

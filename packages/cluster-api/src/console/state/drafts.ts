@@ -1,10 +1,17 @@
 import { useState } from 'preact/hooks';
+import { recall, store } from './storage.ts';
 
-// Typed text outlives its form: the user may look at another page, or have to sign in again. It may contain secrets, so it stays
-// in memory.
-const drafts = new Map<string, unknown>();
+// Typed text outlives its form: the user may look at another page, reload, or have to sign in again. It may contain secrets, so it is
+// in the tab's storage only between two loads of the page.
 
-/** Like `useState`, but kept by name until it is set to null. */
+/** Raise the number when a draft changes its shape, because a reload may bring a new release. */
+const STORED_AS = 'drafts 1';
+
+let drafts = new Map<string, unknown>();
+/** The name of the credential that made the drafts. Null for the port's own token. */
+let owner: string | null = null;
+
+/** Like `useState`, but kept by name until it is set to null. A draft may contain JSON values and maps. */
 export function useDraft<Draft>(name: string): [Draft | null, (draft: Draft | null) => void] {
   const [, render] = useState({});
   const set = (draft: Draft | null): void => {
@@ -23,8 +30,26 @@ export function dropDrafts(): void {
   drafts.clear();
 }
 
-/** Lets the browser ask before it closes or reloads a page with unsaved text. */
+/** Drops the drafts of any other credential: they contain values that this one may not be allowed to read. */
+export function claimDrafts(name: string | null): void {
+  if (name !== owner) dropDrafts();
+  owner = name;
+}
+
+/** Carries the drafts across a reload, and lets the browser ask before it closes a page that has some. */
 export function guardDrafts(): void {
+  const stored = recall('sessionStorage', STORED_AS);
+  if (stored !== null)
+    ({ owner, drafts } = JSON.parse(stored, (_, part) => (part?.pairs ? new Map(part.pairs) : part)));
+  addEventListener('pageshow', () => store('sessionStorage', STORED_AS, null));
+  addEventListener('pagehide', () => {
+    if (hasDrafts())
+      store(
+        'sessionStorage',
+        STORED_AS,
+        JSON.stringify({ owner, drafts }, (_, part) => (part instanceof Map ? { pairs: [...part] } : part)),
+      );
+  });
   addEventListener('beforeunload', (event) => {
     if (hasDrafts()) event.preventDefault();
   });

@@ -15,7 +15,7 @@ export function may(scopes: CredentialScopes, scope: 'read' | 'write', path: str
   return pathsOf(scopes, scope).some((allowed) => isAtOrBelow(path, allowed));
 }
 
-export function has(scopes: CredentialScopes, scope: 'rules' | 'metrics' | 'membership'): boolean {
+export function has(scopes: CredentialScopes, scope: 'rules' | 'metrics'): boolean {
   return scopes.admin ?? scopes[scope] ?? false;
 }
 

@@ -2,6 +2,9 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { isKind, pause, useSession } from './session.ts';
 
 const RETRY_MS = 1000;
+/** A costly read then takes at most 5% of the node's time, unless it is very slow. */
+const REST_FACTOR = 20;
+const MAX_REST_MS = 10_000;
 
 /** Reads are local, so that pages work without a quorum. The session's pulse tells whether the node is current. */
 export interface ReadOptions {
@@ -22,13 +25,15 @@ interface Habits {
   readonly everyMs?: number;
   /** Shows the last value until that of a new key arrives, so that a list does not flicker. */
   readonly keepsLast?: boolean;
+  /** Rests after each read, in proportion to its duration. */
+  readonly isCostly?: boolean;
 }
 
 /** Keeps the result of a read current. `key` must name everything that `read` depends on. One read runs at a time. */
 export function useRead<T>(
   key: string,
   read: (options: ReadOptions) => Promise<T>,
-  { everyMs, keepsLast = false }: Habits = {},
+  { everyMs, keepsLast = false, isCostly = false }: Habits = {},
 ): Read<T> {
   const { session } = useSession();
   const [result, setResult] = useState<{ key: string; value?: T | undefined; error?: unknown } | null>(null);
@@ -40,6 +45,7 @@ export function useRead<T>(
     const readOnce = async (): Promise<void> => {
       // Taken first, so that a change during the read is not missed.
       const changed = session.nextChange;
+      const startMs = performance.now();
       try {
         const value = await newest.current({ signal, consistency: 'local' });
         if (!signal.aborted) setResult({ key, value });
@@ -53,6 +59,7 @@ export function useRead<T>(
         }));
         if (isTemporary) return pause(RETRY_MS);
       }
+      if (isCostly) await pause(Math.min((performance.now() - startMs) * REST_FACTOR, MAX_REST_MS));
       return everyMs === undefined ? changed : whileHidden(everyMs, signal);
     };
     void (async () => {

@@ -39,12 +39,12 @@ export function useWrite(request: unknown): Write {
   return { ...state, send, clear: () => setState((last) => ({ ...last, error: null })) };
 }
 
-/** After a lost answer, the live page may show that the write was applied. Then its form closes as usual. */
+/** After a failure, the live page may show that an attempt was applied. Then the form closes as usual. Each edit must `clear` the write. */
 export function useLateSuccess({ error }: Write, isApplied: boolean, close: () => void): void {
-  const isSettled = isApplied && isKind(error, 'unknownOutcome');
+  const isSettled = isApplied && error !== null;
   useEffect(() => {
     if (!isSettled) return;
-    announce({ text: 'Saved. The answer was lost, but the node has your change.', warnings: [] });
+    announce({ text: 'Saved. The node has your change already.', warnings: [] });
     close();
   }, [isSettled]);
 }

@@ -1,0 +1,55 @@
+import type { HistoryEntry, MetadManageClient } from '@metad/metad-api/client';
+import { maySeeHosts, mayUndo } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { type ReadOptions, useRead } from '../state/use-read.ts';
+
+/** Each takes one request. For further ones, the node's refusal must do. */
+const MAX_HOSTS = 5;
+/** Identities rarely change, and a page has many versions. */
+const REFRESH_MS = 60_000;
+
+/** Only `admin` may undo a change of a host with an identity. The history does not tell which hosts have one now. */
+export function useMayUndo(entry: HistoryEntry): boolean {
+  const { client, scopes } = useSession();
+  const isInScope = mayUndo(scopes, entry);
+  const mustAsk = isInScope && !scopes.admin && maySeeHosts(scopes);
+  const { value: isGuarded, error } = useRead(
+    `${entry.version} ${mustAsk}`,
+    async (options) => mustAsk && (await touchesIdentity(client, entry, options)),
+    { everyMs: REFRESH_MS },
+  );
+  return mustAsk ? isGuarded === false || error !== undefined : isInScope;
+}
+
+async function touchesIdentity(
+  client: MetadManageClient,
+  { changed, within, records = [] }: HistoryEntry,
+  options: ReadOptions,
+): Promise<boolean> {
+  const recorded = records
+    .filter(({ kind }) => kind === 'host')
+    .flatMap(({ before, after }) => [before, after]);
+  if (recorded.some(hasIdentity)) return true;
+  // These paths begin with the name of a host, or with an address.
+  const ownersOf = (...kinds: string[]): string[] => {
+    const places = [...(changed ?? within ?? []), ...records].filter(({ kind }) => kinds.includes(kind));
+    return [...new Set(places.flatMap(({ path }) => path.split('/').find(Boolean) ?? []))].slice(
+      0,
+      MAX_HOSTS,
+    );
+  };
+  const pages = await Promise.all([
+    ...ownersOf('mapping', 'rule').map(
+      async (address) => (await client.hosts.page({ ...options, address })).items,
+    ),
+    ...ownersOf('host', 'file').map(async (name) => {
+      const host = await client.hosts.get(name, options);
+      return host.found ? [host.value] : [];
+    }),
+  ]);
+  return pages.flat().some(hasIdentity);
+}
+
+function hasIdentity(host: unknown): boolean {
+  return typeof host === 'object' && host !== null && 'identity' in host && Boolean(host.identity);
+}

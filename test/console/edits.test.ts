@@ -1,0 +1,101 @@
+import type { AccessRule } from '@metad/metad-api/client';
+import { describe, expect, test } from 'vitest';
+import { operationsOf, sourceOf, valuesIn } from '../../packages/cluster-api/src/console/data/content.ts';
+import { mergeRules } from '../../packages/cluster-api/src/console/hosts/rule-effect.ts';
+
+const values = (byPath: Record<string, string>) => new Map(Object.entries(byPath));
+
+describe('a save', () => {
+  const operations = (before: Record<string, string>, after: Record<string, string>) =>
+    operationsOf({ path: '/p', before: values(before), after: values(after) });
+
+  test('leaves untouched branches alone, because they may hide a value', () => {
+    expect(operations({ '/p/a/b': '1', '/p/c': '2', '/p/d %': '3' }, { '/p/a/b': '1', '/p/c': '' })).toEqual([
+      { delete: '/v1/data/p/d%20%25' },
+      { put: '/v1/data/p', value: { c: '' } },
+    ]);
+  });
+
+  test('deletes an emptied branch as a whole, but nothing above the edited path', () => {
+    expect(operations({ '/p/a/b': '1', '/p/a/c': '1', '/p/d': '2' }, { '/p/d': '2' })).toEqual([
+      { delete: '/v1/data/p/a' },
+    ]);
+    expect(operations({ '/p/a/b': '1' }, {})).toEqual([{ delete: '/v1/data/p' }]);
+  });
+
+  test('turns a value into a branch, and back', () => {
+    expect(operations({ '/p/a': '1' }, { '/p/a/b': '2' })).toEqual([
+      { delete: '/v1/data/p/a' },
+      { put: '/v1/data/p', value: { 'a/b': '2' } },
+    ]);
+    expect(operations({ '/p/a/b': '2' }, { '/p': '1' })).toEqual([
+      { delete: '/v1/data/p' },
+      { put: '/v1/data/p', value: '1' },
+    ]);
+  });
+});
+
+test("the editor's text reads back as the same values", () => {
+  const texts = [
+    '',
+    ' ',
+    'a\r\nb\r\n',
+    'a\n\n',
+    '\n',
+    ' a\n b',
+    '\ta\n',
+    'null',
+    '~',
+    '1.10',
+    '<<',
+    '# x',
+    '\u0000\u0085\u2028\ufeff\u202e',
+    '👩‍💻',
+    '__proto__',
+    'constructor',
+    '...',
+    '---',
+    '%#? ',
+    'x'.repeat(2000),
+  ];
+  const before = values({
+    ...Object.fromEntries(texts.map((text, i) => [`/p/list/${i}`, text])),
+    ...Object.fromEntries(texts.filter(Boolean).map((text) => [`/p/names/${text}`, text])),
+  });
+  for (const [path, some] of [
+    ['/p', before] as const,
+    ...[...before].map((leaf) => [leaf[0], new Map([leaf])] as const),
+  ]) {
+    const source = sourceOf(path, some);
+    // A text area would change it.
+    expect(source.text).not.toContain('\r');
+    expect(valuesIn(path, source)).toEqual(some);
+  }
+});
+
+describe('merged rules', () => {
+  const allow = (path: string): AccessRule => ({ path, mode: 1 });
+  const forbid = (path: string): AccessRule => ({ path, mode: 0 });
+  const theirs = (rules: AccessRule[] | null) => ({ mapping: new Map([['/node', '/own']]), rules });
+
+  test('keep what the other user added and removed', () => {
+    const base = [allow('/a'), allow('/b'), allow('/c')];
+    const mine = [allow('/a'), allow('/b'), allow('/new')];
+    expect(mergeRules({ base, mine }, theirs([allow('/a'), allow('/c'), forbid('/a/key')]))).toEqual([
+      allow('/a'),
+      forbid('/a/key'),
+      allow('/new'),
+    ]);
+  });
+
+  test('take no list for the targets of the mapping', () => {
+    expect(mergeRules({ base: null, mine: [allow('/own'), allow('/new')] }, theirs([]))).toEqual([
+      allow('/new'),
+    ]);
+    expect(mergeRules({ base: [], mine: [allow('/new')] }, theirs(null))).toEqual([
+      allow('/own'),
+      allow('/new'),
+    ]);
+    expect(mergeRules({ base: null, mine: null }, theirs([forbid('/own')]))).toEqual([forbid('/own')]);
+  });
+});
