@@ -8,6 +8,8 @@ export const CHROMIUM = (process.env.PATH ?? '')
   .map((folder) => join(folder, 'chromium'))
   .find(existsSync);
 
+const LAUNCH_LIMIT_MS = 150_000;
+
 /** Without these, the browser would contact other hosts. */
 const QUIET = [
   '--disable-gpu',
@@ -22,5 +24,5 @@ export async function launchChromium(): Promise<Browser> {
   if (CHROMIUM === undefined) throw new Error('chromium is not on the PATH');
   // Loading it takes a moment, which runs without a browser can save.
   const { chromium } = await import('playwright-core');
-  return chromium.launch({ executablePath: CHROMIUM, args: QUIET });
+  return chromium.launch({ executablePath: CHROMIUM, args: QUIET, timeout: LAUNCH_LIMIT_MS });
 }
