@@ -188,6 +188,15 @@ describe('names that mean something elsewhere', () => {
   });
 });
 
+/** With their statuses. Discovery is missing while identity is off. */
+const OPEN_ROUTES: Record<string, number> = {
+  '/health': 200,
+  '/ready': 200,
+  '/current': 200,
+  '/.well-known/openid-configuration': 404,
+  '/.well-known/jwks.json': 404,
+};
+
 test('every route of the manage and the cluster port needs the token', async () => {
   const before = await membership();
   for (const port of ['manage', 'cluster'] as const) {
@@ -199,8 +208,7 @@ test('every route of the manage and the cluster port needs the token', async () 
     for (const [method, path] of routes)
       for (const headers of [{}, { Authorization: 'Bearer wrong' }]) {
         const reply = await send({ port: cluster.node(1).ports[port], method, path, headers });
-        const isOpen = ['/health', '/ready', '/current'].includes(path);
-        expect(reply.status, `${method} ${path} of the ${port} port`).toBe(isOpen ? 200 : 401);
+        expect(reply.status, `${method} ${path} of the ${port} port`).toBe(OPEN_ROUTES[path] ?? 401);
       }
   }
   expect(await membership()).toEqual(before);
