@@ -48,6 +48,7 @@ export default defineConfig({
     // Generous limits: tests wait for conditions, never for a fixed time.
     testTimeout: 60_000,
     hookTimeout: 120_000,
+    expect: { poll: { timeout: 30_000 } },
     env: {
       TMPDIR: dataFolder(),
       // Otherwise metadctl would read the contexts in the developer's home directory.

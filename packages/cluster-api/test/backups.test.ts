@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Store, verifyBackup } from '@metad/kv-store';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { type BackupOutcome, Backups, type OpenBackup } from '../src/api/routes/backups.ts';
 
 /** Free disk space beyond the reserve. */
@@ -70,7 +71,7 @@ test('a client that reads nothing for a minute does not keep others from their b
   opened(await backups.open(never));
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
-  await vi.waitFor(() => expect(vi.getTimerCount()).toBe(1));
+  await waitFor(() => expect(vi.getTimerCount()).toBe(1));
   expect(await backups.open(never)).toEqual({ type: 'busy' });
   await vi.advanceTimersByTimeAsync(60_000);
   vi.useRealTimers();

@@ -3,6 +3,7 @@ import { Agent, get, type Server, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { Connections } from '../src/api/server/connections.ts';
 import { listen } from '../src/api/server/listener.ts';
 import { ListenError, type ServerPort } from '../src/api/server/server-port.ts';
@@ -200,7 +201,7 @@ test('the server stops reading from a client that pipelines too many requests', 
   client.write('GET /first HTTP/1.1\r\nHost: x\r\n\r\n');
   for (let i = 0; i < 50; i += 1) client.write(ahead);
   const [connection] = await accepted;
-  await vi.waitFor(() => expect(connection.isPaused()).toBe(true));
+  await waitFor(() => expect(connection.isPaused()).toBe(true));
   expect(connection.bytesRead).toBeLessThanOrEqual(64 * 1024);
   expect(answered).toBe(1);
   answerFirst();
@@ -243,7 +244,7 @@ describe('a client with too many connections', () => {
     });
     const held = Array.from({ length: SHARE }, () => connect(port, '127.0.0.1').on('error', () => undefined));
     for (const socket of held) socket.write(text);
-    await vi.waitFor(async () => expect(await promisify(server.getConnections).call(server)).toBe(SHARE));
+    await waitFor(async () => expect(await promisify(server.getConnections).call(server)).toBe(SHARE));
     return {
       port,
       leave: () => {
@@ -267,7 +268,7 @@ describe('a client with too many connections', () => {
     }
     expect(await exchange(port, get('/'), '127.0.0.2')).toMatch(/served$/);
     leave();
-    await vi.waitFor(async () => expect(await exchange(port, get('/'))).toMatch(/served$/));
+    await waitFor(async () => expect(await exchange(port, get('/'))).toMatch(/served$/));
   });
 
   test('loses connections without a complete request', async () => {
@@ -289,7 +290,7 @@ describe('a client with too many connections', () => {
     const { number: port } = opened;
     const held = Array.from({ length: SHARE }, () => connect(port, '127.0.0.1').on('error', () => undefined));
     for (const socket of held) socket.write(get('/held'));
-    await vi.waitFor(async () => expect(await exchange(port, get('/'))).toContain(' 429 '));
+    await waitFor(async () => expect(await exchange(port, get('/'))).toContain(' 429 '));
     const upgrade = 'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: peer\r\n\r\n';
     expect(await exchange(port, upgrade)).toBe('linked');
     for (const socket of held) socket.destroy();

@@ -13,7 +13,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildSnapshot, Store } from '@metad/kv-store';
 import { MetadManageClient } from '@metad/metad-api/client';
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { backUp } from '../src/metadctl/backups/backup.ts';
 
 // The node sends damaged or incomplete backups. Only a complete one may be stored under the requested name.
@@ -104,7 +105,7 @@ test('after an interrupt no file is left', async () => {
   });
   const running = run(url, user.signal);
   const ended = expect(running).rejects.toThrow();
-  await vi.waitFor(() => expect(readdirSync(dir)).toEqual(['metad.backup.part']));
+  await waitFor(() => expect(readdirSync(dir)).toEqual(['metad.backup.part']));
   user.abort();
   await ended;
   expect(readdirSync(dir)).toEqual([]);

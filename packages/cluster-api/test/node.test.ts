@@ -2,6 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { encodeCommand, StateDatabase, writeOf } from '@metad/kv-store';
 import { afterEach, expect, test, vi } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
 
 let cluster: NodeCluster;
@@ -215,7 +216,7 @@ async function holdWrite(member: Member) {
   const release = holdDisk(member);
   const write = put(member, '/a');
   const { node, store } = member;
-  await vi.waitFor(() => expect(node.status().lastLog.index).toBe(store.log.lastLog.index));
+  await waitFor(() => expect(node.status().lastLog.index).toBe(store.log.lastLog.index));
   return { write, release };
 }
 
@@ -223,6 +224,8 @@ test('no entry is acknowledged before it is on disk, and the thread does not wai
   cluster = new NodeCluster(3);
   const leader = await cluster.leader();
   await put(leader, '/before');
+  // A follower that still syncs this entry would not take the next one.
+  for (const { node } of others(leader)) await node.readBarrier();
   const releases = others(leader).map(holdDisk);
   let isDone = false;
   const write = put(leader, '/a').then((outcome) => {
@@ -231,9 +234,7 @@ test('no entry is acknowledged before it is on disk, and the thread does not wai
   });
   // The followers have the entry and can't sync it. They still receive heartbeats, as the leader's disk works.
   const at = leader.store.log.lastLog.index + 1;
-  await vi.waitFor(() =>
-    expect(others(leader).map(({ store }) => store.log.lastLog.index)).toEqual([at, at]),
-  );
+  await waitFor(() => expect(others(leader).map(({ store }) => store.log.lastLog.index)).toEqual([at, at]));
   expect(isDone).toBe(false);
   expect(leader.node.status().committed).toBeLessThan(at);
   for (const release of releases) release();

@@ -1,5 +1,6 @@
 import type { RequestListener } from 'node:http';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import {
   type MetadataState,
   MetadClient,
@@ -113,8 +114,8 @@ describe('the metadata API', () => {
       const state = states.at(-1);
       return state?.found ? state.value : null;
     };
-    const shows = (value: unknown) => vi.waitFor(() => expect(seen()).toEqual(value));
-    await vi.waitFor(() => expect(node.apps.waiters() + states.length).toBeGreaterThan(0));
+    const shows = (value: unknown) => waitFor(() => expect(seen()).toEqual(value));
+    await waitFor(() => expect(node.apps.waiters() + states.length).toBeGreaterThan(0));
     await manage.data.merge('/', { nodes: { a: { ip: '1' }, b: { ip: '2' } } });
     await manage.mapping.replace(`/${here}`, { node: '/nodes/a' });
     await shows({ node: { ip: '1' } });
@@ -122,11 +123,11 @@ describe('the metadata API', () => {
     await manage.mapping.replace(`/${here}`, { node: '/nodes/b' });
     await shows({ node: { ip: '3' } });
     const { version } = await manage.rules.set({ [here]: [{ path: '/nodes/a', mode: 1 }] });
-    await vi.waitFor(() => expect(states.at(-1)?.version).toBe(version));
+    await waitFor(() => expect(states.at(-1)?.version).toBe(version));
     expect(seen()).not.toEqual({ node: { ip: '3' } });
     abort.abort();
     await watching;
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(0));
+    await waitFor(() => expect(node.apps.waiters()).toBe(0));
     const versions = states.map((state) => state.version);
     expect(versions).toEqual([...new Set(versions)].sort((a, b) => a - b));
   });
@@ -139,10 +140,10 @@ describe('the metadata API', () => {
     await manage.data.merge('/b', 'z');
     const watch = client.watch('/a', { since: version, waitSeconds: 10 });
     const next = watch.next();
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     // The wait times out, with a newer version and the same state.
     node.clock.advance(11_000);
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     const { version: changed } = await manage.data.merge('/a', 'new');
     expect(await next).toEqual({ done: false, value: { found: true, value: 'new', version: changed } });
     await watch.return();
@@ -183,11 +184,11 @@ describe('a cluster that is founded anew at the same address', () => {
     const watch = client.watch('/a');
     expect((await watch.next()).value).toEqual({ found: true, value: 'old', version: 3 });
     const next = watch.next();
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     const successor = await replace(value, writes);
     expect((await next).value).toEqual({ found: true, value, version });
     const changed = watch.next();
-    await vi.waitFor(() => expect(successor.apps.waiters()).toBe(1));
+    await waitFor(() => expect(successor.apps.waiters()).toBe(1));
     await successor.write('PUT', '/v1/data/a', 'newer');
     expect((await changed).value).toEqual({ found: true, value: 'newer', version: version + 1 });
     expect(await client.get('/a')).toEqual({ found: true, value: 'newer', version: version + 1 });

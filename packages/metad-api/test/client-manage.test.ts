@@ -1,4 +1,5 @@
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { type ManageConnectionOptions, type MetadErrorKind, MetadManageClient } from '../src/client/index.ts';
 import { deadUrl, failure, IN_ORDER, type Received, refuse, StubNode, show } from './client-stub.ts';
 
@@ -151,7 +152,7 @@ describe('a write', () => {
     const node = await StubNode.start(() => undefined);
     const abort = new AbortController();
     const writing = clientOf([node.url]).data.merge('/a', 1, { signal: abort.signal });
-    await vi.waitFor(() => expect(node.received).toHaveLength(1));
+    await waitFor(() => expect(node.received).toHaveLength(1));
     abort.abort();
     await expect(writing).rejects.toBe(abort.signal.reason);
   });

@@ -2,6 +2,7 @@ import type http from 'node:http';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
+import { waitFor } from '../../../test/wait-for.ts';
 import type { MetadataState, MetadClient, WatchOptions } from '../src/client/index.ts';
 import { clientOf, deadUrl, type Received, refuse, StubNode, show } from './client-stub.ts';
 
@@ -95,7 +96,7 @@ describe('watch', () => {
       [5, undefined],
       [6, 'back'],
     ] as const) {
-      await vi.waitFor(() => expect(state.held).toBe(1));
+      await waitFor(() => expect(state.held).toBe(1));
       state.set(version, value);
     }
     await watching.until('back');
@@ -113,11 +114,11 @@ describe('watch', () => {
   test('yields nothing after a time-out, or after a change that is not visible', async () => {
     const { state, node } = await holding();
     const watching = new Watching(clientOf([node.url]), '/a');
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     state.release();
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     state.set(4, 'first');
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     expect(queryOf(node.received.at(-1) ?? never()).get('prev_version')).toBe('4');
     state.set(5, 'second');
     await watching.until('second');
@@ -127,11 +128,11 @@ describe('watch', () => {
   test('continues after a version that was seen before', async () => {
     const { state, node } = await holding();
     const watching = new Watching(clientOf([node.url]), '/a', { since: 1 });
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     state.release();
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     state.set(2, 'first');
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     expect(watching.states).toEqual([]);
     state.set(3, 'second');
     await watching.until('second');
@@ -142,10 +143,10 @@ describe('watch', () => {
     const { state, node } = await holding();
     for (const since of [undefined, 1]) {
       const watching = new Watching(clientOf([node.url]), '/a', { since });
-      await vi.waitFor(() => expect(state.held).toBe(1));
+      await waitFor(() => expect(state.held).toBe(1));
       expect(node.received.at(-1)?.headers['if-none-match']).toBe('"1.json"');
       state.releaseUnchanged(8);
-      await vi.waitFor(() => expect(state.held).toBe(1));
+      await waitFor(() => expect(state.held).toBe(1));
       expect(node.received.at(-1)?.headers['if-none-match']).toBe('"8.json"');
       expect(queryOf(node.received.at(-1) ?? never()).get('prev_version')).toBe('8');
       state.set(9, 'second');
@@ -162,7 +163,7 @@ describe('watch', () => {
       clientOf([node.url], { firstBackoffMs: 60_000, maxBackoffMs: 60_000 }),
       '/a',
     );
-    await vi.waitFor(() => expect(node.received).toHaveLength(2));
+    await waitFor(() => expect(node.received).toHaveLength(2));
     await new Promise((resolve) => setImmediate(resolve));
     expect(node.received).toHaveLength(2);
     await watching.end();
@@ -174,9 +175,9 @@ describe('watch', () => {
     const watching = new Watching(clientOf([await deadUrl(), first.node.url, second.node.url]), '/a', {
       onFailure: ({ endpoint, reason }) => failures.push(`${endpoint.slice(0, 16)} ${reason.slice(0, 15)}`),
     });
-    await vi.waitFor(() => expect(first.state.held).toBe(1));
+    await waitFor(() => expect(first.state.held).toBe(1));
     await first.node.stop();
-    await vi.waitFor(() => expect(second.state.held).toBe(1));
+    await waitFor(() => expect(second.state.held).toBe(1));
     second.state.set(3, 'third');
     await watching.until('third');
     expect(watching.values).toEqual(['first', 'third']);
@@ -189,7 +190,7 @@ describe('watch', () => {
     const client = clientOf([hanging.node.url, behind.node.url, good.node.url], { attemptTimeoutMs: 100 });
     behind.state.version = 0;
     const watching = new Watching(client, '/a', { waitSeconds: 0.1 });
-    await vi.waitFor(() => expect(good.state.held).toBe(1));
+    await waitFor(() => expect(good.state.held).toBe(1));
     good.state.set(2, 'second');
     await watching.until('second');
     expect(watching.values).toEqual(['first', 'second']);
@@ -198,9 +199,9 @@ describe('watch', () => {
   test('ends at once when its signal is aborted, and closes the connection', async () => {
     const { state, node } = await holding();
     const watching = new Watching(clientOf([node.url]), '/a');
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     await watching.end();
-    await vi.waitFor(async () => expect(await node.connections()).toBe(0));
+    await waitFor(async () => expect(await node.connections()).toBe(0));
   });
 
   test('ends during a pause', async () => {
@@ -210,7 +211,7 @@ describe('watch', () => {
       failures += 1;
     };
     const watching = new Watching(client, '/a', { onFailure });
-    await vi.waitFor(() => expect(failures).toBe(1));
+    await waitFor(() => expect(failures).toBe(1));
     await watching.end();
   });
 
@@ -218,7 +219,7 @@ describe('watch', () => {
     const { state, node } = await holding();
     const client = clientOf([node.url]);
     const watching = new Watching(client, '/a');
-    await vi.waitFor(() => expect(state.held).toBe(1));
+    await waitFor(() => expect(state.held).toBe(1));
     client.close();
     await watching.ended;
   });

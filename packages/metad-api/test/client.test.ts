@@ -1,5 +1,6 @@
 import { getEventListeners } from 'node:events';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { MetadClient } from '../src/client/index.ts';
 import { NodeRing } from '../src/client/node-ring.ts';
 import { clientOf, deadUrl, failure, refuse, StubNode, show } from './client-stub.ts';
@@ -113,7 +114,7 @@ describe('get', () => {
     const hanging = await StubNode.start(() => undefined);
     const error = await failure(clientOf([hanging.url]).get('/a', { timeoutMs: 30 }));
     expect(error).toMatchObject({ kind: 'unavailable', status: null, mayHaveApplied: false });
-    await vi.waitFor(async () => expect(await hanging.connections()).toBe(0));
+    await waitFor(async () => expect(await hanging.connections()).toBe(0));
   });
 
   test('respects Retry-After', async () => {
@@ -149,11 +150,11 @@ describe('get', () => {
     const node = await StubNode.start(() => undefined);
     const abort = new AbortController();
     const reading = clientOf([node.url]).get('/a', { signal: abort.signal });
-    await vi.waitFor(() => expect(node.received).toHaveLength(1));
+    await waitFor(() => expect(node.received).toHaveLength(1));
     const reason = new Error('enough');
     abort.abort(reason);
     await expect(reading).rejects.toBe(reason);
-    await vi.waitFor(async () => expect(await node.connections()).toBe(0));
+    await waitFor(async () => expect(await node.connections()).toBe(0));
     await expect(clientOf([node.url]).get('/a', { signal: abort.signal })).rejects.toBe(reason);
   });
 
@@ -166,7 +167,7 @@ describe('get', () => {
     const { signal } = new AbortController();
     const client = clientOf([node.url]);
     const reading = Array.from({ length: 30 }, () => client.get('/a', { signal }));
-    await vi.waitFor(() => expect(node.received).toHaveLength(30));
+    await waitFor(() => expect(node.received).toHaveLength(30));
     expect(getEventListeners(signal, 'abort')).toHaveLength(30);
     node.handle((_, response) => show(response, 1, 'x'));
     client.close();
@@ -179,7 +180,7 @@ describe('get', () => {
     const node = await StubNode.start(() => undefined);
     const client = clientOf([node.url]);
     const reading = failure(client.get('/a'));
-    await vi.waitFor(() => expect(node.received).toHaveLength(1));
+    await waitFor(() => expect(node.received).toHaveLength(1));
     client.close();
     expect((await reading).message).toBe('the client is closed');
     expect((await failure(client.get('/a'))).message).toBe('the client is closed');

@@ -1,6 +1,7 @@
 import { type RequestListener, request } from 'node:http';
 import { connect } from 'node:net';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { listening } from './listening.ts';
 import { TestNode } from './test-node.ts';
 
@@ -118,9 +119,9 @@ describe('the metadata API over a connection', () => {
     const port = await serve(door(node));
     const socket = connect(port, '127.0.0.1');
     socket.write('GET /a?wait=true HTTP/1.1\r\nHost: x\r\n\r\n');
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     socket.destroy();
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(0));
+    await waitFor(() => expect(node.apps.waiters()).toBe(0));
     expect(node.clock.timerCount).toBe(0);
   });
 
@@ -130,9 +131,9 @@ describe('the metadata API over a connection', () => {
     const port = await serve(door(node));
     const socket = connect(port, '127.0.0.1');
     socket.write('GET /a?wait=true HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(20));
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(20));
+    await waitFor(() => expect(node.apps.waiters()).toBe(20));
     socket.destroy();
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(0));
+    await waitFor(() => expect(node.apps.waiters()).toBe(0));
   });
 
   test('answers a wait on its own connection', async () => {
@@ -140,7 +141,7 @@ describe('the metadata API over a connection', () => {
     await node.allow('127.0.0.1', '/');
     const port = await serve(door(node));
     const reply = send(port, 'GET', '/a?wait=true');
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     await node.write('PUT', '/v1/data/a', 'new');
     expect((await reply).text).toBe('new');
     expect(node.apps.waiters()).toBe(0);
@@ -252,9 +253,9 @@ describe('the manage API over a connection', () => {
     const answers = () => received.match(/HTTP\/1\.1 \d+/g) ?? [];
     const body = 'x'.repeat(300_000);
     socket.write(`PATCH /v1/data HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n`);
-    await vi.waitFor(() => expect(answers()).toEqual(['HTTP/1.1 405']));
+    await waitFor(() => expect(answers()).toEqual(['HTTP/1.1 405']));
     socket.write(`${body}GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n`);
-    await vi.waitFor(() => expect(answers()).toEqual(['HTTP/1.1 405', 'HTTP/1.1 200']));
+    await waitFor(() => expect(answers()).toEqual(['HTTP/1.1 405', 'HTTP/1.1 200']));
     socket.destroy();
   });
 
@@ -322,7 +323,7 @@ describe('the manage API over a connection', () => {
     socket.write('PUT /v1/data/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 50\r\n\r\n"');
     await new Promise((resolve) => setImmediate(resolve));
     socket.end();
-    await vi.waitFor(() => expect(statuses).toEqual([499]));
+    await waitFor(() => expect(statuses).toEqual([499]));
     expect(errors).toEqual([]);
     expect(node.replica.commands).toEqual([]);
     expect((await send(port, 'PUT', '/v1/data/a', {}, '"x"')).status).toBe(200);

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
 import { parse as parseYaml } from 'yaml';
+import { waitFor } from '../../../test/wait-for.ts';
 import { Budget, claimantAt } from '../src/http/budget.ts';
 import type { Form } from '../src/http/negotiate.ts';
 import { CLIENT_GONE, unavailable } from '../src/http/problem.ts';
@@ -321,14 +322,14 @@ describe('a stream of a large tree', () => {
     const node = await largeNode();
     const expected = await node.json('/big');
     const stream = await TestStream.open(node, '/big');
-    await vi.waitFor(async () => expect(await stream.data()).toEqual([expected]));
+    await waitFor(async () => expect(await stream.data()).toEqual([expected]));
     await node.write('PUT', '/v1/data/big/new', 'x');
     const before = stream.chunks.length;
     while (stream.chunks.length === before) await new Promise((resolve) => setImmediate(resolve));
     // A heartbeat is due while the event is being sent.
     node.clock.advance(15_000);
     expect(stream.chunks.length).toBe(before + 1);
-    await vi.waitFor(async () => expect(await stream.data()).toHaveLength(2));
+    await waitFor(async () => expect(await stream.data()).toHaveLength(2));
     expect((await stream.data())[1]).toMatchObject({ new: 'x' });
     expect(stream.isCut).toBe(false);
   });
@@ -337,11 +338,11 @@ describe('a stream of a large tree', () => {
     const node = await largeNode();
     const expected = await node.json('/big');
     const stream = await TestStream.open(node, '/big');
-    await vi.waitFor(async () => expect(await stream.data()).toHaveLength(1));
+    await waitFor(async () => expect(await stream.data()).toHaveLength(1));
     stream.pauseReading();
     const written = stream.chunks.length;
     await node.write('PUT', '/v1/data/big/new', 'x');
-    await vi.waitFor(() => expect(stream.chunks.length).toBe(written + 1));
+    await waitFor(() => expect(stream.chunks.length).toBe(written + 1));
     for (let turn = 0; turn < 10; turn += 1) await settle();
     expect(stream.chunks.length).toBe(written + 1);
     node.apps.stop();

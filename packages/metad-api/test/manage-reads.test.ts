@@ -1,6 +1,7 @@
 import fc from 'fast-check';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
+import { waitFor } from '../../../test/wait-for.ts';
 import { JSON_TYPE, TestNode, versionOf } from './test-node.ts';
 
 type Headers = Record<string, string>;
@@ -62,7 +63,7 @@ describe('ETags', () => {
     expect(await (await changed).json()).toEqual({ x: 'new', y: '2' });
     expect((await wait()).status).toBe(200);
     const unchanged = get(node, '/v1/data/a?wait=true', { 'If-None-Match': '"5.json"' });
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     node.clock.advance(5000);
     expect((await unchanged).status).toBe(304);
   });

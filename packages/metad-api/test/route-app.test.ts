@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
+import { waitFor } from '../../../test/wait-for.ts';
 import { ADMIN } from '../src/credentials/credential.ts';
 import { Observer } from '../src/http/observer.ts';
 import { Transfers } from '../src/http/transfers.ts';
@@ -150,7 +151,7 @@ describe('a route', () => {
         }),
     );
     await expect(ask().then((response) => response.text())).rejects.toThrow();
-    await vi.waitFor(() => expect([errors, statuses]).toEqual([[broken], [500]]));
+    await waitFor(() => expect([errors, statuses]).toEqual([[broken], [500]]));
   });
 
   test('whose client disconnects cancels its stream, and reports no error', async () => {
@@ -164,7 +165,7 @@ describe('a route', () => {
     );
     const response = await ask();
     await response.body?.cancel();
-    await vi.waitFor(() => expect([statuses, cancelled.mock.calls.length]).toEqual([[200], 1]));
+    await waitFor(() => expect([statuses, cancelled.mock.calls.length]).toEqual([[200], 1]));
     expect(errors).toEqual([]);
   });
 });

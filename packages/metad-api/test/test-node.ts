@@ -1,4 +1,5 @@
-import { onTestFinished, vi } from 'vitest';
+import { onTestFinished } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { type Answer, wireFormOf } from '../src/http/answer.ts';
 import type { ApiRequest, ClaimantOf } from '../src/http/api-request.ts';
 import { REQUEST_ID_HEADER } from '../src/http/headers.ts';
@@ -93,7 +94,7 @@ export class TestNode {
   async hold(path: string, sent: Sent = {}): Promise<Held> {
     const before = this.apps.waiters();
     const held = new Held(this.metadata(path, { headers: JSON_TYPE, ...sent }));
-    await vi.waitFor(() => {
+    await waitFor(() => {
       if (this.apps.waiters() <= before) throw new Error(`${path} is not held`);
     });
     return held;

@@ -1,4 +1,5 @@
-import { onTestFinished, vi } from 'vitest';
+import { onTestFinished } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import type { EventSink } from '../src/http/api-request.ts';
 import { NOT_FOUND, requestOf, type Sent, settle, type TestNode } from './test-node.ts';
 
@@ -105,7 +106,7 @@ export class TestStream implements EventSink {
   }
 
   async untilEnded(): Promise<void> {
-    await vi.waitFor(() => {
+    await waitFor(() => {
       if (!this.isEnded) throw new Error('the stream goes on');
     });
   }

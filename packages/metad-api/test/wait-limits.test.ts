@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { listening } from './listening.ts';
 import { JSON_TYPE, settle, TestNode } from './test-node.ts';
 import { TestStream } from './test-stream.ts';
@@ -124,9 +125,9 @@ describe('the limit per client address', () => {
         socket.write('GET /a HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n\r\n');
         socket.write('GET /a?min_version=99 HTTP/1.1\r\nHost: x\r\n\r\n');
       }
-      await vi.waitFor(() => expect(node.apps.waiters()).toBe(30));
+      await waitFor(() => expect(node.apps.waiters()).toBe(30));
       for (const socket of sockets) socket.destroy();
-      await vi.waitFor(() => expect(node.apps.waiters()).toBe(0));
+      await waitFor(() => expect(node.apps.waiters()).toBe(0));
     }
     expect(node.clock.timerCount).toBe(0);
   });

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { listening } from './listening.ts';
 import { JSON_TYPE, settle, TestNode } from './test-node.ts';
 
@@ -47,7 +48,7 @@ describe('one change that ends the waits of many', () => {
       order.push('waited');
       return response.json();
     });
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(MANY));
+    await waitFor(() => expect(node.apps.waiters()).toBe(MANY));
     await node.write('PUT', '/v1/data/a', 'x');
     await new Promise((resolve) => setImmediate(resolve));
     expect(await node.json('/b')).toBe('2');
@@ -72,7 +73,7 @@ describe('one change that ends the waits of many', () => {
     const stopped = Array.from({ length: MANY }, () => node.metadata('/b?wait=true'));
     for (let change = 1; change <= 3; change += 1) {
       // Waits that are not answered yet still count.
-      await vi.waitFor(() => expect([answers, node.apps.waiters()]).toEqual([(change - 1) * MANY, 2 * MANY]));
+      await waitFor(() => expect([answers, node.apps.waiters()]).toEqual([(change - 1) * MANY, 2 * MANY]));
       await node.write('PUT', '/v1/data/a', `x${change}`);
     }
     node.apps.stop();
@@ -109,7 +110,7 @@ describe('over a connection', () => {
         get('/a?wait=true', '', 'HEAD') +
         get('/a?wait=true', 'Connection: close\r\n'),
     );
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(3));
+    await waitFor(() => expect(node.apps.waiters()).toBe(3));
     await node.write('PUT', '/v1/data/a', 'größer');
     const text = (await received).replace(/^(?:Date|ETag|X-Metad-\w+|Keep-Alive): .*\r\n/gm, '');
     const head = (length: number, connection = 'keep-alive'): string =>
@@ -131,10 +132,10 @@ describe('over a connection', () => {
     const port = await serve(node);
     const socket = connect(port, '127.0.0.1');
     socket.write(get('/a?wait=true'));
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     socket.destroy();
     await node.write('PUT', '/v1/data/a', 'x');
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(0));
+    await waitFor(() => expect(node.apps.waiters()).toBe(0));
     const next = await node.hold('/a?wait=true');
     await settle();
     expect(await next.isAnswered()).toBe(false);

@@ -1,5 +1,6 @@
 import { StateView } from '@metad/kv-store';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { Held, JSON_TYPE, NOT_FOUND, settle, TestNode } from './test-node.ts';
 
 const HOSTS = Array.from({ length: 100 }, (_, i) => `10.2.0.${i + 1}`);
@@ -23,7 +24,7 @@ async function openNode(): Promise<TestNode> {
 async function holdAll(node: TestNode, path = '/nodes?wait=true&timeout=600'): Promise<readonly Held[]> {
   const before = node.apps.waiters();
   const held = HOSTS.map((client) => new Held(node.metadata(path, { client, headers: JSON_TYPE })));
-  await vi.waitFor(() => expect(node.apps.waiters()).toBe(before + HOSTS.length));
+  await waitFor(() => expect(node.apps.waiters()).toBe(before + HOSTS.length));
   return held;
 }
 

@@ -1,5 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { describe, expect, test, vi } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import { Access } from '../src/view/access.ts';
 import { JSON_TYPE, NOT_FOUND, settle, TestNode, versionOf } from './test-node.ts';
 
@@ -167,7 +168,7 @@ describe('a wait ends after', () => {
     const pending = Array.from({ length: 700 }, (_, i) =>
       node.metadata(`/nodes/${1 + (i % 2)}?wait=true`, { headers: JSON_TYPE }),
     );
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(700));
+    await waitFor(() => expect(node.apps.waiters()).toBe(700));
     await node.write('PUT', '/v1/data/nodes/1/name', 'uno');
     const answers = await Promise.all(pending.filter((_, i) => i % 2 === 0));
     for (const answer of answers) expect(await answer.json()).toEqual({ ip: 'a', name: 'uno' });
@@ -368,7 +369,7 @@ describe('the duration of a wait', () => {
     await node.hold('/nodes/1?wait=true', { signal: controller.signal });
     const other = await node.hold('/nodes/1?wait=true');
     controller.abort();
-    await vi.waitFor(() => expect(node.apps.waiters()).toBe(1));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
     expect(await other.isAnswered()).toBe(false);
     await node.write('PUT', '/v1/data/nodes/1/ip', 'c');
     expect((await other.response).status).toBe(200);
@@ -418,7 +419,7 @@ test('the cost of a change does not depend on waits elsewhere', async () => {
   const pending = Array.from({ length: 2000 }, (_, i) =>
     node.metadata('/?wait=true', { client: `10.2.${i >> 8}.${i & 255}`, headers: JSON_TYPE }),
   );
-  await vi.waitFor(() => expect(node.apps.waiters()).toBe(2000));
+  await waitFor(() => expect(node.apps.waiters()).toBe(2000));
   await node.write('PUT', '/v1/data/hosts/7/x', '1');
   expect(await (await pending[7])?.json()).toEqual({ hosts: { 7: { x: '1' } } });
   await settle();
@@ -496,7 +497,7 @@ test('the cost of a hidden change does not depend on the number of clients with 
   const allows = vi.spyOn(Access.prototype, 'allows');
   const asked = async (waiters: number): Promise<number> => {
     for (const client of clients.slice(0, waiters)) void node.metadata('/nodes?wait=true', { client });
-    await vi.waitFor(() => expect(node.apps.waiters()).toBeGreaterThanOrEqual(waiters));
+    await waitFor(() => expect(node.apps.waiters()).toBeGreaterThanOrEqual(waiters));
     allows.mockClear();
     await node.write('PUT', '/v1/data/nodes/secret', String(waiters));
     return allows.mock.calls.length;
@@ -509,14 +510,14 @@ test('the cost of a hidden change does not depend on the number of clients with 
 test('a change of rules is compared once for many equal waits of a client', async () => {
   const node = await openNode({ maxWaiters: 5000 });
   for (let i = 0; i < 500; i += 1) void node.metadata(`/nodes/${1 + (i % 2)}?wait=true`);
-  await vi.waitFor(() => expect(node.apps.waiters()).toBe(500));
+  await waitFor(() => expect(node.apps.waiters()).toBe(500));
   const reads = vi.spyOn(node.replica.state, 'read');
   await node.allow(CLIENT, '/nodes');
   expect(reads.mock.calls.length).toBeLessThan(10);
   await settle();
   expect(node.apps.waiters()).toBe(500);
   await node.allow(CLIENT, '/nodes/2');
-  await vi.waitFor(() => expect(node.apps.waiters()).toBe(250));
+  await waitFor(() => expect(node.apps.waiters()).toBe(250));
 });
 
 test('a wait with an old version does not search all changes elsewhere', async () => {
