@@ -55,6 +55,7 @@ export class NodeCluster {
   readonly #dir = mkdtempSync(join(tmpdir(), 'metad-node-'));
   readonly #members = new Map<NodeId, Member>();
   readonly #cut = new Set<NodeId>();
+  #hasSettled = false;
   readonly #size: number;
   readonly #options: NodeClusterOptions;
   /** The connections for snapshots. */
@@ -91,7 +92,7 @@ export class NodeCluster {
     const logger = pino({ level: 'silent' });
     const node: Node = new Node({
       store,
-      raft: { ...DEFAULT_RAFT_LIMITS, id, electionTimeoutTicks: 10, heartbeatTicks: 1, random: Math.random },
+      raft: { ...DEFAULT_RAFT_LIMITS, id, electionTimeoutTicks: 20, heartbeatTicks: 1, random: Math.random },
       transport: { send: (messages) => this.#deliver(messages), setPeers: () => undefined },
       sendSnapshot: (message) => snapshots.send(message),
       metrics,
@@ -147,7 +148,7 @@ export class NodeCluster {
   async leader(): Promise<Member> {
     for (;;) {
       const leader = this.members.find(({ id, node }) => !this.#cut.has(id) && node.state.role === 'leader');
-      if (leader) return leader;
+      if (leader && this.#isSettled(leader)) return leader;
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
@@ -155,6 +156,15 @@ export class NodeCluster {
   async close(): Promise<void> {
     for (const { id } of this.members) await this.stop(id);
     rmSync(this.#dir, { recursive: true });
+  }
+
+  /** At the start the voters campaign in turns, so the first leader may be replaced until all follow it. */
+  #isSettled(leader: Member): boolean {
+    this.#hasSettled ||= this.members.every(
+      ({ id, node: { state } }) =>
+        this.#cut.has(id) || (state.leader === leader.id && state.term === leader.node.state.term),
+    );
+    return this.#hasSettled;
   }
 
   #channel(from: NodeId, to: NodeId) {
