@@ -20,14 +20,18 @@ const PEERS = VOTERS + LEARNERS - 1;
 const LARGE = { voters: VOTERS, learners: LEARNERS, nodes: VOTERS + LEARNERS } satisfies Partial<Profile>;
 
 describe('five voters and fifty learners', () => {
-  test.each(FAULTS)('converge after faults of the kind %s', { timeout: 600_000 }, (fault) => {
-    const busy = { faults: [fault], faultTicks: 8, ticks: 80, operatorTicks: 1e9, compactionTicks: 30 };
-    for (const seed of isLong ? [1, 2, 3, 4] : [1]) {
-      const { failure, coverage } = simulate({ seed, profile: { ...LARGE, ...busy } });
-      expect(failure).toBeNull();
-      expect(coverage.count('write acknowledged')).toBeGreaterThan(0);
-    }
-  });
+  test.each(isLong ? FAULTS : FAULTS.slice(0, 3))(
+    'converge after faults of the kind %s',
+    { timeout: 600_000 },
+    (fault) => {
+      const busy = { faults: [fault], faultTicks: 8, ticks: 80, operatorTicks: 1e9, compactionTicks: 30 };
+      for (const seed of isLong ? [1, 2, 3, 4] : [1]) {
+        const { failure, coverage } = simulate({ seed, profile: { ...LARGE, ...busy } });
+        expect(failure).toBeNull();
+        expect(coverage.count('write acknowledged')).toBeGreaterThan(0);
+      }
+    },
+  );
 
   test('an entry takes two messages to each peer: one with the entry, one with the commit index', () => {
     const random = new Random(1);

@@ -264,7 +264,7 @@ describe('a cluster of three', () => {
     expect(digests.size).toBe(1);
   });
 
-  test('that has lost its majority can be restored from one node', async () => {
+  test('that has lost its majority can be restored from one node', LONG_ONLY, async () => {
     await three.kill9(1, 2);
     const to = join(three.scratch('backup'), 'survivor.backup');
     await waitUntil(

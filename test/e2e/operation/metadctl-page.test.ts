@@ -1,15 +1,16 @@
 import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { chmodSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { buildProgram } from '../../../packages/cluster-api/src/metadctl/program.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { METADCTL } from '../../harness/metadctl.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 import { tokenFrom } from '../identity/verifier.ts';
 import { CHAPTERS, type Chapter, INTRODUCTION } from './metadctl-transcript.ts';
 
@@ -27,7 +28,7 @@ let home = '';
 const stores = await serveOtherStores();
 afterAll(() => stores.close());
 
-beforeAll(async () => {
+async function formCluster(): Promise<void> {
   await cluster.form(3, ...TOKENS);
   for (const id of SPARE) {
     await cluster.add(id, ...TOKENS, '--standby');
@@ -44,7 +45,7 @@ beforeAll(async () => {
   writeFileSync(join(home, 'token'), TOKEN, { mode: 0o600 });
   writeFileSync(join(home, 'metadctl'), `#!/bin/sh\nexec '${process.execPath}' '${METADCTL}' "$@"\n`);
   chmodSync(join(home, 'metadctl'), 0o755);
-});
+}
 
 /** Runs a line in a shell, as an operator would. Returns everything that it prints. */
 function run(line: string): Promise<string> {
@@ -129,7 +130,7 @@ function normalize(text: string): string {
   for (const [real, shown] of addresses())
     normal = normal.replaceAll(`${real}  `, `${shown.padEnd(real.length)}  `).replaceAll(real, shown);
   return normal
-    .replaceAll(home, '~')
+    .replaceAll(home || '~', '~')
     .replace(/\d{4}-\d\d-\d\d/g, '2027-01-31')
     .replace(/(?<=2027-01-31[ T])\d\d:\d\d/g, '09:30')
     .replace(/(?<=09:30:)\d\d/g, '00')
@@ -196,14 +197,21 @@ function consoleBlock(text: string): string {
   return `\`\`\`console\n${text.trimEnd()}\n\`\`\``;
 }
 
-// `vitest -u` updates the file.
-test('docs/metadctl.md shows what the commands do', { timeout: 600_000 }, async () => {
+// `TEST_LONG=1 vitest -u` updates the file.
+test('docs/metadctl.md shows what the commands do', { ...LONG_ONLY, timeout: 600_000 }, async () => {
+  await formCluster();
   const parts = [INTRODUCTION, sharedOptions()];
   for (const chapter of CHAPTERS.filter(({ commands }) => commands.length > 0)) {
     const { group, about } = chapter;
     parts.push(`## ${group}`, about, referenceOf(group), consoleBlock(await transcriptOf(chapter)));
   }
   await expect(`${normalize(parts.join('\n\n'))}\n`).toMatchFileSnapshot(PAGE);
+});
+
+test('docs/metadctl.md lists the present commands and options', () => {
+  const page = readFileSync(PAGE, 'utf8');
+  for (const list of [sharedOptions(), ...CHAPTERS.map(({ group }) => referenceOf(group))])
+    expect(page, 'update it with TEST_LONG=1 vitest -u metadctl-page').toContain(normalize(list));
 });
 
 test('every command has a description and an example in docs/metadctl.md', () => {

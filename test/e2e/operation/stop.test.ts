@@ -61,21 +61,26 @@ test('SIGTERM ends waits, transfers leadership and exits with code 0', async () 
   await cluster.start(leader);
 });
 
-test('all nodes stop at once during writes, and restart with the same data and version', async () => {
-  const stream = new WriteStream(cluster, 'all-stopping');
-  await waitUntil(() => stream.acknowledged.length > 50, 'fifty acknowledged writes');
-  const exits = await Promise.all(cluster.ids.map((id) => cluster.stop(id)));
-  await stream.stop();
-  writes.push(...stream.writes);
-  expect(exits).toEqual(cluster.ids.map(() => ({ code: 0, signal: null })));
+test(
+  'all nodes stop at once during writes, and restart with the same data and version',
+  LONG_ONLY,
+  async () => {
+    const stream = new WriteStream(cluster, 'all-stopping');
+    await waitUntil(() => stream.acknowledged.length > 50, 'fifty acknowledged writes');
+    const exits = await Promise.all(cluster.ids.map((id) => cluster.stop(id)));
+    await stream.stop();
+    writes.push(...stream.writes);
+    expect(exits).toEqual(cluster.ids.map(() => ({ code: 0, signal: null })));
 
-  for (const id of cluster.ids) cluster.launch(id);
-  for (const id of cluster.ids) await cluster.ready(id);
-  await cluster.converged();
-  for (const id of cluster.ids) expect(findLoss(writes, await cluster.readAll(id)), `node ${id}`).toEqual([]);
-  const versions = await Promise.all(cluster.ids.map((id) => cluster.version(id)));
-  expect(new Set(versions).size, `versions ${versions}`).toBe(1);
-});
+    for (const id of cluster.ids) cluster.launch(id);
+    for (const id of cluster.ids) await cluster.ready(id);
+    await cluster.converged();
+    for (const id of cluster.ids)
+      expect(findLoss(writes, await cluster.readAll(id)), `node ${id}`).toEqual([]);
+    const versions = await Promise.all(cluster.ids.map((id) => cluster.version(id)));
+    expect(new Set(versions).size, `versions ${versions}`).toBe(1);
+  },
+);
 
 test(
   'a rolling restart answers every request of clients that reconnect when the server closes',
