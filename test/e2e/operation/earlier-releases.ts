@@ -9,6 +9,7 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export const RELEASES = {
   '0.1.0': { commit: '97477c0', level: 1 },
   '0.2.0': { commit: 'd18d11c', level: 2 },
+  '0.3.0': { commit: 'e5cd3ab', level: 3 },
 } as const;
 export type Release = keyof typeof RELEASES;
 
