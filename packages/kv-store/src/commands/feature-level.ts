@@ -20,7 +20,7 @@ export const KEPT_SESSIONS_LEVEL = 3;
 export const HOSTS_LEVEL = 3;
 
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
-export const MAX_FEATURE_LEVEL = 3;
+export const MAX_FEATURE_LEVEL = 4;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;
