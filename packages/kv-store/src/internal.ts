@@ -8,8 +8,10 @@
 export { type KeySet, readKeySet } from './apply/key-set.ts';
 export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
 export type { ConditionKind } from './commands/command.ts';
-export { HOSTS_LEVEL, KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
+export { HOSTS_LEVEL, KEPT_SESSIONS_LEVEL, LEASES_LEVEL } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/registry.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
+export type { Preview } from './state/preview.ts';
+export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';

@@ -140,6 +140,17 @@ test.for([
   expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
 });
 
+test('the grant for a next address keeps its bytes', () => {
+  const operations = [{ type: 'setNextGrant', name: 'a', network: 'r', grant }] as const;
+  const next = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations };
+  const bytes = Buffer.from(encodeCommand(next));
+  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([
+    5,
+    '95a0a090919530a161a17292a72f636f6e666967ab5b222f61222c222f62225d92a22f610101',
+  ]);
+  expect(decodeCommand(bytes)).toEqual(next);
+});
+
 const logAdditions = Object.values(LOG_FORMAT.additions);
 const stateAdditions = Object.values(STATE_FORMAT.additions);
 

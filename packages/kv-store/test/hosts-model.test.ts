@@ -4,8 +4,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import { STATE_LIMITS } from '../src/apply/command-applier.ts';
-import { type Command, type ContentCommand, type Operations, writeOf } from '../src/commands/command.ts';
-import { commandForLevel, encodeCommand } from '../src/commands/command-codec.ts';
+import { type ContentCommand, type Operations, writeOf } from '../src/commands/command.ts';
+import { commandForLevel, decodeCommand, encodeCommand } from '../src/commands/command-codec.ts';
 import { clientAt, type HostRecord } from '../src/commands/registry.ts';
 import { version } from '../src/commands/version.ts';
 import { buildSnapshot } from '../src/snapshots/build-snapshot.ts';
@@ -14,7 +14,6 @@ import { applyCommands, temporaryDirectory } from './fixtures.ts';
 
 /** Most changes are large, and have too many names. */
 const TIGHT = { ...STATE_LIMITS, large: { rows: 1, bytes: 1e9, names: 2 } };
-const RAISE: Command = { type: 'setFeatureLevel', level: 3 };
 
 const is = fc.constant;
 const maybe = <T>(part: fc.Arbitrary<T>) => fc.option(part, { nil: undefined, freq: 2 });
@@ -80,75 +79,85 @@ function hostsIn({ records }: Rows): [string, HostRecord][] {
 /** Each address has one owner, and no row outlives its host. */
 function checkIndexes(rows: Rows) {
   const unnamed = new Set(rows.grants.map(([at]) => clientAt(at)));
-  const expected = hostsIn(rows).flatMap(([host, { id, instanceId, networks, addresses, parked }]) => {
-    expect(parked === null).toBe(addresses.length > 0);
-    const empty = addresses.filter((client) => !unnamed.has(client));
-    for (const client of addresses) {
-      unnamed.delete(client);
-      expect(JSON.parse(rows.records.get(`address ${client}`) ?? '{}').host).toBe(host);
-    }
-    return [
-      `host ${host}`,
-      `id ${id}/${host}`,
-      `instance ${instanceId}/${host}`,
-      ...empty.map((client) => `empty ${client}`),
-      ...networks.map((network) => `member ${network}/${host}`),
-      ...addresses.map((client) => `address ${client}`),
-      ...[`file ${host}/user-data`, `session ${host}`].filter((row) => rows.records.has(row)),
-    ];
-  });
+  const expected = hostsIn(rows).flatMap(
+    ([host, { id, instanceId, networks, addresses, parked, next = [] }]) => {
+      expect(networks).toEqual(expect.arrayContaining(next.map(([network]) => network)));
+      expect(parked === null).toBe(addresses.length > 0);
+      const empty = addresses.filter((client) => !unnamed.has(client));
+      for (const client of addresses) {
+        unnamed.delete(client);
+        expect(JSON.parse(rows.records.get(`address ${client}`) ?? '{}').host).toBe(host);
+      }
+      return [
+        `host ${host}`,
+        `id ${id}/${host}`,
+        `instance ${instanceId}/${host}`,
+        ...empty.map((client) => `empty ${client}`),
+        ...networks.map((network) => `member ${network}/${host}`),
+        ...addresses.map((client) => `address ${client}`),
+        ...[`file ${host}/user-data`, `session ${host}`].filter((row) => rows.records.has(row)),
+      ];
+    },
+  );
   expect([...rows.records.keys()].sort()).toEqual(
     [...expected, ...[...unnamed].map((one) => `unnamed ${one}`)].sort(),
   );
 }
 
-test('indexes follow the hosts, an undo restores them, and a node with a snapshot gets the same rows', () => {
-  const property = fc.property(
-    fc.array(step, { minLength: 30, maxLength: 40 }),
-    fc.boolean(),
-    (steps, isTight) => {
-      const directory = temporaryDirectory();
-      const [file, to] = [join(directory, 'state.db'), join(directory, 'copy.db')];
-      const limits = isTight ? TIGHT : STATE_LIMITS;
-      const state = StateMachine.open(file, limits);
-      const db = new Database(file, { readonly: true });
-      applyCommands(state, RAISE);
-      const past = [rowsOf(db)];
-      const writes = steps.map((one, i) => {
-        if (i === 15) buildSnapshot({ stateFile: file, to, cluster: '0'.repeat(32) });
-        const undone = version(Math.max(1, state.version - Number(typeof one === 'number' && one)));
-        const operations: Operations =
-          typeof one === 'number'
-            ? [{ type: 'undo', version: undone, overwrites: true, exposes: true }]
-            : one;
-        const write = { ...writeOf(operations), time: 1 };
-        applyCommands(state, write);
-        const rows = rowsOf(db);
-        checkIndexes(rows);
-        const [same, restored] = [past[state.version], past[undone - 1]];
-        if (same !== undefined) expect(rows).toEqual(same);
-        else if (one === 0 && restored !== undefined) {
-          expect(rows.grants).toEqual(restored.grants);
-          expect(hostsIn(rows)).toEqual(
-            expect.arrayContaining(
-              hostsIn(restored)
-                .filter(([, host]) => host.isRegistered)
-                .map(([name, host]) => [name, { ...host, born: expect.any(Number) }]),
-            ),
-          );
-        }
-        past[state.version] = rows;
-        return write;
-      });
-      const other = StateMachine.open(to, limits);
-      applyCommands(other, ...writes.slice(15));
-      const copy = new Database(to, { readonly: true });
-      expect(rowsOf(copy)).toEqual(rowsOf(db));
-      for (const open of [copy, db, other, state]) open.close();
-    },
-  );
-  fc.assert(property, { seed: 1, numRuns: isLong ? 200 : 12 });
-});
+test.for([3, 4])(
+  'at level %i, indexes follow the hosts, an undo restores them, and a node with a snapshot gets the same rows',
+  (level) => {
+    const property = fc.property(
+      fc.array(step, { minLength: 30, maxLength: 40 }),
+      fc.boolean(),
+      (steps, isTight) => {
+        const directory = temporaryDirectory();
+        const [file, to] = [join(directory, 'state.db'), join(directory, 'copy.db')];
+        const limits = isTight ? TIGHT : STATE_LIMITS;
+        const state = StateMachine.open(file, limits);
+        const db = new Database(file, { readonly: true });
+        applyCommands(state, { type: 'setFeatureLevel', level });
+        const past = [rowsOf(db)];
+        const writes = steps.map((one, i) => {
+          if (i === 15) buildSnapshot({ stateFile: file, to, cluster: '0'.repeat(32) });
+          const undone = version(Math.max(1, state.version - Number(typeof one === 'number' && one)));
+          const operations: Operations =
+            typeof one === 'number'
+              ? [{ type: 'undo', version: undone, overwrites: true, exposes: true }]
+              : one;
+          const write = { ...writeOf(operations), time: 1 };
+          const { result } = state.previewHere(write);
+          expect(rowsOf(db)).toEqual(past[state.version]);
+          expect(applyCommands(state, write).results).toEqual([result]);
+          // Right after a version, nothing stands in the way of its undo.
+          if (one === 0 && level >= 4) expect(result).not.toHaveProperty('conflict');
+          const rows = rowsOf(db);
+          checkIndexes(rows);
+          const [same, restored] = [past[state.version], past[undone - 1]];
+          if (same !== undefined) expect(rows).toEqual(same);
+          else if (one === 0 && restored !== undefined) {
+            expect(rows.grants).toEqual(restored.grants);
+            expect(hostsIn(rows)).toEqual(
+              expect.arrayContaining(
+                hostsIn(restored)
+                  .filter(([, host]) => host.isRegistered)
+                  .map(([name, host]) => [name, { ...host, born: expect.any(Number) }]),
+              ),
+            );
+          }
+          past[state.version] = rows;
+          return write;
+        });
+        const other = StateMachine.open(to, limits);
+        applyCommands(other, ...writes.slice(15));
+        const copy = new Database(to, { readonly: true });
+        expect(rowsOf(copy)).toEqual(rowsOf(db));
+        for (const open of [copy, db, other, state]) open.close();
+      },
+    );
+    fc.assert(property, { seed: 1, numRuns: isLong ? 200 : 12 });
+  },
+);
 
 test.for<ContentCommand>([
   { type: 'deleteHost', name: 'a' },
@@ -158,4 +167,11 @@ test.for<ContentCommand>([
 ])('%j needs feature level 3', (command) => {
   const bytes = encodeCommand(writeOf([command]));
   expect([1, 2, 3].map((level) => commandForLevel(bytes, level))).toEqual([null, null, bytes]);
+});
+
+test('the grant for a next address needs feature level 4', () => {
+  const grant = { mapping: [], rules: null };
+  const bytes = encodeCommand(writeOf([{ type: 'setNextGrant', name: 'a', network: 'red', grant }]));
+  expect([3, 4].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
+  expect(() => decodeCommand(bytes.with(0, 4))).toThrow(/format 4 has a newer command/);
 });

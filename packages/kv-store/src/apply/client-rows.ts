@@ -1,15 +1,11 @@
 import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../commands/combine-commands.ts';
 import type { Leaf } from '../commands/command.ts';
+import { hostNamedBy } from '../commands/host-model.ts';
 import { ROOT, rangeBelow } from '../commands/path.ts';
 import { clientAt, type Grant, networkAt, networkNameOf } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 import { decodeRules } from './rule-table.ts';
-
-/** The host that a target of the key `node` names; null if it names none. */
-export function hostNamedBy(target: string): string | null {
-  return /^\/nodes\/(?!\.\.?$)([^/]+)$/.exec(target)?.[1] ?? null;
-}
 
 /** Reads the stored mappings and rules by client. Must run inside a transaction. */
 export class ClientRows {

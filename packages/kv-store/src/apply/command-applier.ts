@@ -112,6 +112,14 @@ export class CommandApplier {
     return this.#history.bytes + this.#requests.bytes + this.#kept.bytes;
   }
 
+  /** Returns a function to call after a rollback to this point. The commands in between must have no idempotency key. */
+  mark(): () => void {
+    const resets = [this.#history.mark(), this.#kept.mark()];
+    return () => {
+      for (const reset of resets) reset();
+    };
+  }
+
   /** Whether applying the command could block the thread for too long. */
   isLarge(command: Command): boolean {
     const { rows } = this.#limits.large;
@@ -276,14 +284,16 @@ export class CommandApplier {
     };
     if (!isUndo(operations)) {
       const plan =
-        hosts === null ? operations : new HostPlan(hosts, this.#settings).expand(operations, write);
+        hosts === null
+          ? operations
+          : new HostPlan(hosts, this.#settings, before.featureLevel).expand(operations, write);
       return 'cause' in plan
         ? refused(plan)
         : record((recording) => this.#execute(plan, recording, hosts !== null));
     }
     const [undo] = operations;
     const effect = this.#undo.withKept(undo.version, () => {
-      const verdict = this.#conflicts.judge(undo, before.versionFloor, write);
+      const verdict = this.#conflicts.judge(undo, before, write);
       if ('cause' in verdict || verdict.type !== 'clear') return refused(verdict);
       return record((recording) => this.#restore(undo, verdict, hosts, recording));
     });

@@ -68,6 +68,14 @@ export class HistoryTable {
     return this.#bytes;
   }
 
+  /** See CommandApplier. */
+  mark(): () => void {
+    const sums = [this.#versions, this.#bytes] as const;
+    return () => {
+      [this.#versions, this.#bytes] = sums;
+    };
+  }
+
   /**
    * Adds the newest version. Returns the last version that was trimmed, or null. Trimming depends only on the rows, so
    * a node that got them with a snapshot trims the same versions as the others.

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
+import { NO_GRANT } from '../commands/host-model.ts';
 import {
   type Binding,
   DEFAULT_NETWORK,
-  type Grant,
   type HostRecord,
   MAX_HOST_ADDRESSES,
   networkNameOf,
@@ -13,8 +13,6 @@ import type { ClientRows } from './client-rows.ts';
 import type { RecordEdits } from './record-edits.ts';
 import { type IndexKind, indexName } from './registry-view.ts';
 import type { Recording } from './tree.ts';
-
-export const NO_GRANT: Grant = { mapping: [], rules: null };
 
 /** Changes hosts during one write, together with the owners of their addresses and their indexes. */
 export class HostEdits {
@@ -75,12 +73,25 @@ export class HostEdits {
   save(name: string, host: HostRecord | null): void {
     const [before, after] = [new Set(this.host(name)?.addresses), new Set(host?.addresses)];
     for (const client of before) if (!after.has(client)) this.#bind(client, null);
-    for (const client of after)
-      if (!before.has(client))
-        this.#bind(client, { host: name, since: this.#version, tenure: this.unique(16), bindsTokens: true });
+    for (const client of after) if (!before.has(client)) this.bind(client, name);
     const present = this.host(name);
     const born = present !== null && present.id === host?.id ? present.born : this.#version;
     this.records.record('host', name, host && JSON.stringify({ ...host, born }));
+  }
+
+  /** Begins a tenure. The host's record must have the address. */
+  bind(client: string, host: string): void {
+    this.#bind(client, { host, since: this.#version, tenure: this.unique(16), bindsTokens: true });
+  }
+
+  /** Frees a client for the host `name`, if another one has it only through its mapping. */
+  takeFromMapped(client: string, name: string): void {
+    const owner = this.binding(client)?.host ?? name;
+    const host = owner === name ? null : this.host(owner);
+    if (host === null || host.isRegistered) return;
+    const addresses = host.addresses.filter((one) => one !== client);
+    this.#derive(owner, addresses.length === 0 ? null : { ...host, addresses });
+    this.#bind(client, null);
   }
 
   /** Lets the owners follow the stored mappings and rules of these clients, which may have changed. */

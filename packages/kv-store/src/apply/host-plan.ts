@@ -1,9 +1,10 @@
 import { unreachable } from '@metad/raft-core';
 import type { ContentCommand, WriteCommand } from '../commands/command.ts';
+import { LEASES_LEVEL } from '../commands/feature-level.ts';
+import { type HostGrants, NO_GRANT, narrowest, nextGrant, unruledGrant } from '../commands/host-model.ts';
 import {
   CLIENT_MODE_SETTING,
   DEFAULT_NETWORK,
-  dataPathOf,
   type Grant,
   type HostConflict,
   type HostRecord,
@@ -16,8 +17,9 @@ import {
   type RegistryCommand,
   SESSION_STAMP_SETTING,
 } from '../commands/registry.ts';
-import { type HostEdits, NO_GRANT } from './host-edits.ts';
+import type { HostEdits } from './host-edits.ts';
 import { findGuardedHost, needsAdmin } from './identity-guard.ts';
+import { leftNetworks, nextGrants, sorted, withParts } from './leases.ts';
 import { PlannedGrants } from './planned-grants.ts';
 import type { SettingsTable } from './settings-table.ts';
 
@@ -32,8 +34,10 @@ export class HostPlan {
   /** The names of the files of each host for which this write has set them. */
   readonly #files = new Map<string, readonly string[]>();
   readonly #size = { rows: 0, characters: 0 };
+  readonly #hasLeases: boolean;
 
-  constructor(hosts: HostEdits, settings: SettingsTable) {
+  constructor(hosts: HostEdits, settings: SettingsTable, featureLevel: number) {
+    this.#hasLeases = featureLevel >= LEASES_LEVEL;
     this.#hosts = hosts;
     this.#grants = new PlannedGrants(hosts.rows);
     this.#storedSettings = settings;
@@ -68,6 +72,8 @@ export class HostPlan {
         return this.#release(command.name, command.address);
       case 'deleteHost':
         return this.#delete(command.name);
+      case 'setNextGrant':
+        return this.#setNext(command);
       case 'setRange':
         records.record('range', command.name, command.grant && JSON.stringify(sorted(command.grant)));
         return null;
@@ -96,12 +102,10 @@ export class HostPlan {
     const { name, addresses } = command;
     const found = this.#hosts.host(name);
     if (found === null && !command.creates) return { cause: 'noHost', host: name, address: '' };
-    const host = found ?? {
-      ...this.#hosts.newLife(),
-      parked: { mapping: [['/node', dataPathOf(name)]], rules: null },
-    };
+    const host = found ?? { ...this.#hosts.newLife(), parked: unruledGrant(name) };
     // A host that moves out of a network must not be bound there again by that network's DHCP hook.
     const left = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
+    if (this.#hasLeases) for (const network of leftNetworks(host, addresses ?? [])) left.add(network);
     const isNowhere = found === null && !addresses?.length;
     const networks =
       command.networks ?? (isNowhere ? [DEFAULT_NETWORK] : host.networks.filter((one) => !left.has(one)));
@@ -128,6 +132,19 @@ export class HostPlan {
     return this.#change(name, host, { addresses: host.addresses.filter((one) => one !== address) });
   }
 
+  #setNext({
+    name,
+    network,
+    grant,
+  }: Extract<RegistryCommand, { type: 'setNextGrant' }>): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (!host?.isRegistered || !host.networks.includes(network)) return null;
+    if (!this.#hasRoomFor(grant)) return { cause: 'tooManyRows', host: name, address: '' };
+    const next = new Map(host.next).set(network, sorted(grant));
+    this.#hosts.save(name, { ...host, next: [...next].sort(([a], [b]) => (a < b ? -1 : 1)) });
+    return null;
+  }
+
   #delete(name: string): HostConflict | null {
     const host = this.#hosts.host(name);
     if (host === null) return null;
@@ -149,9 +166,16 @@ export class HostPlan {
       const conflict = this.#free(address, change.takesOver ?? false);
       if (conflict !== null) return conflict;
     }
-    const parked = addresses.length === 0 ? sorted(this.#grantFor('', host, change)) : null;
+    const isMoving = added.length + removed.length > 0 || addresses.length === 0 || host.next !== undefined;
+    const grants = this.#hasLeases && isMoving ? this.#grantsOf(host, change) : null;
+    const grantFor = (address: string): Grant =>
+      grants === null ? this.#copyFor(address, host, change) : nextGrant(grants, networkNameOf(address));
+    const last = grants && (grants.parked ?? narrowest(grants.addresses.map(([, grant]) => grant)));
+    const parked = addresses.length === 0 ? sorted(last ?? grantFor('')) : null;
+    const next = grants === null ? [] : nextGrants(grants, { addresses, networks });
+    if (!next.every(() => this.#hasRoomFor(change))) return { cause: 'tooManyRows', host: name, address: '' };
     for (const address of addresses) {
-      const grant = added.includes(address) ? this.#grantFor(address, host, change) : change;
+      const grant = added.includes(address) ? grantFor(address) : change;
       if (!this.#hasRoomFor(grant)) return { cause: 'tooManyRows', host: name, address };
       this.#grants.set(address, grant);
       if (grant.mapping !== undefined || grant.rules !== undefined) this.#hosts.settled.add(address);
@@ -175,6 +199,7 @@ export class HostPlan {
       networks,
       parked,
       identity,
+      next: next.length === 0 ? undefined : next,
     });
     return null;
   }
@@ -189,10 +214,19 @@ export class HostPlan {
     return takesOver ? null : { cause: 'taken', host: '', address };
   }
 
-  #grantFor(address: string, host: HostRecord, { mapping, rules }: HostChange): Grant {
+  /** The grants before the change of addresses, with the parts that the change gives to the whole host. */
+  #grantsOf({ addresses, parked, next = [] }: HostRecord, change: HostChange): HostGrants {
+    return {
+      addresses: addresses.map((address) => [address, withParts(this.#grants.get(address), change)]),
+      parked: parked && withParts(parked, change),
+      next: next.map(([network, grant]) => [network, withParts(grant, change)]),
+    };
+  }
+
+  /** Below `LEASES_LEVEL`, a new address is a copy of one other. */
+  #copyFor(address: string, host: HostRecord, change: HostChange): Grant {
     const model = modelFor(address, host.addresses);
-    const present = model === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(model);
-    return { mapping: mapping ?? present.mapping, rules: rules === undefined ? present.rules : rules };
+    return withParts(model === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(model), change);
   }
 
   /** Each address gets a copy, so a small command could make very many rows. */
@@ -271,9 +305,4 @@ export class HostPlan {
 /** The address from which a new one is copied. */
 function modelFor(address: string, others: readonly string[]): string | undefined {
   return others.find((one) => networkNameOf(one) === networkNameOf(address)) ?? others[0];
-}
-
-/** In byte order, like the rows of a mapping. Equal grants then have equal texts. */
-function sorted({ mapping, rules }: Grant): Grant {
-  return { mapping: mapping.toSorted(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b))), rules };
 }

@@ -52,6 +52,14 @@ export class KeptValues {
     return this.#bytes + this.#expiredBytes;
   }
 
+  /** See CommandApplier. */
+  mark(): () => void {
+    const sums = [this.#versions, this.#bytes, this.#expiredBytes] as const;
+    return () => {
+      [this.#versions, this.#bytes, this.#expiredBytes] = sums;
+    };
+  }
+
   /** Starts to keep the old values of a version. `maxBytes` is the budget for all versions. */
   begin(version: Version, maxBytes: number): KeptWriter {
     const { add, removeAll } = this.#statements;

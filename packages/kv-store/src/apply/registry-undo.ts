@@ -1,8 +1,11 @@
 import type Database from 'better-sqlite3';
 import type { ContentCommand, Obstacle, UndoCommand, WriteCommand } from '../commands/command.ts';
+import { LEASES_LEVEL } from '../commands/feature-level.ts';
+import { hostNamedBy } from '../commands/host-model.ts';
+import { rangeBelow } from '../commands/path.ts';
 import { type HostConflict, type HostRecord, RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
-import { type ClientRows, clientSql, hostNamedBy } from './client-rows.ts';
+import { type ClientRows, clientSql } from './client-rows.ts';
 import type { HostEdits } from './host-edits.ts';
 import { needsAdmin } from './identity-guard.ts';
 import { RegistryView } from './registry-view.ts';
@@ -35,13 +38,15 @@ export class RegistryUndo {
   judge(
     { version, overwrites }: UndoCommand,
     { isByAdmin }: Pick<WriteCommand, 'isByAdmin'>,
+    featureLevel: number,
   ): HostConflict | Obstacle | null {
     const records = this.#statements.records.all(version);
     const hosts = records.filter(({ kind }) => kind === 'host');
     const guarded = isByAdmin ? undefined : this.#findGuardedHost(version, hosts);
     if (guarded !== undefined) return needsAdmin(guarded);
+    const isReturnable = featureLevel >= LEASES_LEVEL ? this.#returnable(hosts, version) : () => false;
     for (const kept of hosts) {
-      const conflict = this.#judgeHost(kept, version);
+      const conflict = this.#judgeHost(kept, version, isReturnable);
       if (conflict !== null) return conflict;
     }
     const conflict = this.#findNewOwner(version, new Set(hosts.map(({ name }) => name)));
@@ -54,7 +59,8 @@ export class RegistryUndo {
   restore(version: Version, hosts: HostEdits): ContentCommand[] {
     hosts.isUndoing = true;
     const lost: string[] = [];
-    for (const { kind, name, before } of this.#statements.records.all(version)) {
+    const records = this.#statements.records.all(version);
+    for (const { kind, name, before } of records) {
       if (kind !== 'host') {
         hosts.records.record(kind, name, before);
         continue;
@@ -62,12 +68,18 @@ export class RegistryUndo {
       const [present, restored] = [hosts.host(name), hostIn(before)];
       lost.push(...(present?.addresses.filter((one) => !restored?.addresses.includes(one)) ?? []));
       if (present !== null && present.id !== restored?.id) hosts.save(name, null);
+      for (const address of restored?.addresses ?? []) hosts.takeFromMapped(address, name);
       // It stays registered, as it may have a session mode or files that must not outlive it.
       hosts.save(name, restored && { ...restored, isRegistered: true });
       if (restored !== null) continue;
       hosts.records.record('session', name, null);
       for (const file of this.#stored.files(name)) hosts.records.record('file', `${name}/${file.name}`, null);
     }
+    // A host that has lost an address may come after the one that gets it back.
+    const freed = new Set(lost);
+    for (const { name } of records.filter(({ kind }) => kind === 'host'))
+      for (const address of hosts.host(name)?.addresses ?? [])
+        if (freed.has(address) && hosts.binding(address) === null) hosts.bind(address, name);
     return lost.flatMap((client) => this.#clearLater(client, version));
   }
 
@@ -92,7 +104,22 @@ export class RegistryUndo {
     return [...hosts.map(({ name }) => name), ...owners].find((name) => this.#stored.row('identity', name));
   }
 
-  #judgeHost(kept: KeptRecord, version: Version): HostConflict | null {
+  /** Tests whether an address is as the version left it. Then the undo can take it from the owner that the version gave it. */
+  #returnable(hosts: readonly KeptRecord[], version: Version): (address: string) => boolean {
+    const own = new Set(hosts.map(({ name }) => name));
+    return (client) => {
+      const owner = this.#stored.binding(client)?.host;
+      if (owner !== undefined && (this.#stored.row('host', owner)?.touched ?? 0) > version) return false;
+      if (owner !== undefined && this.#stored.host(owner)?.isRegistered) return own.has(owner);
+      return this.#statements.hasLater.get({ version, client, ...rangeBelow(`/${client}`) }) === 0;
+    };
+  }
+
+  #judgeHost(
+    kept: KeptRecord,
+    version: Version,
+    isReturnable: (address: string) => boolean,
+  ): HostConflict | null {
     const { name } = kept;
     const present = this.#stored.host(name);
     const restored = hostIn(kept.before);
@@ -101,7 +128,7 @@ export class RegistryUndo {
       [];
     for (const address of missing) {
       const owner = this.#stored.binding(address)?.host;
-      if (owner !== undefined || this.#rows.has(address))
+      if ((owner !== undefined || this.#rows.has(address)) && !isReturnable(address))
         return { cause: 'taken', host: owner ?? '', address };
     }
     // The version has only the rows that it changed. They can't rebuild an address or a host that ended later.
@@ -185,6 +212,12 @@ function prepareStatements(db: Database.Database) {
     removedTarget: db
       .prepare<[version: number, path: string], string>(
         "SELECT before FROM kept WHERE version = ? AND kind = 'mapping' AND name = ? AND removed = 1",
+      )
+      .pluck(),
+    hasLater: db
+      .prepare<{ version: number; client: string; from: string; to: string }, 0 | 1>(
+        `SELECT EXISTS (SELECT 1 FROM mapping WHERE path >= :from AND path < :to AND version > :version)
+           OR EXISTS (SELECT 1 FROM rules WHERE host = :client AND version > :version)`,
       )
       .pluck(),
     laterKeys: db

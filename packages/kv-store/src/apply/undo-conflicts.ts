@@ -7,6 +7,7 @@ import type {
   UndoCommand,
   WriteCommand,
 } from '../commands/command.ts';
+import { LEASES_LEVEL } from '../commands/feature-level.ts';
 import {
   canonicalPath,
   isAtOrBelow,
@@ -19,6 +20,8 @@ import {
 import { type Grant, type HostConflict, targetsOf } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 import { asideTables } from './large-edits.ts';
+import { LaterHosts } from './later-hosts.ts';
+import type { Position } from './position.ts';
 import type { RegistryUndo } from './registry-undo.ts';
 import { decodeRules } from './rule-table.ts';
 
@@ -38,17 +41,19 @@ export class UndoConflicts {
   readonly #statements: ReturnType<typeof prepareStatements>;
 
   readonly #registry: RegistryUndo;
+  readonly #later: LaterHosts;
 
   constructor(db: Database.Database, registry: RegistryUndo) {
     this.#registry = registry;
+    this.#later = new LaterHosts(db);
     this.#db = db;
     this.#statements = prepareStatements(db);
   }
 
-  /** Returns the first obstacle that the command does not override. `versionFloor` is that of the position. */
+  /** Returns the first obstacle that the command does not override. */
   judge(
     undo: UndoCommand,
-    versionFloor: Version,
+    { versionFloor, featureLevel }: Pick<Position, 'versionFloor' | 'featureLevel'>,
     write: Pick<WriteCommand, 'isByAdmin'>,
   ): HostConflict | Obstacle | UndoAreas {
     const { version, overwrites, exposes } = undo;
@@ -59,12 +64,12 @@ export class UndoConflicts {
     this.#db.exec(`CREATE TEMP VIEW kept AS
       SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
     try {
-      const refusal = this.#registry.judge(undo, write);
+      const refusal = this.#registry.judge(undo, write, featureLevel);
       if (refusal !== null) return refusal;
       const undone = { version, floor: versionFloor };
       const changed = overwrites ? null : this.#findLaterChange(undone);
       if (changed !== null) return { type: 'overwrites', ...changed };
-      const host = exposes ? null : this.#findExposed(version);
+      const host = exposes ? null : this.#findExposed(version, featureLevel);
       if (host !== null) return { type: 'exposes', host };
       return {
         type: 'clear',
@@ -149,17 +154,16 @@ export class UndoConflicts {
     return this.#statements.hasValueBetween.get(version, tree, from, to) !== undefined;
   }
 
-  #findExposed(version: Version): string | null {
+  #findExposed(version: Version, featureLevel: number): string | null {
     const { rulesSince, rulesOf, freedSince, targets, rangesSince } = this.#statements;
     const restores = (path: string) =>
       this.#statements.hasValue.get(version, 'data', path) !== undefined ||
       this.#restoresBelow(version, 'data', path);
     const shows = (target: string) => targetsOf(target).some((layer) => restores(canonicalPath(layer)));
     const allows = ({ path, mode }: AccessRule) => mode === 1 && restores(fixedPart(path));
-    for (const [range, text] of rangesSince.iterate({ version })) {
-      const { mapping, rules }: Grant = JSON.parse(text);
-      if (rules?.some(allows) ?? mapping.some(([, target]) => shows(target))) return range;
-    }
+    const grants = ({ mapping, rules }: Grant) =>
+      rules?.some(allows) ?? mapping.some(([, target]) => shows(target));
+    for (const [range, text] of rangesSince.iterate({ version })) if (grants(JSON.parse(text))) return range;
     for (const [host, rules] of rulesSince.iterate(version)) {
       if (decodeRules(rules).some(allows)) return host;
     }
@@ -170,7 +174,7 @@ export class UndoConflicts {
       const isNew = setBy > version || freed.has(host);
       if (isNew && rulesOf.get(host) === undefined && shows(target)) return host;
     }
-    return null;
+    return featureLevel >= LEASES_LEVEL ? this.#later.findReader(version, grants) : null;
   }
 }
 

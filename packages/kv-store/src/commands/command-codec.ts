@@ -13,7 +13,13 @@ import {
   type UndoCommand,
   type WriteCommand,
 } from './command.ts';
-import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import {
+  FIRST_FEATURE_LEVEL,
+  HOSTS_LEVEL,
+  LAST_FEATURE_LEVEL,
+  LEASES_LEVEL,
+  UNDO_LEVEL,
+} from './feature-level.ts';
 import {
   CommandFormatError,
   flatPairs,
@@ -27,7 +33,7 @@ import {
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { isRegistryCommand, standsAlone } from './registry.ts';
-import { needsHostsLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
+import { needsHostsLevel, needsLeasesLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
 
@@ -42,6 +48,8 @@ export { CommandFormatError };
 export const COMMAND_FORMAT = 3;
 /** The first byte of a write that needs `HOSTS_LEVEL`. Its layout is the same. */
 export const HOSTS_FORMAT = 4;
+/** The same for `LEASES_LEVEL`. */
+export const LEASES_FORMAT = 5;
 
 /** The first byte of a write at the first feature level. Its stamp has no `undoBytes`. */
 export const FIRST_LEVEL_FORMAT = 2;
@@ -76,6 +84,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** The oldest format that has the write. */
 function formatOf(command: WriteCommand): number {
+  if (needsLeasesLevel(command)) return LEASES_FORMAT;
   if (needsHostsLevel(command)) return HOSTS_FORMAT;
   return command.undoBytes === null ? FIRST_LEVEL_FORMAT : COMMAND_FORMAT;
 }
@@ -95,6 +104,7 @@ function encodeWrite(command: WriteCommand): Uint8Array {
  * needs a higher level.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
+  if (bytes[0] === LEASES_FORMAT) return level >= LEASES_LEVEL ? bytes : null;
   if (bytes[0] === HOSTS_FORMAT) return level >= HOSTS_LEVEL ? bytes : null;
   if (level >= UNDO_LEVEL || bytes[0] !== COMMAND_FORMAT) return bytes;
   const command = decodeCommand(bytes);
@@ -106,14 +116,17 @@ export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | 
 /** Checks every field, as the bytes may come from the network. Throws a CommandFormatError. */
 export function decodeCommand(bytes: Uint8Array): Command {
   switch (bytes[0]) {
+    case LEASES_FORMAT:
     case HOSTS_FORMAT:
     case COMMAND_FORMAT:
     case FIRST_LEVEL_FORMAT: {
       const start = fieldsOffset(bytes[0]);
       if (bytes.byteLength < start) throw new CommandFormatError('the write is cut off');
       const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
-      if (write.isByAdmin && bytes[0] !== HOSTS_FORMAT)
+      if (write.isByAdmin && bytes[0] < HOSTS_FORMAT)
         throw new CommandFormatError('a write has 4 fields, not 5');
+      if (bytes[0] < LEASES_FORMAT && needsLeasesLevel(write))
+        throw new CommandFormatError(`a write of format ${bytes[0]} has a newer command`);
       return write;
     }
     case BARE_FORMAT:
@@ -142,9 +155,7 @@ type Stamp = Pick<WriteCommand, 'time' | 'undoBytes'>;
  * log already, or if the command is not a write.
  */
 export function stampWrite(command: Uint8Array, stamp: Stamp): void {
-  const isWrite =
-    command[0] === COMMAND_FORMAT || command[0] === HOSTS_FORMAT || command[0] === FIRST_LEVEL_FORMAT;
-  if (isWrite && stampOf(command).time === 0) writeStamp(command, stamp);
+  if (command[0] !== BARE_FORMAT && stampOf(command).time === 0) writeStamp(command, stamp);
 }
 
 function stampOf(write: Uint8Array): Stamp {
@@ -254,7 +265,7 @@ function writeFields(write: WriteCommand): Plain[] {
   return [write.author, write.idempotencyKey, ...contentOf(write), ...(write.isByAdmin ? [BY_ADMIN] : [])];
 }
 
-/** Follows the operations. Only `HOSTS_FORMAT` can have it. */
+/** Follows the operations. Only `HOSTS_FORMAT` and later ones can have it. */
 const BY_ADMIN = 1;
 
 /** The preconditions and operations of a write. Equal requests have equal content, whoever sends them and when. */

@@ -19,6 +19,12 @@ export const KEPT_SESSIONS_LEVEL = 3;
 /** Adds hosts, networks, ranges, layers, and preconditions on rules. */
 export const HOSTS_LEVEL = 3;
 
+/**
+ * A host remembers what its released addresses could see, and a new address gets no more. An undo gives back an address that
+ * its version took over, and also minds hosts without an address.
+ */
+export const LEASES_LEVEL = 4;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 4;
 

@@ -38,6 +38,7 @@ const OPCODE = {
   addReport: 39,
   deleteReport: 40,
   erase: 41,
+  setNextGrant: 48,
 } as const;
 
 /** Stands for null. A part that may be undefined is a list of no or one item. */
@@ -92,6 +93,14 @@ export function registryFields(command: RegistryCommand): Plain[] {
       return [code, command.name, command.address, Number(command.takesOver), Number(command.addsNetwork)];
     case 'releaseAddress':
       return [code, command.name, command.address];
+    case 'setNextGrant':
+      return [
+        code,
+        command.name,
+        command.network,
+        command.grant.mapping.flat(),
+        ruleFields(command.grant.rules),
+      ];
     case 'setRange':
       return [
         code,
@@ -152,6 +161,13 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
       };
     case OPCODE.releaseAddress:
       return { type: 'releaseAddress', name: readName(next()), address: readName(next()) };
+    case OPCODE.setNextGrant:
+      return {
+        type: 'setNextGrant',
+        name: readName(next()),
+        network: readName(next()),
+        grant: { mapping: readLeaves(next()), rules: readRulesOrNone(next()) },
+      };
     case OPCODE.setRange: {
       const [name, mapping, rules] = [readText(next()), next(), readRulesOrNone(next())];
       return {
@@ -237,6 +253,11 @@ function readReportPart(value: unknown): ReportPart {
   const part = REPORT_PARTS.find((one) => one === value);
   if (part === undefined) throw new CommandFormatError('unknown part of a report');
   return part;
+}
+
+/** Whether release 0.3.0 could not read a write. */
+export function needsLeasesLevel({ operations }: WriteCommand): boolean {
+  return operations.some(({ type }) => type === 'setNextGrant');
 }
 
 /** Whether release 0.2.0 could not read a write, or would give it another meaning. */

@@ -34,6 +34,8 @@ export interface Grant {
   readonly rules: readonly AccessRule[] | null;
 }
 
+export type NetworkGrant = readonly [network: string, grant: Grant];
+
 /** What the identity tokens of a host may say. */
 export interface HostIdentity {
   readonly audiences: readonly string[];
@@ -58,6 +60,11 @@ export interface HostRecord {
   readonly networks: readonly string[];
   /** For the next address, while the host has none. */
   readonly parked: Grant | null;
+  /**
+   * What the released addresses of a network could see, until the host gets another one there. Sorted, and only for its
+   * `networks`. Absent if empty, and below `LEASES_LEVEL`.
+   */
+  readonly next?: readonly NetworkGrant[] | undefined;
   /** With this, only a write that `isByAdmin` may change the host. */
   readonly identity?: HostIdentity | undefined;
 }
@@ -153,6 +160,8 @@ export type RegistryCommand =
     }
   /** No effect unless this host has the address. */
   | { readonly type: 'releaseAddress'; readonly name: string; readonly address: string }
+  /** Sets an item of `HostRecord.next`. No effect unless the host is registered in the network. */
+  | { readonly type: 'setNextGrant'; readonly name: string; readonly network: string; readonly grant: Grant }
   /** Null removes the range. */
   | { readonly type: 'setRange'; readonly name: string; readonly grant: Grant | null }
   /** The state does not interpret the value. An empty one removes the record. */
@@ -165,6 +174,7 @@ const REGISTRY_TYPES = new Set<string>([
   'deleteHost',
   'bindAddress',
   'releaseAddress',
+  'setNextGrant',
   'setRange',
   'setNetwork',
   'initSettings',

@@ -1,5 +1,6 @@
 import { closeSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert, type Entry, type LogId, type StoredMembership, ZERO_LOG_ID } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import type { AppliedBatch, Change } from '../apply/change.ts';
@@ -23,7 +24,7 @@ import {
   STATE_FORMAT,
   STATE_WORKER_CONNECTION,
 } from '../apply/state-schema.ts';
-import type { Command, WriteResult } from '../commands/command.ts';
+import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
 import { CommandFormatError, decodeCommand } from '../commands/command-codec.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
@@ -34,6 +35,7 @@ import { StickyError } from '../files/sticky-error.ts';
 import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { runInWorker } from '../files/worker.ts';
+import { type Preview, Previewer } from './preview.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
 
 export interface AppliedEntries {
@@ -46,7 +48,7 @@ export interface AppliedEntries {
 /** Input of the apply worker. */
 export interface ApplyInput {
   readonly file: string;
-  readonly entry: Entry;
+  readonly job: { readonly entry: Entry } | { readonly write: WriteCommand };
   readonly limits: StateLimits;
 }
 
@@ -72,8 +74,9 @@ export class StateMachine {
   readonly #walIndex: number;
   /** Whether this is the second connection of a worker: then the first one moves the write-ahead log. */
   readonly #isInWorker: boolean;
-  /** Whether a worker is writing to the file. */
-  #isLent = false;
+  /** Set while a worker is writing to the file. `ended` never rejects. */
+  #loan: { readonly isPreview: boolean; readonly ended: Promise<unknown> } | null = null;
+  #previewer: Previewer | null = null;
   /** Ends the worker. */
   readonly #closing = new AbortController();
   #position: Position;
@@ -217,27 +220,52 @@ export class StateMachine {
     return this.#apply(entries, false);
   }
 
-  /** Applies the entries before the first large one, which may be none. */
+  /** Applies the entries before the first large one, which may be none. During a large preview, each entry counts as large. */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
-    return this.#apply(entries, true);
+    if (!this.#loan?.isPreview) return this.#apply(entries, true);
+    return { batch: { applied: this.applied, version: this.version, changes: [] }, results: [] };
   }
 
   /**
    * Applies one entry in a worker thread. Apply nothing else meanwhile. Rejects if the state is closed first; the next
    * process then applies the entry. Rejects with `full` if the disk is full; the entry can be applied again.
    */
-  applyLarge(entry: Entry): Promise<AppliedEntries> {
-    return this.#error.attemptAsync(async () => {
-      const input: ApplyInput = { file: this.#file, entry: withOwnBytes(entry), limits: this.#limits };
-      const worker = { caller: import.meta.url, name: 'apply-worker', input };
-      this.#isLent = true;
-      const applied = await runInWorker<AppliedEntries>(worker, this.#closing.signal).finally(() => {
-        this.#isLent = false;
-      });
+  async applyLarge(entry: Entry): Promise<AppliedEntries> {
+    while (this.#loan?.isPreview) {
+      await this.#loan.ended;
+      this.#closing.signal.throwIfAborted();
+      const applied = this.applyUpToLarge([entry]);
+      if (applied.results.length > 0) return applied;
+    }
+    return await this.#error.attemptAsync(async () => {
+      const applied = await this.#lend<AppliedEntries>({ entry: withOwnBytes(entry) });
       this.#position = this.#readPosition();
       this.#recount();
       this.#checkpoints.runIfLong();
       return applied;
+    });
+  }
+
+  /**
+   * Applies a write as if it were the next entry, and rolls it back. A large one takes a worker thread, for which entries
+   * wait. Rejects if the state is closed first, or with a StoreError, which has no lasting effect.
+   * @internal
+   */
+  async preview(write: WriteCommand): Promise<Preview> {
+    while (this.#loan !== null) await this.#loan.ended;
+    this.#closing.signal.throwIfAborted();
+    const isLarge = this.#error.run(() => this.#commands.isLarge(write));
+    return isLarge ? await this.#lend<Preview>({ write }) : this.previewHere(write);
+  }
+
+  /**
+   * `preview` that blocks this thread.
+   * @internal
+   */
+  previewHere(write: WriteCommand): Preview {
+    return namingFile(this.#file, () => {
+      this.#previewer ??= new Previewer(this.#db);
+      return this.#previewer.run(this.#commands, write, this.#position);
     });
   }
 
@@ -277,14 +305,14 @@ export class StateMachine {
   /** Moves the write-ahead log into the file, however short it is. Throws `full` if the file cannot grow. */
   moveLog(): void {
     // A worker that is writing would block this thread.
-    if (!this.#isLent) this.#checkpoints.run();
+    if (this.#loan === null) this.#checkpoints.run();
   }
 
   /**
    * Keeps the write-ahead log short. Call it now and then while the disk has little space. Needs `startCheckpoints`.
    */
   shortenLog(): void {
-    if (!this.#isLent) this.#checkpoints.shorten();
+    if (this.#loan === null) this.#checkpoints.shorten();
   }
 
   close(): void {
@@ -295,8 +323,19 @@ export class StateMachine {
     closeSync(this.#walIndex);
   }
 
+  #lend<Result>(job: ApplyInput['job']): Promise<Result> {
+    const input: ApplyInput = { file: this.#file, job, limits: this.#limits };
+    const worker = { caller: import.meta.url, name: 'apply-worker', input };
+    const result = runInWorker<Result>(worker, this.#closing.signal).finally(() => {
+      this.#loan = null;
+    });
+    // A further turn, so that the lender has taken the result before the next one begins.
+    this.#loan = { isPreview: 'write' in job, ended: Promise.allSettled([result]).then(() => nextTurn()) };
+    return result;
+  }
+
   #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
-    assert(!this.#isLent, 'a worker is applying an entry');
+    assert(this.#loan === null, 'a worker is applying an entry');
     const [position, result] = this.#commit(entries, stopsAtLarge);
     this.#position = position;
     if (!this.#isInWorker) this.#checkpoints.runIfLong();

@@ -11,6 +11,7 @@ import { isAtOrBelow, rangeBelow } from '../commands/path.ts';
 import { type Version, version } from '../commands/version.ts';
 import { decodeLogId, type LogIdRow } from '../log/entry-codec.ts';
 import { type KeptBranch, KeptBranches } from './kept-branches.ts';
+import { VersionEffects } from './version-effects.ts';
 
 export interface StateReader {
   /** Runs `look` in one read transaction, so it sees one version. It must not keep the view or return a promise. */
@@ -48,6 +49,7 @@ export class StateView {
   readonly #isOpen: () => boolean;
   #additions: ReturnType<typeof prepareAdditions> | null = null;
   #registry: RegistryView | null = null;
+  #effects: VersionEffects | null = null;
   /** Cached until the transaction ends. */
   #state: StateRow | null = null;
 
@@ -197,6 +199,25 @@ export class StateView {
     this.#open();
     this.#registry ??= new RegistryView(this.#db);
     return this.#registry;
+  }
+
+  /**
+   * What single versions have done.
+   * @internal
+   */
+  effects(): VersionEffects {
+    this.#open();
+    this.#effects ??= new VersionEffects(this.#db);
+    return this.#effects;
+  }
+
+  /**
+   * A row in the form in which the history has old values; null if there is none.
+   * @internal
+   */
+  text(kind: ChangeKind, name: string): string | null {
+    if (kind === 'data' || kind === 'mapping') return this.value(kind, name) ?? null;
+    return (kind === 'rules' ? this.#open().rules.get(name) : this.registry().row(kind, name)?.value) ?? null;
   }
 
   /** The number of values, including hidden ones. Reads every row. */

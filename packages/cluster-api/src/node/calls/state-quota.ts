@@ -76,6 +76,7 @@ export function isRemoval(command: Command): boolean {
     case 'setRange':
       return command.grant === null;
     case 'putHost':
+    case 'setNextGrant':
     case 'addReport':
     case 'bindAddress':
     case 'merge':
