@@ -8,6 +8,7 @@ import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
+import { Crossings } from './manage/crossings/crossings.ts';
 import { createManageApp, type ManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/node-routes.ts';
 import { type Claimants, createClaimants } from './metadata/claimants.ts';
@@ -169,6 +170,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       trees,
       networks,
       sessions,
+      crossings: new Crossings(feed),
       settings,
       clock,
     },

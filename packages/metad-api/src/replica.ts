@@ -1,5 +1,5 @@
 import type { AppliedBatch, Obstacle, StateSource, Version, WriteCommand } from '@metad/kv-store';
-import type { HostConflict } from '@metad/kv-store/internal';
+import type { HostConflict, Preview } from '@metad/kv-store/internal';
 import type { Problem } from './http/problem.ts';
 
 /**
@@ -11,6 +11,8 @@ export interface Replica {
   readonly state: StateSource;
   /** Replicates one write. Works on any node. After the outcome `applied`, `state` includes the write. */
   propose(write: WriteCommand): Promise<ProposeOutcome>;
+  /** Applies a write to this node's state, and rolls it back. Default: there are no previews. */
+  preview?(write: WriteCommand): Promise<PreviewOutcome>;
   /** Resolves when `state` includes everything that any node had committed before the call. */
   readBarrier(): Promise<BarrierOutcome>;
   /** The version that a read now sees at least. It may be ahead of the changes delivered to subscribers. */
@@ -50,6 +52,11 @@ export type ProposeOutcome =
   | ({ readonly type: 'refused' } & Problem)
   /** The write may have been applied, or may be applied later. */
   | { readonly type: 'unknown'; readonly message: string };
+
+export type PreviewOutcome =
+  | ({ readonly type: 'previewed' } & Preview)
+  /** The leader would refuse the write, or this node can't try it now. */
+  | ({ readonly type: 'refused' } & Problem);
 
 export type BarrierOutcome =
   | { readonly type: 'ready' }

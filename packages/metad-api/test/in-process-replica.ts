@@ -15,7 +15,13 @@ import {
   type WriteResult,
 } from '@metad/kv-store';
 import { type Entry, logIndex, nodeId, term } from '@metad/raft-core';
-import type { BarrierOutcome, ProposeOutcome, Replica, ReplicaStatus } from '../src/replica.ts';
+import type {
+  BarrierOutcome,
+  PreviewOutcome,
+  ProposeOutcome,
+  Replica,
+  ReplicaStatus,
+} from '../src/replica.ts';
 
 /** A replica with a real store in this process. It commits and applies every proposal at once. */
 export class InProcessReplica implements Replica {
@@ -60,6 +66,10 @@ export class InProcessReplica implements Replica {
     const [result] = this.#apply([{ ...write, time: this.now++ }]).results;
     if (result === undefined) throw new Error('one entry has one result');
     return Promise.resolve(outcomeOf(result));
+  }
+
+  preview(write: WriteCommand): Promise<PreviewOutcome> {
+    return Promise.resolve({ type: 'previewed', ...this.#machine.previewHere({ ...write, time: this.now }) });
   }
 
   /** Applies several commands as one batch, as a group commit does. */

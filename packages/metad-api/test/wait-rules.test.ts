@@ -35,7 +35,8 @@ const countAnswered = async (held: readonly Held[]): Promise<number> =>
 async function profilesByTurn(write: () => Promise<unknown>): Promise<readonly number[]> {
   const rules = vi.spyOn(StateView.prototype, 'rules');
   onTestFinished(() => rules.mockRestore());
-  await write();
+  // Its response may come some turns after its changes.
+  const written = write();
   const turns: number[] = [];
   let total = 0;
   do {
@@ -43,7 +44,8 @@ async function profilesByTurn(write: () => Promise<unknown>): Promise<readonly n
     total = rules.mock.calls.length;
     await new Promise((resolve) => setImmediate(resolve));
   } while (total < HOSTS.length);
-  return turns;
+  await written;
+  return turns.slice(turns.findIndex((count) => count > 0));
 }
 
 describe('a write that changes the rules of all waiting clients', () => {

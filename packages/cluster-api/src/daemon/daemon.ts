@@ -116,6 +116,7 @@ export class Daemon {
       node,
       stateFile: store.stateFile,
       router,
+      previews: this.#parts.previews,
       transport,
       now: () => clocks.now(),
       trace: metrics.writeTrace,

@@ -11,6 +11,7 @@ import { CallRouter } from '../node/calls/call-router.ts';
 import { FeatureLevels } from '../node/calls/feature-levels.ts';
 import { LeaderCalls } from '../node/calls/leader-calls.ts';
 import { MovedMembers } from '../node/calls/moved-members.ts';
+import { Previews } from '../node/calls/previews.ts';
 import { StateQuota } from '../node/calls/state-quota.ts';
 import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
@@ -73,6 +74,7 @@ export class NodeParts {
   readonly digests: DigestCheck;
   readonly clocks: ClockCheck;
   readonly router: CallRouter;
+  readonly previews: Previews;
   readonly clusterApi: ClusterApi;
   readonly #options: NodePartsOptions;
   readonly #run = randomUUID();
@@ -112,6 +114,7 @@ export class NodeParts {
     this.clocks = this.#createClockCheck();
     this.#leaderCalls = this.#createLeaderCalls();
     this.router = this.#createRouter();
+    this.previews = new Previews(store, this.#leaderCalls);
     this.clusterApi = this.#createClusterApi();
   }
 

@@ -17,6 +17,7 @@ export type {
   RecordChange,
   RuleSets,
 } from './documents.ts';
+export type { DryRuns, WritePreview } from './dry-runs.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,

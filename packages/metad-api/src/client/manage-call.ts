@@ -66,6 +66,8 @@ export interface WriteResult {
   readonly replayed: boolean;
   /** Set if the write can't be undone, because there was no room to keep the removed content. */
   readonly isFinal?: true;
+  /** Set if an undo can't give back an address that the write took over, because the cluster is below feature level 4. */
+  readonly isUndoBlocked?: true;
   /** Set if the write was applied, but a part of it probably does not do what was meant. */
   readonly warnings?: readonly string[];
 }
@@ -179,6 +181,23 @@ export class ManageCalls {
     return result;
   }
 
+  /** Sends a write to the route of its preview. A failed attempt has no effect, so it is repeated like a read. */
+  async preview(
+    { method, target, body, condition }: WriteRequest,
+    options: CallOptions,
+  ): Promise<ReadAnswer> {
+    const headers = {
+      ...(body === undefined ? { accept: 'application/json' } : JSON_HEADERS),
+      ...conditionHeader(condition),
+    };
+    return await this.#call({
+      outgoing: { method, target, headers, body: JSON.stringify(body) },
+      isWrite: false,
+      options,
+      judge: (answer) => (answer.status === 200 ? judgeRead(answer, 0, false) : judgeProblem(answer)),
+    });
+  }
+
   /** Sends a request about the cluster. Its answer has no version. */
   ask(
     { method, target, body }: AskRequest,
@@ -278,6 +297,7 @@ function judgeWrite(answer: NodeAnswer): Judgement<WriteResult> {
     version,
     replayed: answer.headers['idempotency-replayed'] === 'true',
     ...(isFinal ? { isFinal } : {}),
+    ...(answer.headers['x-metad-undo'] === 'blocked' ? { isUndoBlocked: true } : {}),
     ...(warnings.length > 0 ? { warnings } : {}),
   });
 }

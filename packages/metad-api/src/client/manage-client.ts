@@ -14,6 +14,7 @@ import {
   isRuleSets,
   type RuleSets,
 } from './documents.ts';
+import { DryRuns } from './dry-runs.ts';
 import { nameList, targetOf } from './exchange.ts';
 import {
   expectDocument,
@@ -97,6 +98,8 @@ export class MetadManageClient {
   readonly identity: ManagedIdentity;
   readonly credentials: ManagedCredentials;
   readonly cluster: ManagedCluster;
+  /** Shows what a write would do, without writing. */
+  readonly dryRun: DryRuns;
   readonly #calls: ManageCalls;
 
   /** Throws a TypeError when an endpoint is not a URL. */
@@ -113,6 +116,7 @@ export class MetadManageClient {
     this.identity = new ManagedIdentity(this.#calls);
     this.credentials = new ManagedCredentials(this.#calls);
     this.cluster = new ManagedCluster(this.#calls);
+    this.dryRun = new DryRuns(this.#calls);
   }
 
   /** The newest version in any answer so far. 0 before the first answer. */

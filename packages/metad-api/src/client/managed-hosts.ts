@@ -42,6 +42,8 @@ export interface ManagedHost extends Grant {
   readonly warnings?: readonly string[];
   /** The addresses whose mapping or rules are not those of the first. */
   readonly differs: Readonly<Record<string, Grant>>;
+  /** By network: what a released address saw, if that differs. The next address there gets no more. */
+  readonly next?: Readonly<Record<string, Grant>>;
 }
 
 /** An omitted part stays. A given part is replaced whole, for all addresses. */
@@ -52,6 +54,8 @@ export interface HostPatch {
   /** Default for a new host: `{ node: '/nodes/NAME' }`. */
   readonly mapping?: Mapping | undefined;
   readonly rules?: Grant['rules'] | undefined;
+  /** Replaces these items of the host's `next`. Needs feature level 4. */
+  readonly next?: Readonly<Record<string, Grant>> | undefined;
   /** Replaces `/nodes/NAME`. */
   readonly data?: JsonValue | undefined;
   readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;

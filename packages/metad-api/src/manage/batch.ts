@@ -31,7 +31,7 @@ import { WriteSize } from './commands/write-size.ts';
 import { type ManageParts, WRITE_QUERY } from './common.ts';
 import { addressCommand, putHost, readClient } from './hosts/host-commands.ts';
 import { rangeOperation } from './range-routes.ts';
-import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
+import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 /** Operations that are applied together, and their preconditions. */
 interface Batch {
@@ -127,17 +127,20 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
     },
     responses: WRITE_RESPONSES,
   });
-  app.openapi(route, async (c) => {
-    const rules = {
-      ...parts.settings,
-      kinds,
-      size: new WriteSize(parts.settings),
-      addsNetwork: allows(c.var.identity, 'rules'),
-    };
-    const batch = await inTurns(readBatch(c.req.valid('json'), rules));
-    if (batch.type === 'problem') return respond(c, batch.problem);
-    return write(c, { ...batch.value, listedAs: 'if' }, parts);
-  });
+  const preview = previewOf(route, { path: '/v1/batch-preview', operationId: 'previewBatch' });
+  for (const one of [route, preview]) {
+    app.openapi(one, async (c) => {
+      const rules = {
+        ...parts.settings,
+        kinds,
+        size: new WriteSize(parts.settings),
+        addsNetwork: allows(c.var.identity, 'rules'),
+      };
+      const batch = await inTurns(readBatch(c.req.valid('json'), rules));
+      if (batch.type === 'problem') return respond(c, batch.problem);
+      return write(c, { ...batch.value, listedAs: 'if', isPreview: one === preview }, parts);
+    });
+  }
 }
 
 /** The message of a problem begins with the position of the item: `do[3]: …`. */

@@ -21,6 +21,7 @@ import type { ClientProfiles } from '../view/client-profiles.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
+import type { Crossings } from './crossings/crossings.ts';
 import { findLevelProblem } from './hosts/level.ts';
 
 /** The parts of a node that the routes of the manage port use. */
@@ -36,6 +37,7 @@ export interface ManageParts {
   readonly trees: TreeAnswers;
   readonly networks: Networks;
   readonly sessions: Sessions;
+  readonly crossings: Crossings;
   readonly settings: MetadSettings;
   readonly clock: Clock;
 }

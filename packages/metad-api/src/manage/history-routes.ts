@@ -1,6 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, isAtOrBelow, ROOT, version as versionOf } from '@metad/kv-store';
-import { RECORD_KINDS } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { badRequest } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
@@ -18,11 +17,12 @@ import {
   VERSION,
   WRITE_QUERY,
 } from './common.ts';
+import { CHANGE, RECORDS } from './history/changes.ts';
 import { readDiff } from './history/diff.ts';
 import { readHistoryPage } from './history/history-page.ts';
 import { findHistoryLack, HISTORY_TREES, readScope } from './history-scope.ts';
 import { findReadLack } from './permissions.ts';
-import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
+import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 const STANDARD_PAGE = 100;
 const MAX_LIMIT = 1000;
@@ -38,19 +38,6 @@ const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
 const HISTORY_QUERY = QUERY.extend({ before: VERSION.optional(), partial: PARTIAL });
 const DIFF_QUERY = QUERY.extend({ from: VERSION, to: VERSION.optional(), path: z.string().default('/') });
 
-const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');
-const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() };
-const RECORDS = z
-  .array(z.object({ kind: z.enum(RECORD_KINDS), ...VALUES }).meta({ id: 'RecordChange' }))
-  .optional();
-const CHANGE = z
-  .object({
-    kind: z.enum(['data', 'mapping', 'rule']),
-    ...VALUES,
-    beforeLayers: LAYERS,
-    afterLayers: LAYERS,
-  })
-  .meta({ id: 'Change' });
 const VERSION_CHANGES = z
   .object({
     version: z.int(),
@@ -181,14 +168,17 @@ function undoRoute(app: PortApp, parts: ManageParts): void {
     'x-max-body-values': FEW_VALUES,
     responses: WRITE_RESPONSES,
   });
-  app.openapi(route, async (c) => {
-    const body = c.req.valid('json');
-    const undo = {
-      type: 'undo',
-      version: versionOf(body.version),
-      overwrites: body.overwrite,
-      exposes: body.expose,
-    } as const;
-    return write(c, { operations: [undo] }, parts);
-  });
+  const preview = previewOf(route, { path: '/v1/undo-preview', operationId: 'previewUndo' });
+  for (const one of [route, preview]) {
+    app.openapi(one, async (c) => {
+      const body = c.req.valid('json');
+      const undo = {
+        type: 'undo',
+        version: versionOf(body.version),
+        overwrites: body.overwrite,
+        exposes: body.expose,
+      } as const;
+      return write(c, { operations: [undo], isPreview: one === preview }, parts);
+    });
+  }
 }

@@ -43,19 +43,22 @@ export function readScope(
   const wanted = tree ?? (path === ROOT ? null : 'data');
   const stored = wanted === null || path === ROOT ? ok(ROOT) : locate(wanted, path, kinds);
   if (stored.type === 'problem') return stored;
-  const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
-  const mayRead = ({ kind, path: name }: HistoryChange): boolean => {
-    // Even a hash would let a client guess a password in a file.
-    if (kind === 'file') return allows(identity, 'read', bootPathOf(name.slice(0, name.indexOf('/'))));
-    return kind === 'data' ? allows(identity, 'read', name) : mayReadRules;
-  };
   return ok({
     key: JSON.stringify([wanted, stored.value, identity.scopes]),
     covers: (change) =>
       (wanted === null || TREE_OF[change.kind] === wanted) &&
       isAtOrBelow(change.path, stored.value) &&
-      mayRead(change),
+      mayReadChange(identity, change),
   });
+}
+
+export function mayReadChange(
+  identity: Identity,
+  { kind, path }: Pick<HistoryChange, 'kind' | 'path'>,
+): boolean {
+  // Even a hash would let a client guess a password in a file.
+  if (kind === 'file') return allows(identity, 'read', bootPathOf(path.slice(0, path.indexOf('/'))));
+  return kind === 'data' ? allows(identity, 'read', path) : findReadLack(identity, 'rule', ROOT) === null;
 }
 
 /** Returns the stored path or name. The path of rules and of records is `/NAME`. */

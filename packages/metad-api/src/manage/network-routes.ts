@@ -25,7 +25,7 @@ import {
   WRITE_QUERY,
 } from './common.ts';
 import { findLevelProblem } from './hosts/level.ts';
-import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from './write.ts';
+import { CONDITIONAL_HEADERS, conditionsAt, previewOf, WRITE_RESPONSES, write } from './write.ts';
 
 const ONE = '/v1/networks/:name{[^]+}';
 const RECORDS_PER_STEP = 128;
@@ -125,6 +125,7 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
     c: PortContext,
     headers: z.output<typeof CONDITIONAL_HEADERS>,
     network: Network | null,
+    isPreview: boolean,
   ) => {
     const name = nameIn(c);
     if (name.type === 'problem') return respond(c, name.problem);
@@ -141,14 +142,18 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
       value: network ? JSON.stringify(network) : '',
     } as const;
     const key = network?.session ? keyCommands(parts.sessions.policy) : [];
-    return write(c, { operations: [command, ...key], preconditions: conditions.value }, parts);
+    return write(c, { operations: [command, ...key], preconditions: conditions.value, isPreview }, parts);
   };
-  app.openapi(put, async (c) => {
-    const { name, ...network } = c.req.valid('json');
-    const other = findOtherName('name', name, c.var.path.slice(1));
-    return other === null ? await set(c, c.req.valid('header'), network) : respond(c, other);
-  });
-  app.openapi(remove, (c) => set(c, c.req.valid('header'), null));
+  const path = '/v1/networks-preview/:name{[^]+}';
+  for (const route of [put, previewOf(put, { path, operationId: 'previewSetNetwork' })]) {
+    app.openapi(route, async (c) => {
+      const { name, ...network } = c.req.valid('json');
+      const other = findOtherName('name', name, c.var.path.slice(1));
+      return other === null ? await set(c, c.req.valid('header'), network, route !== put) : respond(c, other);
+    });
+  }
+  for (const route of [remove, previewOf(remove, { path, operationId: 'previewDeleteNetwork' })])
+    app.openapi(route, (c) => set(c, c.req.valid('header'), null, route !== remove));
 }
 
 function nameIn(c: PortContext): Checked<string> {

@@ -80,7 +80,7 @@ function findBootKey(path: string): string | null {
   return 'a range never serves boot files, so its key "cloud-init" is ordinary data; register the machines as hosts';
 }
 
-function quote(text: string): string {
+export function quote(text: string): string {
   const isLong = text.length > MAX_QUOTED_CHARACTERS;
   return JSON.stringify(isLong ? `${text.slice(0, MAX_QUOTED_CHARACTERS).toWellFormed()}...` : text);
 }

@@ -1,19 +1,16 @@
 import {
   isIdempotencyKey,
   isUndo,
-  type Obstacle,
   type Operations,
   type Precondition,
   ROOT,
   type StateView,
   segmentsOf,
-  type Version,
   version,
   type WriteCommand,
   writeOf,
 } from '@metad/kv-store';
-import { dataPathOf, HOSTS_LEVEL, isRegistryCommand } from '@metad/kv-store/internal';
-import { assert, unreachable } from '@metad/raft-core';
+import { type AccessChange, HOSTS_LEVEL, isRegistryCommand } from '@metad/kv-store/internal';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
 import { authorOf, decodeAuthor, isAuthor } from '../credentials/author.ts';
@@ -22,22 +19,22 @@ import { admitWrite } from '../credentials/write-admission.ts';
 import { answerOf } from '../http/answer.ts';
 import { readEtags } from '../http/etag.ts';
 import { UNDO_HEADER, WARNING_HEADER } from '../http/headers.ts';
-import { badRequest, type Checked, ok, type Problem, refuse, unknownOutcome } from '../http/problem.ts';
+import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import type { Document } from '../render/document.ts';
 import { renderConfirmation } from '../render/render.ts';
-import type { ProposeOutcome } from '../replica.ts';
 import type { PortContext, PortEnv, RequestVariables, Result } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
+import { inTurns } from '../steps.ts';
 import { notAnAddress } from './commands/named-network.ts';
 import type { TreeKind } from './commands/tree-commands.ts';
 import { contentOf, documentAnswer, type ManageParts } from './common.ts';
-import { describeConflict } from './hosts/conflicts.ts';
-import { warningsOfFiles } from './hosts/file-warnings.ts';
 import { withoutPresentModes } from './hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from './hosts/host-review.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
-import { warningsOf } from './warnings.ts';
+import { PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
+import { problemOf } from './write-problems.ts';
+import { type Review, readAccessChanges, reviewWrite } from './write-review.ts';
 
 /** The headers of every write. */
 export const WRITE_HEADERS = z.object({
@@ -88,6 +85,8 @@ export interface Plan {
   readonly note?: string;
   /** About input that is valid, but probably a mistake. */
   readonly warnings?: readonly string[];
+  /** Answers with what the write would do, and writes nothing. */
+  readonly isPreview?: boolean;
 }
 
 /** Replicates a write, for a route that has validated `WRITE_HEADERS`. The version of the response includes the write. */
@@ -95,14 +94,22 @@ export async function write(c: PortContext, plan: Plan, parts: ManageParts): Pro
   return respond(c, await propose(c, plan, parts));
 }
 
-/** Like `write`, for a route that changes the result. */
+/** The twin of a route that writes nothing. It has a path of its own, because an older node would ignore a parameter. */
+export function previewOf<Route extends { readonly summary: string }>(
+  route: Route,
+  names: { readonly path: string; readonly operationId: string },
+): Route {
+  return { ...route, ...names, summary: `Preview: ${route.summary}`, responses: PREVIEW_RESPONSES };
+}
+
+/** Like `write`, for a route that changes the result. A preview takes the same way, except that it is not replicated. */
 export async function propose(c: PortContext, plan: Plan, parts: ManageParts): Promise<Result> {
   const request: WriteRequest = { ...c.var, headers: c.req.valid('header' as never) };
-  const { form, headers, exchange } = request;
-  if (isAdministrative(plan.operations)) exchange.isAudited = true;
-  const isPlain = request.identity.name === null && !isUndo(plan.operations);
+  const { headers, identity } = request;
+  if (isAdministrative(plan.operations) && !plan.isPreview) request.exchange.isAudited = true;
+  const isPlain = identity.name === null && !isUndo(plan.operations);
   // Another node may have revoked the credential, or made the version to undo.
-  const stale = isPlain ? null : await parts.freshness.passBarrier();
+  const stale = isPlain && !plan.isPreview ? null : await parts.freshness.passBarrier();
   const refusal = stale ?? request.findWithdrawal();
   if (refusal !== null) return refusal;
   const admitted = isPlain
@@ -115,34 +122,72 @@ export async function propose(c: PortContext, plan: Plan, parts: ManageParts): P
       ? parts.feed.read((view) => reviewHosts(view, operations))
       : ok({ operations, warnings: [] });
   if (reviewed.type === 'problem') return reviewed.problem;
-  const author = authorOf(request, headers['x-metad-author']);
-  const conditions = { author, idempotencyKey, preconditions: plan.preconditions ?? [] };
-  const outcome = await parts.replica.propose(
-    writeOf(reviewed.value.operations, { ...conditions, ...adminMark(operations, request.identity, parts) }),
-  );
+  const command = writeOf(reviewed.value.operations, {
+    author: authorOf(request, headers['x-metad-author']),
+    idempotencyKey,
+    preconditions: plan.preconditions ?? [],
+    ...adminMark(operations, identity, parts),
+  });
+  const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
+  const warnings = [...(plan.warnings ?? []), ...reviewed.value.warnings];
+  const review = (access: readonly AccessChange[]) =>
+    reviewWrite({ operations, access, warnings, mayReadRules }, parts);
+  const ready = { command, plan, request, review, mayReadRules };
+  return await (plan.isPreview ? preview(ready, parts) : replicate(ready, parts));
+}
+
+/** A write that has passed the checks of this node. */
+interface Ready {
+  readonly command: WriteCommand;
+  readonly plan: Plan;
+  readonly request: WriteRequest;
+  readonly review: (access: readonly AccessChange[]) => Promise<Review>;
+  readonly mayReadRules: boolean;
+}
+
+async function replicate(
+  { command, plan, request: { form }, review, mayReadRules }: Ready,
+  parts: ManageParts,
+): Promise<Result> {
+  const known = parts.replica.version();
+  const outcome = await parts.replica.propose(command);
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
-  if (outcome.type !== 'applied') return problemOf(outcome, plan, request.identity);
+  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules);
   const { version, repeated, isFinal } = outcome;
   if (plan.document !== undefined) return documentAnswer(plan.document, form, { version, headers: SECRET });
-  const warnings = [
-    ...(plan.warnings ?? []),
-    ...warningsOf(operations),
-    ...reviewed.value.warnings,
-    ...(await warningsOfFiles(operations)),
-  ];
+  const mayShowMore = isAdministrative(command.operations) && (repeated || version > known);
+  const { warnings, isUndoBlocked } = await review(
+    mayShowMore ? await readAccessChanges({ ...command, version }, parts) : [],
+  );
   const lines = [
     ...(plan.note === undefined ? [] : [plan.note]),
     ...warnings.map((one) => `warning: ${one}`),
   ];
   const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
-  const marks = { ...(isFinal && FINAL), ...(repeated && REPLAYED), ...warningHeader(warnings) };
+  const marks = { ...(isUndoBlocked && BLOCKED), ...(isFinal && FINAL), ...(repeated && REPLAYED) };
   return answerOf({
     form,
     body: renderConfirmation(form, isFinal ? NOT_KEPT : note),
     version,
-    headers: marks,
+    headers: { ...marks, ...warningHeader(warnings) },
   });
 }
+
+async function preview(
+  { command, plan, request, review, mayReadRules }: Ready,
+  { replica }: ManageParts,
+): Promise<Result> {
+  const outcome = (await replica.preview?.(command)) ?? NO_PREVIEWS;
+  if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
+  const { result, version } = outcome;
+  if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
+  const { document } = await inTurns(
+    previewDocument(outcome, await review(outcome.access), request.identity),
+  );
+  return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
+}
+
+const NO_PREVIEWS = { type: 'refused', reason: 'notFound', message: 'this node has no previews' } as const;
 
 /** Lets the write change hosts that have an identity. There are none below the level, and older nodes can't read the mark. */
 function adminMark(
@@ -192,104 +237,9 @@ function judge(
 const SECRET = { 'Cache-Control': 'no-store' };
 const REPLAYED = { 'Idempotency-Replayed': 'true' };
 const FINAL = { [UNDO_HEADER]: 'none' };
+const BLOCKED = { [UNDO_HEADER]: 'blocked' };
 const NOT_KEPT =
   "this write can't be undone: the state is full, or the removed content is larger than max_undo_size";
-
-/** Translates the outcome of a write that was not applied. */
-function problemOf(
-  outcome: Exclude<ProposeOutcome, { type: 'applied' }>,
-  plan: Plan,
-  identity: Identity,
-): Problem {
-  switch (outcome.type) {
-    case 'preconditionFailed':
-      return { reason: 'preconditionFailed', message: describeFailed(plan, outcome) };
-    case 'keyReused':
-      return {
-        reason: 'keyReused',
-        message: 'this Idempotency-Key was used for a different request; use a new key',
-      };
-    case 'hostConflict':
-      return describeConflict(outcome.conflict, {
-        isUndoing: isUndo(plan.operations),
-        mayRead: findReadLack(identity, 'rule', ROOT) === null,
-      });
-    case 'undoRefused':
-      return describeObstacle(outcome.obstacle, findReadLack(identity, 'rule', ROOT) === null);
-    case 'refused':
-      return { reason: outcome.reason, message: outcome.message };
-    case 'unknown':
-      return unknownOutcome(outcome.message);
-    default:
-      return unreachable(outcome);
-  }
-}
-
-function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
-  switch (obstacle.type) {
-    case 'notKept':
-      return {
-        reason: 'noLongerKept',
-        message:
-          'the content that this version replaced is no longer kept; GET /v1/history shows which versions can be undone',
-      };
-    case 'overwrites':
-      return {
-        reason: 'preconditionFailed',
-        message: `${nameOfChanged(obstacle)} has changed after this version; add "overwrite": true to undo it anyway`,
-      };
-    case 'exposes':
-      return {
-        reason: 'preconditionFailed',
-        message:
-          `${mayReadRules ? obstacle.host : 'a client'} got rules or a mapping after this version, which could show it the restored content; ` +
-          'check them, then add "expose": true',
-      };
-    default:
-      return unreachable(obstacle);
-  }
-}
-
-function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrites' }>, 'type'>): string {
-  if (kind === 'data') return name;
-  if (kind === 'session') return `the session mode of ${name}`;
-  return kind === 'rules' ? `the rules of ${name}` : `the ${kind} ${name}`;
-}
-
-function describeFailed(
-  { preconditions = [], listedAs }: Plan,
-  { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
-): string {
-  const condition = preconditions[index];
-  assert(condition !== undefined, 'the failed precondition is one of the plan');
-  const position = listedAs === undefined ? '' : `${listedAs}[${index}]: `;
-  return `${position}${describeFailure(condition, version)}`;
-}
-
-/** Describes a condition that did not hold at the version `now`. */
-function describeFailure(condition: Precondition, now: Version): string {
-  const { tree, path } = condition;
-  if (tree === 'hostData')
-    return `${dataPathOf(path.slice(1))} has changed after the version in If-Match, or its last change is unknown`;
-  const name =
-    tree === 'rules'
-      ? `the rule list of ${path.slice(1)}`
-      : nameOfChanged({ kind: tree, name: tree === 'data' || tree === 'mapping' ? path : path.slice(1) });
-  switch (condition.type) {
-    case 'unchangedSince':
-      if (condition.version > now)
-        return `version ${condition.version} does not exist yet; the current version is ${now}`;
-      return `${name} does not exist, has changed after version ${condition.version}, or its last change is unknown`;
-    case 'absent':
-      return `${name} exists`;
-    case 'present':
-      return `${name} does not exist`;
-    case 'equals':
-      return `${name} has another value`;
-    default:
-      return unreachable(condition);
-  }
-}
 
 /** Converts `If-Match` and `If-None-Match` to preconditions for `path`. */
 export function readConditions(

@@ -1,4 +1,5 @@
-import { type Grant, hasLayers, targetsOf } from '@metad/kv-store/internal';
+import { type Grant, type HostRecord, hasLayers, targetsOf } from '@metad/kv-store/internal';
+import { isSameGrant } from '@metad/kv-store/internal/host-model';
 import { type Document, record } from './document.ts';
 import { documentOf } from './read-result.ts';
 
@@ -8,6 +9,12 @@ export function grantDocument({ mapping, rules }: Grant): { mapping: Document; r
     mapping: withLists(documentOf({ type: 'tree', leaves: mapping, emptyTrees: [] })),
     rules: rules?.map(({ path, mode }) => record({ path, mode })) ?? null,
   };
+}
+
+/** The member `next` of a host. It is left out if its grants are all like the one that the host has `everywhere`. */
+export function nextDocument({ next = [] }: HostRecord, everywhere: Grant | null): { next?: Document } {
+  if (next.every(([, grant]) => everywhere !== null && isSameGrant(grant, everywhere))) return {};
+  return { next: new Map(next.map(([network, grant]) => [network, record(grantDocument(grant))])) };
 }
 
 function withLists(node: Document): Document {

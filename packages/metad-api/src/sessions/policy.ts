@@ -35,11 +35,15 @@ export function stampOf(view: Pick<StateView, 'setting'>): string {
   return view.setting(SESSION_STAMP_SETTING) ?? '';
 }
 
+export function readStandardMode(view: Pick<StateView, 'setting'>): Mode {
+  return MODE.parse(view.setting(STANDARD) ?? 'off');
+}
+
 export function readPolicy(view: Pick<StateView, 'setting' | 'settings'>): SessionPolicy {
   const key = view.setting(KEY);
   return {
     key: key === undefined ? null : keyOf(key),
-    standard: MODE.parse(view.setting(STANDARD) ?? 'off'),
+    standard: readStandardMode(view),
     clients: new Map(
       view.settings(CLIENT).map(([name, mode]) => [name.slice(CLIENT.length), MODE.parse(mode)]),
     ),

@@ -10,7 +10,14 @@ import {
   version,
   type WriteCommand,
 } from '@metad/kv-store';
-import type { BarrierOutcome, ProposeOutcome, Replica, ReplicaStatus, Result } from '@metad/metad-api';
+import type {
+  BarrierOutcome,
+  PreviewOutcome,
+  ProposeOutcome,
+  Replica,
+  ReplicaStatus,
+  Result,
+} from '@metad/metad-api';
 import type { TokenOrder } from '@metad/metad-api/internal';
 import { ThreadWatch } from '../../base/process/vitals.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
@@ -38,6 +45,7 @@ export class ChannelReplica implements Replica {
   readonly #onReload: (settings: Reloaded) => void;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
   readonly #proposals = new Map<number, (outcome: ProposeOutcome) => void>();
+  readonly #previews = new Map<number, (outcome: PreviewOutcome) => void>();
   readonly #barriers = new Map<number, (outcome: BarrierOutcome) => void>();
   readonly #metrics = new Map<number, (text: string) => void>();
   readonly #tasks = new Map<number, (result: Result | Error) => void>();
@@ -115,6 +123,9 @@ export class ChannelReplica implements Replica {
         this.#clockOffsetMs = message.clockOffsetMs ?? this.#clockOffsetMs;
         settle(this.#barriers, message.id, message.outcome);
         return;
+      case 'previewed':
+        settle(this.#previews, message.id, message.outcome);
+        return;
       case 'tokenDone':
         settle(this.#tokens, message.id, message.outcome);
         return;
@@ -135,16 +146,25 @@ export class ChannelReplica implements Replica {
   /** Sends all writes of one turn of the event loop in one message. */
   propose(write: WriteCommand): Promise<ProposeOutcome> {
     const bytes = encodeCommand(write);
-    if (bytes.byteLength > this.#maxEntryBytes) {
-      const message = `the request needs ${bytes.byteLength} bytes in the log; the maximum is ${this.#maxEntryBytes}`;
-      return Promise.resolve({ type: 'refused', reason: 'tooLarge', message });
-    }
+    if (bytes.byteLength > this.#maxEntryBytes) return this.#refuseSize(bytes);
     return new Promise((resolve) => {
       this.#lastProposal += 1;
       this.#proposals.set(this.#lastProposal, resolve);
       this.#commands.push(bytes);
       if (this.#commands.length === 1) setImmediate(() => this.#flush());
     });
+  }
+
+  preview(write: WriteCommand): Promise<PreviewOutcome> {
+    const bytes = encodeCommand(write);
+    if (bytes.byteLength > this.#maxEntryBytes) return this.#refuseSize(bytes);
+    // The bytes may be a view of a larger buffer, and postMessage would copy all of that.
+    return this.#ask(this.#previews, (id) => ({ type: 'preview', id, command: new Uint8Array(bytes) }));
+  }
+
+  #refuseSize({ byteLength }: Uint8Array): Promise<Extract<ProposeOutcome, { type: 'refused' }>> {
+    const message = `the request needs ${byteLength} bytes in the log; the maximum is ${this.#maxEntryBytes}`;
+    return Promise.resolve({ type: 'refused', reason: 'tooLarge', message });
   }
 
   version(): Version {

@@ -8,6 +8,7 @@ import { HTTP_THREAD_HEAP } from '../../base/process/heap.ts';
 import { startLogThread } from '../../base/process/log-output.ts';
 import { ThreadWatch } from '../../base/process/vitals.ts';
 import type { CallRouter } from '../../node/calls/call-router.ts';
+import type { Previews } from '../../node/calls/previews.ts';
 import { problemOf } from '../../node/calls/problem.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import { removalMessage } from '../../node/consensus/node-state.ts';
@@ -38,6 +39,7 @@ export interface ServedNode {
   readonly node: Node;
   readonly stateFile: string;
   readonly router: CallRouter;
+  readonly previews: Pick<Previews, 'run'>;
   readonly transport: Pick<TcpTransport, 'signToken'>;
   /** The cluster's time; null if it is not known yet. */
   readonly now: () => number | null;
@@ -170,6 +172,11 @@ export class HttpThread {
     switch (message.type) {
       case 'propose':
         unpackProposals(message.proposals, (id, command) => this.#propose(id, command, message.postedAt));
+        return;
+      case 'preview':
+        void this.#service.previews
+          .run(message.command)
+          .then((outcome) => this.#outbox.post({ type: 'previewed', id: message.id, outcome }));
         return;
       case 'ping':
         this.#channel.postMessage({ type: 'pong' });

@@ -1,4 +1,4 @@
-import type { BarrierOutcome, ProposeOutcome, ReplicaStatus, Result } from '@metad/metad-api';
+import type { BarrierOutcome, PreviewOutcome, ProposeOutcome, ReplicaStatus, Result } from '@metad/metad-api';
 import type { TokenOrder } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import type { TokenOutcome } from '../../peers/wire/token-call.ts';
@@ -35,6 +35,7 @@ export type ToConsensus =
       /** Milliseconds since 1970. */
       readonly postedAt: number;
     }
+  | { readonly type: 'preview'; readonly id: number; readonly command: Uint8Array }
   | { readonly type: 'barrier'; readonly id: number }
   | { readonly type: 'metrics'; readonly id: number }
   | { readonly type: 'task'; readonly id: number; readonly task: NodeTask }
@@ -79,6 +80,7 @@ export type ToHttp =
       readonly outcome: BarrierOutcome;
       readonly clockOffsetMs?: number;
     }
+  | { readonly type: 'previewed'; readonly id: number; readonly outcome: PreviewOutcome }
   /** Another node asks for an identity token. */
   | { readonly type: 'signToken'; readonly id: number; readonly order: TokenOrder }
   | TokenDone

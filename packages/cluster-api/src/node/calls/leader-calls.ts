@@ -4,8 +4,10 @@ import {
   commandForLevel,
   decodeCommand,
   stampWrite,
+  type WriteCommand,
 } from '@metad/kv-store';
 import {
+  assert,
   isVoter,
   type Membership,
   type NodeId,
@@ -87,6 +89,21 @@ export class LeaderCalls {
       return refuse({ type: 'conflict', message: 'only the leader itself raises the feature level' });
     }
     return this.execute(call);
+  }
+
+  /** For a preview on any node: the write as this node would append it as the leader, or why it would not. */
+  async admit(proposed: Uint8Array): Promise<WriteCommand | CallError> {
+    const { node, currentLevel, now } = this.#options;
+    const forLevel = () => commandForLevel(proposed, currentLevel());
+    if (forLevel() === null) await node.until(() => forLevel() !== null, LEVEL_PATIENCE_TICKS);
+    const command = forLevel();
+    if (command === null) return { type: 'conflict', message: LEVEL_TOO_LOW };
+    const full = this.#findLackOfRoom(command);
+    if (full !== null) return full;
+    stampWrite(command, { time: now() ?? 0, undoBytes: this.#undoBytes });
+    const write = decodeCommand(command);
+    assert(write.type === 'write', 'only writes are previewed');
+    return write;
   }
 
   #propose(proposed: Uint8Array): Promise<CallOutcome> {

@@ -15,6 +15,12 @@ export const GRANT = {
   rules: z.array(RULE).nullable().describe('null: the targets of the mapping are readable'),
 };
 
+export const NAMED_GRANT = z.object(GRANT).meta({ id: 'Grant' });
+
+export const NEXT_GRANTS = z
+  .record(z.string(), NAMED_GRANT)
+  .describe('By network: what a released address saw, if that differs. The next address there gets no more');
+
 /** Reads a document like that of `/v1/mapping/ADDRESS`. The paths are relative to `/self`. */
 export function* readGrantMapping(
   document: JsonValue,

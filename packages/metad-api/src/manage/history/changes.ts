@@ -7,7 +7,8 @@ import {
   type Version,
   version as versionOf,
 } from '@metad/kv-store';
-import { hasLayers, isRecordKind, targetsOf } from '@metad/kv-store/internal';
+import { hasLayers, isRecordKind, RECORD_KINDS, targetsOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
 import type { Problem } from '../../http/problem.ts';
 import { type Document, isScalar, record } from '../../render/document.ts';
 import { writeJson } from '../../render/json-writer.ts';
@@ -161,6 +162,20 @@ export function priorDocument(kind: ChangedPath['kind'], before: string | null):
 export function costOf({ kind }: ChangedPath): number {
   return kind === 'file' ? MAX_STEP_LEAVES : LOOK_LEAVES;
 }
+
+const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');
+const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() };
+export const RECORDS = z
+  .array(z.object({ kind: z.enum(RECORD_KINDS), ...VALUES }).meta({ id: 'RecordChange' }))
+  .optional();
+export const CHANGE = z
+  .object({
+    kind: z.enum(['data', 'mapping', 'rule']),
+    ...VALUES,
+    beforeLayers: LAYERS,
+    afterLayers: LAYERS,
+  })
+  .meta({ id: 'Change' });
 
 /**
  * The changes of a version or a diff. Released clients refuse a whole response for one unknown kind, or for a mapping target

@@ -3,7 +3,7 @@ import type { HostRecord, RecordKind } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record, type Scalar } from '../../render/document.ts';
-import { grantDocument } from '../../render/grant-document.ts';
+import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 
 /** Shows the stored text of a record. A boot file may be large or binary, so it has only a size and a hash. */
 export function recordDocument(kind: RecordKind, text: string): Document {
@@ -26,15 +26,8 @@ export function recordDocument(kind: RecordKind, text: string): Document {
 }
 
 /** The mappings and rules of its addresses are changes of their own. */
-function hostDocument({
-  id,
-  instanceId,
-  tenant,
-  identity,
-  addresses,
-  networks,
-  parked,
-}: HostRecord): Document {
+function hostDocument(host: HostRecord): Document {
+  const { id, instanceId, tenant, identity, addresses, networks, parked } = host;
   return record({
     id,
     instanceId,
@@ -43,5 +36,6 @@ function hostDocument({
     addresses,
     networks,
     ...(parked === null ? {} : grantDocument(parked)),
+    ...nextDocument(host, parked),
   });
 }

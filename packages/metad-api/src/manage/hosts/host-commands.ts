@@ -1,5 +1,6 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { dataPathOf, MAX_HOST_ADDRESSES, type PutHost, SESSION_MODES } from '@metad/kv-store/internal';
+import { BOOT_FILES, HOST_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
@@ -9,13 +10,10 @@ import { checkDocument, findOtherName } from '../../routes/invalid.ts';
 import type { JsonValue } from '../../routes/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import { dataTree } from '../commands/data-tree.ts';
-import { GRANT, readGrantMapping, readGrantRules } from '../commands/grant.ts';
+import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../commands/grant.ts';
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
 import type { WriteSize } from '../commands/write-size.ts';
 
-const BOOT_FILES = ['user-data', 'vendor-data', 'meta-data', 'network-config', 'network_data.json'] as const;
-
-const NAME = /^(?=.*\w)[\w.-]{1,253}$/;
 const LABEL = z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters');
 const JSON_PART = z.custom<JsonValue>().optional();
 
@@ -38,6 +36,16 @@ const HOST_BODY = z.strictObject({
     .describe('Further networks in which the scope "addresses" may give the host an address'),
   mapping: JSON_PART,
   rules: JSON_PART,
+  next: z
+    .record(
+      z.string().regex(NETWORK_NAME, EXPECTED_NETWORK),
+      z.strictObject({ mapping: JSON_PART.nonoptional(), rules: JSON_PART.nonoptional() }),
+    )
+    .refine(
+      (next) => Object.keys(next).length <= MAX_HOST_ADDRESSES,
+      `expected at most ${MAX_HOST_ADDRESSES} networks`,
+    )
+    .optional(),
   data: JSON_PART,
   cloudInit: z.partialRecord(z.enum(BOOT_FILES), FILE).optional(),
   instanceId: LABEL.optional(),
@@ -54,6 +62,7 @@ const HOST_BODY = z.strictObject({
 export const HOST_INPUT = HOST_BODY.extend({
   mapping: GRANT.mapping.optional(),
   rules: GRANT.rules.optional(),
+  next: NEXT_GRANTS.optional(),
   data: z.unknown().optional().describe('Replaces /nodes/NAME'),
   cloudInit: z
     .record(z.string(), z.unknown())
@@ -100,7 +109,7 @@ export function* putHost(
   limits: LeafLimits,
   size: WriteSize,
 ): Steps<Checked<ContentCommand[]>> {
-  if (creates && (!NAME.test(name) || canonicalClient(name) !== null)) {
+  if (creates && (!HOST_NAME.test(name) || canonicalClient(name) !== null)) {
     const expected = 'up to 253 letters, digits, ".", "_" and "-" that are not an address';
     return refuse(badRequest(`${JSON.stringify(name)} is not a host name; expected ${expected}`));
   }
@@ -133,10 +142,34 @@ export function* putHost(
     identity: body.identity && storedIdentity(body.identity),
     ...boot.value,
   };
-  if (body.data === undefined) return ok([host]);
+  const next = yield* readNext(name, body.next ?? {}, limits, size);
+  if (next.type === 'problem') return next;
+  if (body.data === undefined) return ok([host, ...next.value]);
   const written = { path: dataPathOf(name), document: body.data ?? {} };
   const data = yield* writeTree(dataTree(limits), 'replace', written, size);
-  return data.type === 'ok' ? ok([host, data.value]) : data;
+  return data.type === 'ok' ? ok([host, ...next.value, data.value]) : data;
+}
+
+function* readNext(
+  name: string,
+  grants: NonNullable<z.output<typeof HOST_BODY>['next']>,
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<ContentCommand[]>> {
+  const commands: ContentCommand[] = [];
+  for (const [network, sent] of Object.entries(grants)) {
+    const mapping = yield* readGrantMapping(sent.mapping, limits, size);
+    if (mapping.type === 'problem') return mapping;
+    const rules = sent.rules === null ? ok(null) : yield* readGrantRules(sent.rules, limits, size);
+    if (rules.type === 'problem') return rules;
+    commands.push({
+      type: 'setNextGrant',
+      name,
+      network,
+      grant: { mapping: mapping.value, rules: rules.value },
+    });
+  }
+  return ok(commands);
 }
 
 function readAddresses(texts: readonly string[]): Checked<string[]> {

@@ -1,14 +1,15 @@
 import type { StateView } from '@metad/kv-store';
 import type { Grant } from '@metad/kv-store/internal';
+import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record } from '../../render/document.ts';
-import { grantDocument } from '../../render/grant-document.ts';
+import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 import { MODE } from '../../sessions/policy.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import { GRANT } from '../commands/grant.ts';
+import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../commands/grant.ts';
 import { noSuchHost } from './conflicts.ts';
 
 export const HOST = z
@@ -22,13 +23,14 @@ export const HOST = z
     addresses: z.array(z.string()),
     networks: z.array(z.string()),
     ...GRANT,
+    next: NEXT_GRANTS.optional(),
     files: z.array(z.string()).describe('The names of its boot files'),
     warnings: z
       .array(z.string())
       .optional()
       .describe('About its boot files. Only for a single host, and if the sender may read the files'),
     differs: z
-      .record(z.string(), z.object(GRANT).meta({ id: 'Grant' }))
+      .record(z.string(), NAMED_GRANT)
       .describe('The addresses whose mapping or rules are not those of the first one'),
   })
   .meta({ id: 'Host' });
@@ -70,6 +72,7 @@ export class HostReader {
         differs.set(address, record(grantDocument(grant.value)));
     }
     yield* this.#count(host.parked);
+    for (const [, grant] of host.next ?? []) yield* this.#count(grant);
     const session = registry.session(name);
     return ok(
       record({
@@ -81,7 +84,8 @@ export class HostReader {
         ...(identity && { identity: identityDocument(identity) }),
         addresses,
         networks,
-        ...grantDocument(first ?? { mapping: [], rules: null }),
+        ...grantDocument(first ?? NO_GRANT),
+        ...nextDocument(host, differs.size === 0 ? first : null),
         files: registry.files(name).map((file) => file.name),
         ...(warnings.length > 0 && { warnings }),
         differs,

@@ -37,6 +37,7 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'releaseAddress':
       return [addressNeed(command.address)];
     case 'deleteHost':
+    case 'setNextGrant':
     case 'deleteReport':
     case 'setRange':
       return [RULES];
@@ -101,7 +102,7 @@ export function needsOfUndo(
     JSON.parse(before ?? 'null'),
   ];
   if (present === undefined || restored === null) return [RULES];
-  const isSame = (['id', 'addresses', 'networks', 'parked', 'tenant'] as const).every(
+  const isSame = (['id', 'addresses', 'networks', 'parked', 'next', 'tenant'] as const).every(
     (part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]),
   );
   if (present.instanceId !== restored.instanceId && !restored.followsSeed) return [RULES, bootNeed(name)];

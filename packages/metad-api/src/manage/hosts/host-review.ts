@@ -1,5 +1,5 @@
 import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-store';
-import type { PutHost, SessionMode } from '@metad/kv-store/internal';
+import { CLIENT_MODE_SETTING, type PutHost, type SessionMode } from '@metad/kv-store/internal';
 import { findSessionProblem } from '../../hosts/networks.ts';
 import { type Checked, ok, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
@@ -14,7 +14,7 @@ const MAX_WARNINGS = 5;
 
 /** Whether `reviewHosts` has anything to do. */
 export function isReviewed({ type }: { readonly type: string }): boolean {
-  return type === 'putHost' || type === 'bindAddress';
+  return type === 'putHost' || type === 'bindAddress' || type === 'releaseAddress';
 }
 
 /**
@@ -26,6 +26,7 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   const modes = new Map<string, SessionMode | null>();
   const warnings: string[] = [];
   for (const operation of operations) {
+    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfLostMode(view, operation));
     if (operation.type !== 'putHost' && operation.type !== 'bindAddress') continue;
     const { name } = operation;
     const present = registry.host(name)?.addresses ?? [];
@@ -42,6 +43,22 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   }
   if (modes.size === 0) return ok({ operations, warnings });
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
+}
+
+/** The session mode of a single address ends with it. It is a setting, so the changes of a version don't show it. */
+function warningsOfLostMode(view: StateView, operation: ContentCommand): string[] {
+  if (operation.type !== 'releaseAddress' && (operation.type !== 'putHost' || !operation.addresses))
+    return [];
+  const present = view.registry().host(operation.name)?.addresses ?? [];
+  const isStrict = (address: string) => view.setting(CLIENT_MODE_SETTING + address) === 'required';
+  const isRemoved = (address: string) =>
+    operation.type === 'putHost' ? !operation.addresses?.includes(address) : address === operation.address;
+  const lost = present.find((address) => isRemoved(address) && isStrict(address));
+  // A mode that all addresses have becomes that of the host.
+  if (lost === undefined || present.every(isStrict)) return [];
+  return [
+    `only ${lost} requires a session token, and a later address may not; give the host the session mode "required"`,
+  ];
 }
 
 function* warningsAbout(

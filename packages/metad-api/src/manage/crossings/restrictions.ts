@@ -1,0 +1,38 @@
+import type { Grant } from '@metad/kv-store/internal';
+import { isSameGrant, mappedPaths } from '@metad/kv-store/internal/host-model';
+import { segmentsOf } from '@metad/kv-store/internal/path';
+import { ANY, accessOf, allowedPaths, patternOf } from './reach.ts';
+
+/** With more pairs of a removed forbidding and an allowing rule, the removal counts as a lost restriction. */
+const MAX_PAIRS = 2000;
+
+/**
+ * A path that `before` kept from its client on purpose, and of which `after` shows something. A new rule that makes an
+ * exception from a forbidding one is no loss: the restriction is still there.
+ */
+export function findLostRestriction(before: Grant, after: Grant): string | null {
+  if (before.rules === null || isSameGrant(before, after)) return null;
+  const staying = new Map(after.rules?.map(({ path, mode }) => [path, mode]));
+  const removed = before.rules.filter(({ path, mode }) => mode === 0 && staying.get(path) !== 0);
+  if (removed.length === 0 && after.rules !== null) return null;
+  const [old, next, allowed] = [accessOf(before), accessOf(after), allowedPaths(after)];
+  const isGained = (path: string | null): boolean => path !== null && next.allows(path) && !old.allows(path);
+  if (removed.length * allowed.length > MAX_PAIRS) return removed[0]?.path ?? null;
+  const lost = removed.find(({ path }) => allowed.some((one) => isGained(overlap(patternOf(path), one))));
+  if (lost !== undefined || after.rules !== null) return lost?.path ?? null;
+  // The list as a whole kept these targets from the client.
+  const targets = new Set(mappedPaths(before.mapping));
+  return allowed.find((target) => targets.has(target) && isGained(target)) ?? null;
+}
+
+/** The highest path at or below both patterns; null if there is none. */
+function overlap(one: string, other: string): string | null {
+  const [first, second] = [segmentsOf(one), segmentsOf(other)];
+  const names: string[] = [];
+  for (let i = 0; i < Math.max(first.length, second.length); i += 1) {
+    const [a = ANY, b = ANY] = [first[i], second[i]];
+    if (a !== b && a !== ANY && b !== ANY) return null;
+    names.push(a === ANY ? b : a);
+  }
+  return `/${names.join('/')}`;
+}
