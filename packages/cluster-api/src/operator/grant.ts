@@ -1,4 +1,10 @@
-import type { AccessRule, Grant as GrantDocument, Mapping } from '@metad/metad-api/client';
+import {
+  hasLayers,
+  targetsOf as layersOf,
+  nextGrant,
+  type Grant as StoredGrant,
+} from '@metad/kv-store/internal/host-model';
+import type { AccessRule, Grant as GrantDocument, ManagedHost, Mapping } from '@metad/metad-api/client';
 import { type Difference, differencesBetween } from './differences.ts';
 
 /** A path, or layers of which later ones win. */
@@ -20,6 +26,38 @@ export function grantOf({ mapping, rules }: GrantDocument): Grant {
 function keysOf(node: Mapping[string], path: string): [key: string, target: Target][] {
   if (typeof node === 'string' || Array.isArray(node)) return [[path, node]];
   return Object.entries(node).flatMap(([name, member]) => keysOf(member, `${path}/${name}`));
+}
+
+/** Converts a grant of the model of hosts. */
+export function fromStored({ mapping, rules }: StoredGrant): Grant {
+  const targetOf = (value: string): Target => (hasLayers(value) ? layersOf(value) : value);
+  return { mapping: new Map(mapping.map(([key, value]) => [key, targetOf(value)])), rules };
+}
+
+function toStored(grant: Grant): StoredGrant {
+  return { mapping: [...textsOf(grant)], rules: grant.rules };
+}
+
+/** What a new address in this network gets, as the cluster decides it. */
+export function grantForNext(
+  host: {
+    readonly clients: readonly (Grant & { readonly address: string })[];
+    readonly record: ManagedHost | null;
+  },
+  network: string,
+): Grant {
+  const { clients, record } = host;
+  const grants = {
+    addresses: clients.map((client) => [client.address, toStored(client)] as const),
+    parked: clients.length === 0 && record !== null ? toStored(grantOf(record)) : null,
+    next: [...nextOf(record)].map(([one, grant]) => [one, toStored(grant)] as const),
+  };
+  return fromStored(nextGrant(grants, network));
+}
+
+/** By network: what the released addresses of a host saw. Empty if that is what all its addresses see. */
+export function nextOf(host: ManagedHost | null): Map<string, Grant> {
+  return new Map(Object.entries(host?.next ?? {}).map(([network, grant]) => [network, grantOf(grant)]));
 }
 
 /** The form in which the API takes a grant. */

@@ -1,10 +1,11 @@
 import { ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { branchesOf, differencesIn, reversed } from '../../operator/differences.ts';
+import { branchesOf } from '../../operator/differences.ts';
+import { undoDifferences } from '../../operator/previews.ts';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
-import { Failure, Loaded } from '../parts/notice.tsx';
+import { Failure, Loaded, Notice } from '../parts/notice.tsx';
 import { may } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -24,17 +25,32 @@ export function UndoDialog({
 }) {
   const { client, scopes } = useSession();
   const { version } = listed;
-  // The history of a path lists only a part of a version, but an undo reverses all of it.
-  const read = useRead(String(version), async (options) => {
-    const { changes } = await client.history(ROOT, {
-      ...options,
-      before: version + 1,
-      limit: 1,
-      partial: true,
-    });
-    return changes.find((entry) => entry.version === version) ?? listed;
-  });
   const [overrides, setOverrides] = useState<{ overwrite?: boolean; expose?: boolean }>({});
+  const read = useRead(
+    JSON.stringify([version, overrides]),
+    async (options) => {
+      // The history of a path lists only a part of a version, but an undo reverses all of it.
+      const { changes } = await client.history(ROOT, {
+        ...options,
+        before: version + 1,
+        limit: 1,
+        partial: true,
+      });
+      const entry = changes.find((one) => one.version === version) ?? listed;
+      try {
+        return {
+          entry,
+          preview: await client.dryRun.undo(version, { ...options, ...overrides }),
+          refusal: null,
+        };
+      } catch (refusal) {
+        if (isKind(refusal, 'unavailable')) throw refusal;
+        return { entry, preview: null, refusal };
+      }
+    },
+    { isCostly: true },
+  );
+  const refusal = read.value?.refusal ?? null;
   const write = useWrite([version, overrides]);
   const undo = async () => {
     if (
@@ -44,7 +60,8 @@ export function UndoDialog({
     )
       onClose();
   };
-  const isContested = isKind(write.error, 'preconditionFailed') || Object.keys(overrides).length > 0;
+  const isContested =
+    isKind(refusal ?? write.error, 'preconditionFailed') || Object.keys(overrides).length > 0;
   return (
     <Dialog
       title={`Undo version ${version}?`}
@@ -53,7 +70,7 @@ export function UndoDialog({
         <button
           type="button"
           class="primary"
-          disabled={write.isBusy || read.value === undefined}
+          disabled={write.isBusy || read.value === undefined || refusal !== null}
           onClick={() => void undo()}
         >
           Undo
@@ -61,18 +78,27 @@ export function UndoDialog({
       }
     >
       <Loaded read={read}>
-        {(entry) =>
-          entry.changed === null ? (
-            <p>This restores too many values to list{branchesOf(entry)}.</p>
-          ) : (
-            <Differences of={differencesIn(entry.changed, entry.records).map(reversed)} />
-          )
-        }
+        {({ entry, preview }) => {
+          if (refusal !== null) return <Failure error={refusal} />;
+          const changes = undoDifferences(entry, preview);
+          return (
+            <>
+              {changes === null ? (
+                <p>This restores too many values to list{branchesOf(entry)}.</p>
+              ) : (
+                <Differences of={changes} />
+              )}
+              {preview?.warnings.map((warning) => (
+                <Notice key={warning} tone="warn" title={warning} />
+              ))}
+            </>
+          );
+        }}
       </Loaded>
       {!may(scopes, 'read', ROOT) && (
         <p class="muted">The version may also have changed paths that your token can't read.</p>
       )}
-      <Failure error={write.error} />
+      {refusal === null && <Failure error={write.error} />}
       {isContested &&
         OVERRIDES.map(([name, text]) => (
           <label key={name} class="check">

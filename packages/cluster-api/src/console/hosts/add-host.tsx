@@ -1,4 +1,5 @@
-import { type Grant, grantDifferences, grantDocument, NO_GRANT } from '../../operator/grant.ts';
+import { ruledGrant } from '@metad/kv-store/internal/host-model';
+import { fromStored, type Grant, grantDifferences, grantDocument, NO_GRANT } from '../../operator/grant.ts';
 import { editGrant, parseKey } from '../../operator/grant-edit.ts';
 import { Field, submitting } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
@@ -35,8 +36,7 @@ function grantFor(
     .split('\n')
     .map((line) => line.trim())
     .filter(Boolean);
-  const own = `/nodes/${name}`;
-  const model: Grant = { mapping: new Map([['/node', own]]), rules: [{ path: own, mode: 1 }] };
+  const model = fromStored(ruledGrant(name));
   const path = lines.map(parseKey).filter((key) => key !== null);
   return { grant: editGrant(model, { path }), invalid: lines.find((line) => parseKey(line) === null) };
 }

@@ -88,6 +88,14 @@ function Host({
           </p>
         </Notice>
       )}
+      {host.next !== undefined && (
+        <Notice tone="warn" title="A released address of this host had other rules or keys">
+          <p>
+            The next address in its network sees no more than it did. See <code>metadctl host show NAME</code>
+            .
+          </p>
+        </Notice>
+      )}
       <div class="columns host">
         <div class="stack">
           <RulesEditor {...rules} address={address} />

@@ -195,7 +195,7 @@ function Editor({
           <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
         )}
         {!isUnchanged && address !== undefined && <Preview address={address} before={grant} after={after} />}
-        {Object.keys(host.differs).length > 0 && (
+        {(Object.keys(host.differs).length > 0 || host.next !== undefined) && (
           <Notice
             tone="warn"
             title="All addresses get these rules. The preview is only for the chosen one."

@@ -23,3 +23,8 @@ export class CommandError extends Error {
 export function nothingAt(path: string): CommandError {
   return new CommandError(`there is nothing at ${path}`, EXIT.notFound);
 }
+
+/** The HTTP status of a refused request. */
+export function statusOf(error: unknown): unknown {
+  return error instanceof Error && 'status' in error ? error.status : undefined;
+}

@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Batch, BatchOperation, BatchPatch, WriteResult } from '@metad/metad-api/client';
+import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import type { Difference } from '../../operator/differences.ts';
+import { unplanned } from '../../operator/previews.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from './changes.ts';
-import { CommandError, EXIT } from './command-error.ts';
+import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
+import { previewed } from './preview.ts';
 
 /** The options of every command that writes. */
 export interface WriteFlags {
@@ -29,9 +31,10 @@ export interface PlannedWrite extends Plan {
 /** A write that a batch can't contain. */
 export interface SingleWrite extends Plan {
   readonly send: () => Promise<WriteResult>;
+  readonly preview: () => Promise<WritePreview | null>;
 }
 
-const MAX_SHOWN = 20;
+const MAX_SHOWN = { beforeWrite: 20, dryRun: 10_000 };
 /** A removal of more values than this needs the user's consent. */
 const MAX_REMOVED_UNASKED = 100;
 /** Of several writers one succeeds in each round, so at least this many can write at once. */
@@ -50,13 +53,45 @@ export async function write(
   flags: WriteFlags,
   session: ManageSession,
 ): Promise<void> {
+  await carryOut(await withAdvice(complete(plan, flags, session)), flags, session);
+}
+
+/** Adds the changes and the warnings that only the cluster knows. Throws what the write would throw. */
+async function complete(
+  plan: PlannedWrite | SingleWrite,
+  flags: WriteFlags,
+  { client, signal }: ManageSession,
+): Promise<PlannedWrite | SingleWrite> {
+  if (plan.differences.length === 0) return plan;
+  const asking = 'send' in plan ? plan.preview() : client.dryRun.batch(plan.batch, { signal });
+  const { preview, warnings } = await previewed(asking, flags);
+  const places = new Set(plan.differences.map(({ place }) => place));
+  return {
+    ...plan,
+    differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
+    warnings: [
+      ...(plan.warnings ?? []),
+      ...warnings,
+      ...(flags.dry_run && preview?.undo === false ? [NO_UNDO] : []),
+    ],
+  };
+}
+
+async function carryOut(
+  plan: PlannedWrite | SingleWrite,
+  flags: WriteFlags,
+  session: ManageSession,
+): Promise<void> {
   const { differences } = plan;
-  showDifferences(plan, session);
+  showDifferences(plan, flags, session);
   if (differences.length === 0 || flags.dry_run) return showResult(plan, null, session);
   const removed = countRemoved(plan);
-  if (needsQuestion(plan, flags))
+  const asks = needsQuestion(plan, flags);
+  if (asks) {
+    plan.warnings?.forEach(session.warn);
     await confirm(question(differences.length - removed, removed), session.signal);
-  showResult(plan, await withAdvice(send(plan, session)), session);
+  }
+  showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
 }
 
 /**
@@ -70,15 +105,13 @@ export async function writeRetrying(
 ): Promise<void> {
   try {
     for (let attempt = 1; ; attempt += 1) {
-      const plan = await makePlan();
-      const isPlain = plan.differences.length > 0 && !flags.dry_run && !needsQuestion(plan, flags);
-      if (!isPlain || attempt === MAX_ATTEMPTS) return await write(plan, flags, session);
-      const result = await send(plan, session).catch((error: unknown) => {
-        if (statusOf(error) === 412) return null;
-        throw error;
-      });
-      if (result !== null) {
-        showDifferences(plan, session);
+      if (attempt === MAX_ATTEMPTS) return await write(await makePlan(), flags, session);
+      const plan = await unlessOvertaken(complete(await makePlan(), flags, session));
+      if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
+        return await carryOut(plan, flags, session);
+      const result = plan && (await unlessOvertaken(send(plan, session)));
+      if (plan !== null && result !== null) {
+        showDifferences(plan, flags, session);
         return showResult(plan, result, session);
       }
       const longest = Math.min(PAUSE_MS.first * 2 ** attempt, PAUSE_MS.longest);
@@ -92,9 +125,13 @@ export async function writeRetrying(
   }
 }
 
-/** The HTTP status of a refused request. */
-export function statusOf(error: unknown): unknown {
-  return error instanceof Error && 'status' in error ? error.status : undefined;
+async function unlessOvertaken<T>(asking: Promise<T>): Promise<T | null> {
+  try {
+    return await asking;
+  } catch (error) {
+    if (statusOf(error) === 412) return null;
+    throw error;
+  }
 }
 
 function send(plan: PlannedWrite | SingleWrite, { client, signal }: ManageSession): Promise<WriteResult> {
@@ -109,15 +146,21 @@ function needsQuestion(plan: Plan, { yes }: WriteFlags): boolean {
   return !yes && (plan.needsConsent === true || countRemoved(plan) > MAX_REMOVED_UNASKED);
 }
 
-function showDifferences({ differences }: Plan, { output, print }: ManageSession): void {
-  if (output === 'table' && differences.length > 0) print(formatDifferences(differences, MAX_SHOWN));
+function showDifferences({ differences }: Plan, flags: WriteFlags, { output, print }: ManageSession): void {
+  const max = flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite;
+  if (output === 'table' && differences.length > 0) print(formatDifferences(differences, max));
 }
 
-/** `result` is null if nothing was written. */
-function showResult(plan: Plan, result: WriteResult | null, { show, warn }: ManageSession): void {
+/** `result` is null if nothing was written. The user has seen the warnings in `shown`. */
+function showResult(
+  plan: Plan,
+  result: WriteResult | null,
+  { show, warn }: ManageSession,
+  shown: readonly string[] = [],
+): void {
   const { differences } = plan;
-  const warnings = [...(plan.warnings ?? []), ...(result?.warnings ?? [])];
-  warnings.forEach(warn);
+  const warnings = joinWarnings(plan.warnings ?? [], result?.warnings ?? []);
+  for (const warning of warnings) if (!shown.includes(warning)) warn(warning);
   const version = result?.version ?? null;
   show(
     { version, changes: differences, ...(warnings.length > 0 && { warnings }) },
@@ -129,10 +172,20 @@ function resultText(differences: readonly Difference[], result: WriteResult | nu
   if (result === null) return differences.length === 0 ? 'Nothing to change.' : '';
   // A write that changed nothing has the version of an earlier one.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
-  return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result.version, result.isFinal)}`;
+  return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;
 }
 
-export function undoAdvice(version: number, isFinal = false): string {
+/** The warnings of a write are those of its preview, but a response has them cut. */
+export function joinWarnings(previewed: readonly string[], written: readonly string[]): string[] {
+  const known = written.filter((one) => previewed.some((other) => other.startsWith(one)));
+  const isCut = (one: string) => known.length > 0 && one.startsWith('there are more warnings');
+  return [...new Set([...previewed, ...written.filter((one) => !known.includes(one) && !isCut(one))])];
+}
+
+export const NO_UNDO = 'this write could not be undone';
+
+export function undoAdvice({ version, isFinal, isUndoBlocked }: WriteResult): string {
+  if (isUndoBlocked) return "Below feature level 4, an undo can't give the address back.";
   return isFinal
     ? "This can't be undone, because there was no room to keep the removed content."
     : `To reverse this, run metadctl undo ${version}.`;

@@ -1,15 +1,24 @@
 import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { branchesOf, differencesIn, reversed } from '../../operator/differences.ts';
+import { branchesOf, differencesIn } from '../../operator/differences.ts';
+import { undoDifferences } from '../../operator/previews.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
-import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { previewed } from '../command/preview.ts';
+import { joinWarnings, undoAdvice } from '../command/write.ts';
 import { isForbidden } from './selection.ts';
 
 /** Changes that `history` shows for one version. `diff` shows all. */
 const MAX_SHOWN = 6;
+const MAX_SHOWN_IN_DRY_RUN = 10_000;
 
 /** `history`: who changed what, and when. */
 export function historyCommand(options: ProgramOptions): Command {
@@ -73,28 +82,38 @@ export function undoCommand(options: ProgramOptions): Command {
     .option('--overwrite', 'Undo it even if the same paths have changed since')
     .option('--expose', 'Undo it even if newer rules or mappings show the restored content to more clients')
     .action((version: number, flags: UndoFlags, command: Command) =>
-      withClient(command, options, async ({ client, signal, output, print, show }) => {
-        const entry = await findEntry(client, version, signal);
-        const preview =
-          entry === null
-            ? `This credential can read no change of version ${version}.`
-            : `${headOf(entry)}\nUndoing it changes${entry.partial ? ', as far as this credential can read' : ''}:\n${undoneBy(entry)}`;
-        if (flags.dry_run) return show(entry, { table: () => preview, value: () => String(version) });
-        if (output === 'table') print(preview);
-        if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
-        const { overwrite = false, expose = false } = flags;
-        const undone = await withAdvice(client.undo(version, { overwrite, expose, signal }));
-        const isReversible = entry !== null && entry.changed !== null;
-        show(
-          { version: undone.version },
-          {
-            table: () =>
-              `Done.${isReversible ? ` To reverse this, run metadctl undo ${undone.version}.` : ''}`,
-            value: () => String(undone.version),
-          },
-        );
-      }),
+      withClient(command, options, (session) => undo(version, flags, session)),
     );
+}
+
+async function undo(version: number, flags: UndoFlags, session: ManageSession): Promise<void> {
+  const { client, signal, output, print, show, warn } = session;
+  const entry = await findEntry(client, version, signal);
+  const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
+  const { preview, warnings } = await withAdvice(previewed(client.dryRun.undo(version, how), flags));
+  const changes = undoDifferences(entry, preview);
+  const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
+  const text = describeUndo(version, entry, changes && formatDifferences(changes, max));
+  if (output === 'table' && !flags.dry_run) print(text);
+  warnings.forEach(warn);
+  const found = (all: readonly string[]) => ({ changes, ...(all.length > 0 && { warnings: all }) });
+  if (flags.dry_run)
+    return show(entry && { ...entry, ...found(warnings) }, {
+      table: () => text,
+      value: () => String(version),
+    });
+  if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
+  const undone = await withAdvice(client.undo(version, how));
+  const all = joinWarnings(warnings, undone.warnings ?? []);
+  all.slice(warnings.length).forEach(warn);
+  const isReversible = entry !== null && entry.changed !== null && changes?.length !== 0;
+  show(
+    { version: undone.version, ...found(all) },
+    {
+      table: () => `Done.${isReversible ? ` ${undoAdvice(undone)}` : ''}`,
+      value: () => String(undone.version),
+    },
+  );
 }
 
 /** Turns the advice in a refusal into a flag of this command. */
@@ -107,12 +126,14 @@ async function withAdvice<T>(undoing: Promise<T>): Promise<T> {
   }
 }
 
+type FoundEntry = HistoryEntry & { readonly partial?: true };
+
 /** Returns null if the credential may not read the changes. It may still be allowed to undo them. */
 async function findEntry(
   client: MetadManageClient,
   version: number,
   signal: AbortSignal,
-): Promise<(HistoryEntry & { readonly partial?: true }) | null> {
+): Promise<FoundEntry | null> {
   const read = (partial: boolean) =>
     client.history('/', { before: version + 1, limit: 1, partial, signal }).catch((error: unknown) => {
       if (isForbidden(error)) return null;
@@ -133,11 +154,12 @@ async function findEntry(
   );
 }
 
-function undoneBy(entry: HistoryEntry): string {
-  const { changed } = entry;
-  if (changed === null) return `  too many values to list${branchesOf(entry)}`;
-  const restored = differencesIn(changed, entry.records).map(reversed);
-  return indent(formatDifferences(restored, 2 * MAX_SHOWN));
+/** `changes` is null if they are too many to list. */
+function describeUndo(version: number, entry: FoundEntry | null, changes: string | null): string {
+  if (entry === null) return `This credential can read no change of version ${version}.`;
+  const body = changes === null ? `too many values to list${branchesOf(entry)}` : changes || 'nothing';
+  const limit = entry.partial ? ', as far as this credential can read' : '';
+  return `${headOf(entry)}\nUndoing it changes${limit}:\n${indent(body)}`;
 }
 
 export function treeOption(): Option {

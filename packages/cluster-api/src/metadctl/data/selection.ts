@@ -2,8 +2,7 @@ import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@met
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import type { Values } from '../../operator/values.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
-import { statusOf } from '../command/write.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 
 /** The content of a part of the data. */
 export interface Content {

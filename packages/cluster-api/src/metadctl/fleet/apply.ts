@@ -6,14 +6,15 @@ import type { Difference } from '../../operator/differences.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from '../command/changes.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
-import { statusOf, undoAdvice, type WriteFlags } from '../command/write.ts';
+import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
 import { Definition } from './definition.ts';
 import { readFolder } from './folder.ts';
 import { makePlan, type Plan } from './plan.ts';
+import { previewPlan } from './preview-plan.ts';
 import { addSections } from './read-sections.ts';
 import { addTable } from './read-table.ts';
 
@@ -62,8 +63,11 @@ export async function apply(
   const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
   definition.warnings.forEach(session.warn);
   const plan = await makePlan(definition, options, session);
-  const changes = plan.parts.flatMap((part) => part.differences);
+  const { changes, warnings: foreseen } = await previewPlan(plan, flags).catch((error: unknown) => {
+    throw explain(error, [], session.signal.aborted);
+  });
   if (session.output === 'table' && changes.length > 0) session.print(describePlan(plan, changes, flags));
+  warnOf(foreseen, session);
   const writes = changes.length > 0 && !flags.dry_run;
   if (writes && !flags.yes) {
     if (session.output !== 'table') process.stderr.write(`${describePlan(plan, changes, flags)}\n`);
@@ -71,8 +75,11 @@ export async function apply(
   }
   const results = writes ? await writeParts(plan, () => makePlan(definition, options, session), session) : [];
   const versions = results.map(({ version }) => version);
-  const warnings = [...new Set(results.flatMap((result) => result.warnings ?? []))];
-  warnings.slice(0, MAX_SHOWN.beforeWrite).forEach(session.warn);
+  const warnings = joinWarnings(
+    foreseen,
+    results.flatMap((result) => result.warnings ?? []),
+  );
+  warnOf(warnings.slice(foreseen.length), session);
   session.show(
     { version: versions.at(-1) ?? null, versions, changes, warnings: [...definition.warnings, ...warnings] },
     {
@@ -86,6 +93,12 @@ export async function apply(
       EXIT.differs,
     );
   return writes || changes.length === 0;
+}
+
+function warnOf(warnings: readonly string[], { warn }: ManageSession): void {
+  warnings.slice(0, MAX_SHOWN.beforeWrite).forEach(warn);
+  const left = warnings.length - MAX_SHOWN.beforeWrite;
+  if (left > 0) warn(`… and ${plural(left, 'more warning')}; --dry-run -o json lists all`);
 }
 
 function describePlan({ parts }: Plan, changes: readonly Difference[], flags: ApplyFlags): string {
@@ -113,7 +126,7 @@ function describeResults(results: readonly WriteResult[], hasTried: boolean): st
   const [first, last] = [results[0], results.at(-1)];
   if (first === undefined || last === undefined)
     return hasTried ? 'Somebody else has made these changes meanwhile.' : '';
-  if (first === last) return `Done. ${undoAdvice(first.version, first.isFinal)}`;
+  if (first === last) return `Done. ${undoAdvice(first)}`;
   return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. metadctl undo reverses one at a time, newest first.`;
 }
 

@@ -1,6 +1,7 @@
 import { mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '@metad/kv-store';
+import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import { reasonOf } from '../../base/process/reason.ts';
 import { readUserText } from '../../base/process/user-file.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
@@ -13,7 +14,7 @@ import { CLOUD_INIT, Definition } from './definition.ts';
 import { listFiles, UNFINISHED } from './folder.ts';
 import { type Files, filesOf } from './layout.ts';
 import { type Present, readPresent } from './present.ts';
-import { addSection, BOOT_FILES } from './read-sections.ts';
+import { addSection } from './read-sections.ts';
 import { unknownMembers } from './settings.ts';
 
 export interface ExportFlags {
@@ -50,6 +51,11 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   if (session.client.version !== version)
     session.warn(
       'the cluster changed during the export, so the files may mix versions; metadctl backup saves exactly one',
+    );
+  const waiting = [...present.hosts.values()].find(({ next }) => next !== undefined);
+  if (waiting !== undefined)
+    session.warn(
+      `the files lack what released addresses could see, as in metadctl host show ${waiting.name}; in another cluster, a new address may see more`,
     );
   for (const pattern of flags.exclude ?? [])
     if (pattern !== CLOUD_INIT && ![...present.values.keys()].some(matcherOf([pattern])))

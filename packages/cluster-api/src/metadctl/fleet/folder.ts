@@ -1,12 +1,13 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, sep } from 'node:path';
+import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { FileError } from '../../base/process/file-error.ts';
 import { reasonOf } from '../../base/process/reason.ts';
 import { readUserBytes, readUserText } from '../../base/process/user-file.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
 import { CLOUD_INIT, Definition } from './definition.ts';
-import { addItem, addSection, BOOT_FILES, SECTIONS } from './read-sections.ts';
+import { addItem, addSection, SECTIONS } from './read-sections.ts';
 import { addTable } from './read-table.ts';
 
 // A folder is one document, whose upper keys are the names of folders and files: data/nodes/web-1.yaml has /nodes/web-1.

@@ -1,9 +1,9 @@
 import { BlockList } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { differencesBetween } from '../../operator/differences.ts';
-import { type Grant, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
+import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
 import { targetOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { PlannedWrite } from '../command/write.ts';
@@ -124,17 +124,17 @@ export class HostPlanner {
     const before: Host = record
       ? hostOf(record, 0)
       : { name, clients: [], record, isEarlier: false, conditions: [unchanged('host', `/${name}`, false)] };
-    const first: Grant = record
-      ? firstGrant(before)
-      : { mapping: new Map([['/node', dataPathOf(name)]]), rules: null };
+    const start = record ? undefined : fromStored(unruledGrant(name));
+    const edit = (grant: Grant) => withParts(grant, wanted);
     const addresses = wanted.addresses ?? record?.addresses.filter((one) => !this.#claims.has(one)) ?? [];
     const clients = addresses.map((address) => {
       const present =
         before.clients.find((one) => one.address === address) ??
-        before.clients.find((one) => networkNameOf(one.address) === networkNameOf(address));
+        start ??
+        grantForNext(before, networkNameOf(address));
       return {
         address,
-        ...withParts(withParts(present ?? first, wanted), this.#definition.addresses.get(address)),
+        ...withParts(edit(present), this.#definition.addresses.get(address)),
       };
     });
     const { owners, releases } = this.#takeAddresses(name, addresses);
@@ -143,11 +143,11 @@ export class HostPlanner {
     // The API refuses an instance id beside a meta-data file with another one, but a host that was edited can have both.
     const isLate = instanceId !== undefined && boot !== null && record === null;
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
-    const parked = withParts(first, wanted);
     const plan = planChange({
       before,
       clients,
-      parked,
+      edit,
+      start,
       owners,
       boot,
       settings: { ...settings, ...(!isLate && { instanceId: id }) },

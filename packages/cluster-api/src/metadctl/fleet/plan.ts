@@ -1,5 +1,5 @@
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
-import type { WriteResult } from '@metad/metad-api/client';
+import type { WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../../operator/differences.ts';
 import { grantOf, NO_GRANT } from '../../operator/grant.ts';
 import type { ManageSession } from '../command/manage-command.ts';
@@ -20,6 +20,8 @@ export interface PlanOptions {
 export interface Part {
   readonly differences: readonly Difference[];
   readonly send: (version: number) => Promise<WriteResult>;
+  /** Tries it on the present state, without its conditions. */
+  readonly preview: () => Promise<WritePreview | null>;
 }
 
 export interface Plan {
@@ -66,6 +68,7 @@ export async function makePlan(
   const batches = partsOf(steps).map((part) => ({
     differences: part.flatMap((step) => step.differences),
     send: (version: number) => client.batch(batchOf(part, version), { signal }),
+    preview: () => client.dryRun.batch({ do: batchOf(part, 0).do }, { signal }),
   }));
   const { written, removed } = planNetworks(definition, present, prunedRecords, session);
   return { version: present.version, parts: [...written, ...batches, ...removed] };
@@ -125,9 +128,19 @@ function planNetworks(
     );
     if (differences.length === 0) continue;
     const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
+    const preview = () => client.dryRun.network(name, wanted ? after : null, { signal });
     if (wanted)
-      written.push({ differences, send: (version) => client.networks.put(name, after, options(version)) });
-    else removed.push({ differences, send: (version) => client.networks.delete(name, options(version)) });
+      written.push({
+        differences,
+        preview,
+        send: (version) => client.networks.put(name, after, options(version)),
+      });
+    else
+      removed.push({
+        differences,
+        preview,
+        send: (version) => client.networks.delete(name, options(version)),
+      });
   }
   return { written, removed };
 }

@@ -1,5 +1,5 @@
 import { canonicalPath, ROOT } from '@metad/kv-store';
-import { dataPathOf } from '@metad/kv-store/internal';
+import { BOOT_FILES, dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { AccessRule, BootFile, Mapping } from '@metad/metad-api/client';
 import { InvalidArgumentError } from 'commander';
 import { z } from 'zod';
@@ -12,14 +12,6 @@ import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './settings.ts';
 
 export const SECTIONS = ['data', 'hosts', 'addresses', 'ranges', 'networks', 'exclude'] as const;
 export type Section = (typeof SECTIONS)[number];
-
-export const BOOT_FILES = Object.keys({
-  'user-data': 0,
-  'vendor-data': 0,
-  'meta-data': 0,
-  'network-config': 0,
-  'network_data.json': 0,
-} satisfies Record<BootFile, 0>) as BootFile[];
 
 const PART = z.custom<Tree>().optional();
 const GRANT = { mapping: PART, rules: PART };

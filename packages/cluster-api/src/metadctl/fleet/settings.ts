@@ -7,7 +7,7 @@ import { z } from 'zod';
 
 /** Members that the cluster makes, or that have their own code. */
 export const OTHER_MEMBERS = {
-  host: ['name', 'id', 'addresses', 'mapping', 'rules', 'differs', 'files', 'warnings'],
+  host: ['name', 'id', 'addresses', 'mapping', 'rules', 'differs', 'next', 'files', 'warnings'],
   range: ['range', 'mapping', 'rules'],
   network: ['name'],
 } as const;

@@ -1,6 +1,5 @@
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { statusOf } from '../command/write.ts';
 
 // During a rolling upgrade from release 0.2.0, the cluster has no hosts, ranges and networks yet.
 

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { HOST_NAME } from '@metad/kv-store/internal/host-model';
 import { canonicalClient, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { printable } from '../../operator/text.ts';
@@ -6,7 +7,7 @@ import { printable } from '../../operator/text.ts';
 // Parsers for arguments. They return the spelling that the cluster stores.
 
 export function isHostName(text: string): boolean {
-  return /^(?=.*\w)[\w.-]{1,253}$/.test(text) && isIP(text) === 0;
+  return HOST_NAME.test(text) && isIP(text) === 0;
 }
 
 export function parseHostName(text: string): string {

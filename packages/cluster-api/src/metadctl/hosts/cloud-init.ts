@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { dataPathOf } from '@metad/kv-store/internal';
+import { BOOT_FILES, dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, MetadataTree, MetadataValue } from '@metad/metad-api/client';
 import { translateNetwork } from '@metad/metad-api/internal';
 import { reasonOf } from '../../base/process/reason.ts';
@@ -22,7 +22,6 @@ import { exists, type Host } from './host-record.ts';
 // mapping key `cloud-init` leads to.
 
 const SEED_KEY = '/cloud-init';
-const NAMES = ['user-data', 'vendor-data', 'meta-data', 'network-config', 'network_data.json'] as const;
 /** The highest `max_value_size` of a node. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 
@@ -36,7 +35,7 @@ export interface BootFiles {
 export function readBootFiles(folder: string | undefined): BootFiles | null {
   if (folder === undefined) return null;
   const content = new Map<BootFile, Buffer>();
-  for (const name of NAMES) {
+  for (const name of BOOT_FILES) {
     const bytes = readFile(join(folder, name));
     if (bytes !== null) content.set(name, bytes);
   }
@@ -49,7 +48,9 @@ export function readBootFiles(folder: string | undefined): BootFiles | null {
 /** Names the files that were probably meant as a missing boot file, such as `user-data.yaml`. */
 function misnamedIn(folder: string, content: BootFiles['content']): string[] {
   const stemOf = (name: string) => name.toLowerCase().replace(/\..*|[-_ ]/g, '');
-  const missing = new Map(NAMES.filter((name) => !content.has(name)).map((name) => [stemOf(name), name]));
+  const missing = new Map(
+    BOOT_FILES.filter((name) => !content.has(name)).map((name) => [stemOf(name), name]),
+  );
   const found = statSync(folder, { throwIfNoEntry: false })?.isDirectory() ? readdirSync(folder) : [];
   return found.flatMap((name) => {
     const meant = missing.get(stemOf(name));

@@ -1,7 +1,8 @@
-import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, ruledGrant } from '@metad/kv-store/internal/host-model';
 import type { Command } from 'commander';
-import { type Grant, isEmpty } from '../../operator/grant.ts';
+import { fromStored, type Grant, grantForNext, isEmpty } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
@@ -9,7 +10,7 @@ import { collect, parseAddress, parseHostName } from '../grants/names.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
 import { planChange } from './host-changes.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import { differs, firstGrant, type Host, readHost } from './host-record.ts';
+import { differs, firstGrant, type Host, readHost, waitingNetworks } from './host-record.ts';
 
 interface Addition {
   readonly name: string;
@@ -48,33 +49,41 @@ async function planAddition(
 ): Promise<PlannedWrite> {
   const before = await readHost(name, session);
   expectUsable(flags, before);
+  expectSameTenant(flags, before);
   const isOwn = (address: string) => before.clients.some((client) => client.address === address);
   const wanted = addresses.filter((address) => !flags.take_over || !isOwn(address));
   const owners = await readOwners(wanted, flags, session);
   const edit = (grant: Grant) => editGrant(withSeedKey(grant, before, files), flags);
+  const isBlank = before.clients.length === 0 && isEmpty(firstGrant(before));
+  const start = isBlank ? fromStored(ruledGrant(name)) : undefined;
   const clients = [
     ...before.clients.map((client) => ({ address: client.address, ...edit(client) })),
-    ...wanted.map((address) => ({ address, ...edit(modelFor(address, before)) })),
+    ...wanted.map((address) => ({ address, ...edit(start ?? grantForNext(before, networkNameOf(address))) })),
   ];
-  const network = flags.network && [...flags.network, ...(before.record?.networks ?? [])];
+  // Without the list, the host would move out of the networks in which its addresses are released.
+  const keeps =
+    flags.network !== undefined || (wanted.length > 0 && waitingNetworks(before, before.clients).length > 0);
+  const network = keeps && [...(flags.network ?? []), ...(before.record?.networks ?? [])];
   const plan = planChange({
     before,
     clients,
-    parked: edit(modelFor('', before)),
+    edit,
+    start,
     owners,
     settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
     boot: await planBoot(before, files, session),
   });
   if (!differs(clients)) return plan;
-  const warning = `the addresses of ${name} differ, and a new one is like the first in its network; see metadctl host show ${name}`;
+  const warning = `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`;
   return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
 }
 
-/** A further address gets the rules of the host, or it could read what they forbid. */
-function modelFor(address: string, host: Host): Grant {
-  const neighbour = host.clients.find((one) => networkNameOf(one.address) === networkNameOf(address));
-  const model = neighbour ?? firstGrant(host);
-  if (host.clients.length > 0 || !isEmpty(model)) return model;
-  const path = dataPathOf(host.name ?? '');
-  return { mapping: new Map([['/node', path]]), rules: [{ path, mode: 1 }] };
+/** Names are shared by all tenants. Two that choose the same one would get one host, and each other's secrets. */
+function expectSameTenant({ tenant }: HostFlags, { record }: Host): void {
+  if (tenant === undefined || record?.tenant === undefined || record.tenant === tenant) return;
+  const name = printable(record.name);
+  throw new CommandError(
+    `${name} belongs to the tenant ${printable(record.tenant)}; choose another name, or hand the host over with metadctl host edit ${name} --tenant`,
+    EXIT.conflict,
+  );
 }

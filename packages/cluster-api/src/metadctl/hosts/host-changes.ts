@@ -1,3 +1,4 @@
+import { networkNameOf } from '@metad/kv-store/internal';
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../../operator/differences.ts';
 import {
@@ -7,10 +8,11 @@ import {
   isEmpty,
   isSame,
   NO_GRANT,
+  nextOf,
 } from '../../operator/grant.ts';
 import { targetOf } from '../../operator/values.ts';
 import type { PlannedWrite } from '../command/write.ts';
-import { type Client, differs, firstGrant, type Host } from './host-record.ts';
+import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host-record.ts';
 
 /** The parts of a host that all its addresses share. An omitted one stays. */
 export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'networks' | 'identity'>;
@@ -27,8 +29,10 @@ export interface HostChange {
   readonly before: Host;
   /** All addresses after the change. */
   readonly clients: readonly Client[];
-  /** The grant for the next address, if there is none. Default: that of the first address before. */
-  readonly parked?: Grant;
+  /** The change of the whole host. It also reaches the addresses to come. Absent if single addresses change. */
+  readonly edit?: ((grant: Grant) => Grant) | undefined;
+  /** The grant of a new host, before that change. */
+  readonly start?: Grant | undefined;
   /** The present owner of each new address. An address with an owner is taken over. */
   readonly owners?: ReadonlyMap<string, Host>;
   readonly settings?: Settings;
@@ -41,7 +45,12 @@ export function planChange(change: HostChange): PlannedWrite {
   const { name, isEarlier } = before;
   const operations = name === null || isEarlier ? clientOperations(change) : hostOperations(name, change);
   return {
-    differences: [...clientDifferences(change), ...settingDifferences(change), ...(boot?.differences ?? [])],
+    differences: [
+      ...clientDifferences(change),
+      ...nextDifferences(change),
+      ...settingDifferences(change),
+      ...(boot?.differences ?? []),
+    ],
     warnings: boot?.warnings ?? [],
     batch: {
       if: [before, ...owners.values()].flatMap(({ conditions }) => conditions),
@@ -57,7 +66,8 @@ export function planRemoval(host: Host): PlannedWrite {
   const { name, instanceId, tenant, session, identity, files } = record;
   return {
     differences: [
-      ...clientDifferences({ before: host, clients: [], parked: NO_GRANT }),
+      ...clientDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
+      ...nextDifferences({ before: host, clients: [], edit: () => NO_GRANT }),
       ...recordDifferences(
         `host ${name}`,
         { instanceId, tenant, session, ...identityMembers(identity), files },
@@ -69,16 +79,21 @@ export function planRemoval(host: Host): PlannedWrite {
 }
 
 function hostOperations(name: string, change: HostChange): (BatchOperation | BatchPatch)[] {
-  const { before, clients, parked = firstGrant(before), owners, settings, boot } = change;
+  const { before, clients, owners, settings, boot } = change;
   const addresses = clients.map(({ address }) => address);
   const hasNewAddresses = addresses.join() !== before.clients.map(({ address }) => address).join();
   const isNew = before.record === null;
-  const isUniform = !differs(clients);
-  const hasNewGrant = isNew || clientDifferences(change).length > 0;
+  const whole = wholeGrant(change);
+  const next = [...editedNext(change)].filter(
+    ([network, grant]) => !isSame(grant, whole ?? nextOf(before.record).get(network) ?? grant),
+  );
   const parts = {
     ...settings,
     ...((isNew || hasNewAddresses) && { addresses }),
-    ...(isUniform && hasNewGrant && grantDocument(clients[0] ?? parked)),
+    ...(whole && grantDocument(whole)),
+    ...(next.length > 0 && {
+      next: Object.fromEntries(next.map(([one, grant]) => [one, grantDocument(grant)])),
+    }),
     ...([...(owners?.keys() ?? [])].some((address) => ownerOf(address, change)) && { takeOver: true }),
     cloudInit: boot?.cloudInit,
   };
@@ -87,10 +102,50 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   const write = isNew
     ? { put: target, value: value as JsonValue }
     : { patch: target, value: value as JsonValue };
-  if (isUniform) return [write];
-  // An address that loses both its mapping and its rules would be released.
-  const kept = clients.map((client) => (isEmpty(client) ? { ...client, rules: [] } : client));
-  return [write, ...kept.flatMap((client) => grantOperations(client, presentGrant(client.address, before)))];
+  return [
+    write,
+    ...clients.flatMap((client) => {
+      const present = whole ?? presentGrant(client.address, before);
+      if (present !== undefined && isSame(present, client)) return [];
+      // An address that loses both its mapping and its rules would be released.
+      return grantOperations(isEmpty(client) ? { ...client, rules: [] } : client, present);
+    }),
+  ];
+}
+
+/** The grant to write for the whole host; null if its addresses are written one by one, or not at all. */
+function wholeGrant(change: HostChange): Grant | null {
+  const { before, clients, edit } = change;
+  const edited = editedGrant(change);
+  const isEdited = before.record === null || !isSame(edited, firstGrant(before));
+  const isWaiting = clients.length === 0 || waitingNetworks(before, clients).length > 0;
+  // What one address gets must not reach those that are released in other networks.
+  if (edit === undefined && isWaiting) return null;
+  const next = editedNext(change);
+  if (differs([...(clients.length === 0 ? [edited] : clients), ...next.values()]))
+    return isWaiting && isEdited ? edited : null;
+  const isChanged = (client: Client) => !isSame(client, presentGrant(client.address, before) ?? NO_GRANT);
+  const changes = clients.length === 0 ? isEdited : before.record === null || clients.some(isChanged);
+  return changes || nextDifferences(change).length > 0 ? (clients[0] ?? edited) : null;
+}
+
+function editedGrant({ before, start = firstGrant(before), edit }: HostChange): Grant {
+  return edit?.(start) ?? start;
+}
+
+/** A new address uses up what waits in its network. */
+function editedNext({ before, clients, edit }: HostChange): Map<string, Grant> {
+  const next = nextOf(before.record);
+  for (const { address } of clients)
+    if (presentGrant(address, before) === undefined) next.delete(networkNameOf(address));
+  return new Map([...next].map(([network, grant]) => [network, edit?.(grant) ?? grant]));
+}
+
+function nextDifferences(change: HostChange): Difference[] {
+  const { name, record } = change.before;
+  return [...editedNext(change)].flatMap(([network, grant]) =>
+    grantDifferences(`${name}@${network}`, nextOf(record).get(network) ?? NO_GRANT, grant),
+  );
 }
 
 /** For addresses without a host, and for all below feature level 3. */
@@ -130,9 +185,10 @@ function ownerOf(address: string, { owners }: HostChange): string | null {
 }
 
 function clientDifferences(change: HostChange): Difference[] {
-  const { before, clients, parked = firstGrant(before), owners } = change;
+  const { before, clients, owners } = change;
   const addresses = new Set([...before.clients, ...clients].map(({ address }) => address));
-  if (addresses.size === 0) return grantDifferences(before.name ?? '', firstGrant(before), parked);
+  if (addresses.size === 0)
+    return grantDifferences(before.name ?? '', firstGrant(before), editedGrant(change));
   return [...addresses].flatMap((address) => {
     const owner = owners?.get(address);
     const after = clients.find((client) => client.address === address);

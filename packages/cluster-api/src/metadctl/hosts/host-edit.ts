@@ -1,5 +1,6 @@
+import { networkNameOf } from '@metad/kv-store/internal';
 import { type Command, Option } from 'commander';
-import type { Grant } from '../../operator/grant.ts';
+import { type Grant, grantForNext } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -10,7 +11,15 @@ import { parseAddress } from '../grants/names.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
 import { planChange } from './host-changes.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import { type Client, differs, firstGrant, HOST_ARGUMENT, type Named, readExisting } from './host-record.ts';
+import {
+  type Client,
+  differs,
+  HOST_ARGUMENT,
+  type Host,
+  type Named,
+  readExisting,
+  waitingNetworks,
+} from './host-record.ts';
 
 interface EditFlags extends HostFlags {
   readonly address?: string;
@@ -52,19 +61,20 @@ async function planEdit(
   const model = modelOf(named, flags.like);
   const edit = (grant: Grant) => editGrant(withSeedKey(model ?? grant, before, files), flags);
   const address = newAddress(named, flags.address);
-  const parked = edit(firstGrant(before));
   const clients: Client[] = before.clients.map((client) =>
     named.clients.includes(client)
       ? { address: address ?? client.address, ...edit(client) }
       : { address: client.address, ...withSeedKey(client, before, files) },
   );
-  if (clients.length === 0 && address !== null) clients.push({ address, ...parked });
+  if (clients.length === 0 && address !== null)
+    clients.push({ address, ...edit(grantForNext(before, networkNameOf(address))) });
+  const network = flags.network ?? (address === null ? undefined : networksAfterMove(before, address));
   const plan = planChange({
     before,
     clients,
-    parked,
+    edit: named.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
-    settings: settingsOf(flags, clients, before),
+    settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
     boot: await planBoot(before, files, session),
   });
   if (!differs(clients)) return plan;
@@ -73,6 +83,14 @@ async function planEdit(
     ...plan,
     warnings: [...(plan.warnings ?? []), `the addresses of ${name} differ; see metadctl host show ${name}`],
   };
+}
+
+/** The networks besides those of the addresses. Undefined: the cluster decides. */
+function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
+  const waiting = waitingNetworks(host, host.clients);
+  if (host.clients.length > 0) return waiting.length > 0 ? waiting : undefined;
+  // Below feature level 4, the cluster would let the DHCP hook of the old network bind the host again.
+  return waiting.length === 1 && waiting[0] !== networkNameOf(address) ? [] : undefined;
 }
 
 function modelOf({ host }: Named, address: string | undefined): Grant | undefined {

@@ -1,3 +1,4 @@
+import { hostNamedBy, networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { BatchCondition, HostListOptions, ManagedHost } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import { type Grant, grantOf, isEmpty, isSame, NO_GRANT, type Target } from '../../operator/grant.ts';
@@ -55,6 +56,12 @@ export function differs(clients: readonly Grant[]): boolean {
 /** The grant of the first address, or the one that waits for an address. */
 export function firstGrant({ clients, record }: Host): Grant {
   return clients[0] ?? (record === null ? NO_GRANT : grantOf(record));
+}
+
+/** The networks of a host in which none of these addresses is. */
+export function waitingNetworks({ record }: Host, clients: readonly Client[]): string[] {
+  const used = new Set(clients.map(({ address }) => networkNameOf(address)));
+  return record?.networks.filter((network) => !used.has(network)) ?? [];
 }
 
 /** Finds a host by its name, its id or an address. Throws a CommandError for an unknown name, but not for an address. */
@@ -132,7 +139,7 @@ async function readAlone(
 /** `web-1` if the key `node` leads to `/nodes/web-1`. */
 export function nameIn(mapping: Grant['mapping']): string | null {
   const target = mapping.get('/node');
-  return typeof target === 'string' ? (/^\/nodes\/([^/]+)$/.exec(target)?.[1] ?? null) : null;
+  return typeof target === 'string' ? hostNamedBy(target) : null;
 }
 
 async function readEarlierHost(name: string, session: ManageSession): Promise<Host> {

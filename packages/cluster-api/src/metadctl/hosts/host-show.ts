@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { nextOf } from '../../operator/grant.ts';
 import { printable } from '../../operator/text.ts';
 import {
   type ManageSession,
@@ -51,6 +52,9 @@ export function documentsOf(host: Host, clients: readonly Client[]): object[] {
     networks: record.networks,
     files: record.files,
     differs: Object.keys(record.differs),
+    ...(record.next && {
+      next: Object.fromEntries([...nextOf(record)].map(([network, grant]) => [network, shownGrant(grant)])),
+    }),
   };
   if (clients.length === 0) return [{ name, address: null, ...shownGrant(firstGrant(host)), ...shared }];
   return clients.map((client) => ({ name, address: client.address, ...shownGrant(client), ...shared }));
@@ -60,11 +64,18 @@ function formatHost(host: Host): string {
   const { clients } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${clients.map(({ address }) => address).join(' ') || '(no address)'}`;
-  if (!differs(clients)) return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host)].join('\n');
+  const next = [...nextOf(host.record)].flatMap(([network, grant]) => [
+    '',
+    `the next address in ${network}, at most`,
+    ...formatGrant(grant),
+  ]);
+  if (!differs(clients))
+    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host), ...next].join('\n');
   return [
     title,
     ...formatRecord(host),
     ...clients.flatMap((client) => ['', client.address, ...formatGrant(client)]),
+    ...next,
     '',
     `The addresses differ. To make them equal, run metadctl host edit ${name} --like ADDRESS.`,
   ].join('\n');

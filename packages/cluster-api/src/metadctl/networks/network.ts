@@ -90,6 +90,7 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   return {
     differences: differences.filter(({ place }) => before === null || place !== record),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
+    preview: () => session.client.dryRun.network(name, after, { onlyIf, signal: session.signal }),
   };
 }
 
@@ -101,9 +102,11 @@ function removeCommand(options: ProgramOptions): Command {
         const plan = async (): Promise<SingleWrite> => {
           const { settings, version } = await readNetwork(name, session);
           if (settings === null) throw noSettings(name);
+          const condition = { onlyIf: { version }, signal: session.signal };
           return {
             differences: recordDifferences(`network ${name}`, settings, null),
-            send: () => session.client.networks.delete(name, { onlyIf: { version }, signal: session.signal }),
+            send: () => session.client.networks.delete(name, condition),
+            preview: () => session.client.dryRun.network(name, null, condition),
           };
         };
         return writeRetrying(plan, flags, session);

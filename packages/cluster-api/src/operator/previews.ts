@@ -1,0 +1,34 @@
+import type { HistoryEntry, JsonValue, WritePreview } from '@metad/metad-api/client';
+import { type Difference, differencesIn, recordDifferences, reversed } from './differences.ts';
+
+/** The members of a host that the cluster may change on its own account. */
+const DERIVED = ['networks', 'instanceId', 'tenant'];
+
+/** The changes in a preview that a plan lacks. A plan has its own words for records and files, and names all of those. */
+export function unplanned(
+  planned: ReadonlySet<string>,
+  { changes, records = [] }: WritePreview,
+): Difference[] {
+  const derived = records.flatMap(({ kind, path, before, after }) =>
+    kind === 'host' && before && after
+      ? recordDifferences(`host ${path}`, derivedOf(before), derivedOf(after))
+      : [],
+  );
+  return [...differencesIn(changes), ...derived].filter(({ place }) => !planned.has(place));
+}
+
+/**
+ * What an undo changes; null if that is too much to list. Without a preview it is the version in reverse, which is wrong
+ * where later writes have changed the same places.
+ */
+export function undoDifferences(
+  entry: HistoryEntry | null,
+  preview: WritePreview | null,
+): Difference[] | null {
+  if (preview !== null) return preview.truncated ? null : differencesIn(preview.changes, preview.records);
+  return entry?.changed ? differencesIn(entry.changed, entry.records).map(reversed) : null;
+}
+
+function derivedOf(host: JsonValue): object {
+  return Object.fromEntries(Object.entries(Object(host)).filter(([member]) => DERIVED.includes(member)));
+}

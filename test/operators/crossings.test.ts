@@ -1,0 +1,260 @@
+import { describe, expect, test } from 'vitest';
+import { ManagePort } from '../../packages/metad-api/test/manage-port.ts';
+import { Site, warningsIn } from './site.ts';
+
+const [RED, RED_2, BLUE] = ['10.0.0.5@red', '10.0.0.6@red', '10.0.0.5@blue'];
+const SECRET = '/roles/web/secret';
+
+/** The warnings of a command, which its dry run must have too. */
+async function warningsOf(site: Site, line: string): Promise<string[]> {
+  const version = site.version;
+  const foreseen = warningsIn(await site.must(`${line} --dry-run`));
+  expect(site.version).toBe(version);
+  const warnings = warningsIn(await site.must(/^(apply|undo)/.test(line) ? `${line} --yes` : line));
+  expect(foreseen).toEqual(warnings);
+  return warnings;
+}
+
+describe('a name that another tenant has', () => {
+  test('is refused to host add', async () => {
+    const site = await Site.open();
+    const files = (text: string) => `--cloud-init ${site.folderWith('user-data', `#!/bin/sh\n${text}`)}`;
+    await site.must(`host add web-1 ${RED} --tenant red ${files('red')}`);
+    for (const dry of ['', ' --dry-run'])
+      expect(await site.run(`host add web-1 ${BLUE} --tenant blue ${files('blue')}${dry}`)).toEqual({
+        code: 4,
+        output: expect.stringContaining('web-1 belongs to the tenant red'),
+      });
+    expect(await site.read(RED, '/latest/user-data')).toBe('#!/bin/sh\nred');
+  });
+
+  test('stays accepted by the API, with a warning', async () => {
+    const { node } = await Site.open();
+    await node.write('PUT', '/v1/hosts/web-1', { addresses: [RED], tenant: 'red' });
+    const response = await node.manage('PUT', '/v1/hosts/web-1', { addresses: [BLUE], tenant: 'blue' });
+    expect(JSON.parse(response.headers.get('x-metad-warning') ?? '[]')).toEqual([
+      'the host "web-1" exists (network red, tenant "red"); this lets the network blue read its data and boot files',
+      'the host "web-1" exists (network red, tenant "red"); this lets the tenant "blue" read its data and boot files',
+    ]);
+  });
+});
+
+describe.each([3, 4])('at level %i, a warning', (level) => {
+  const ENTERS = /"db" exists .* the network blue read its data/;
+  const READS = /read data of the host "db" \(network red/;
+  const LOST = /read "\/roles\/web\/secret", which was forbidden/;
+  const LEFT = /values at "\/nodes\/db", which may be those of an earlier host \(network red/;
+  const allowed = { mapping: { role: '/roles/web' }, rules: [{ allow: '/roles/web' }] };
+  test.for<[string, readonly string[], string | object, RegExp]>([
+    ['of a further address', [], `host add db ${BLUE}`, ENTERS],
+    ['of a further network', [], 'host edit db --network blue', ENTERS],
+    ['of a move', [], `host edit db --address ${BLUE}`, ENTERS],
+    ['of a move without a lease', [`host release db ${RED}`], `host edit db --address ${BLUE}`, ENTERS],
+    ['of a bind', [], `host bind db ${BLUE}`, ENTERS],
+    ['of an applied move', [], { hosts: { db: { addresses: [BLUE] } } }, ENTERS],
+    [
+      'of an undone move',
+      [`host add db ${BLUE}`, 'host remove 10.0.0.5@blue', 'host edit db --network red'],
+      'undo LAST',
+      ENTERS,
+    ],
+    ['of another tenant', [], 'host edit db --tenant blue', /the tenant "blue" read its data/],
+    ['of data that a removed host left', ['host remove db'], `host add db ${BLUE}`, LEFT],
+    ['of the same without an address', ['host remove db'], 'host add db --network blue', LEFT],
+    ['of the same in a file', ['host remove db'], { hosts: { db: { addresses: [BLUE] } } }, LEFT],
+    ['of a key to a foreign host', [], `host add app ${BLUE} --path peer=/nodes/db`, READS],
+    [
+      'of a key in another tenant',
+      [],
+      `host add app ${RED_2} --tenant blue --allow /nodes/db/password`,
+      READS,
+    ],
+    ['of a range', [], 'range set 10.0.0.0/24@blue --path peer=/nodes/db', READS],
+    ['of a wildcard', [], `host add app ${BLUE} --allow /nodes/*/password`, /hosts of all networks/],
+    [
+      'of a foreign reader that was there first',
+      [`host add app ${BLUE} --path peer=/nodes/web`],
+      `host add web ${RED_2}`,
+      /host "app" \(network blue\) read data of the host "web"/,
+    ],
+    [
+      'of a takeover from another tenant',
+      [],
+      `host add app ${RED} --tenant blue --take-over`,
+      /tenant "red" read the data/,
+    ],
+    ['of a removed rule', [], `host edit db --remove-rule ${SECRET}`, LOST],
+    ['of a rule that files omit', [], { hosts: { db: { addresses: [RED], ...allowed } } }, LOST],
+    [
+      'of an undone rule',
+      [`host edit db --remove-rule ${SECRET}`, `host edit db --forbid ${SECRET}`],
+      'undo LAST',
+      LOST,
+    ],
+    [
+      'of a range behind a released address',
+      ['range set 10.0.0.0/24@red --path role=/roles/web'],
+      `host release db ${RED}`,
+      LOST,
+    ],
+    [
+      'of a hole in a range',
+      ['range set 10.0.0.0/16@red --path role=/roles/web', 'range set 10.0.8.0/24@red --forbid /'],
+      'range remove 10.0.8.0/24@red',
+      /through the range 10.0.0.0\/16@red/,
+    ],
+    [
+      'of a session mode',
+      ['host edit db --session required'],
+      'host edit db --session default',
+      /without a session token/,
+    ],
+    [
+      'of the mode of a network',
+      ['network set red --session required'],
+      'network remove red',
+      /without a session token/,
+    ],
+  ])('%s', async ([, before, command, warning]) => {
+    const site = await Site.open(level);
+    await site.must(
+      `host add db ${RED} --tenant red --path role=/roles/web --forbid ${SECRET}`,
+      'put /nodes/db/password of-red',
+      ...before,
+    );
+    const line = typeof command === 'string' ? command : `apply ${site.fileWith(command)}`;
+    const version = site.version;
+    const foreseen = warningsIn(await site.must(`${line.replace('LAST', String(version))} --dry-run`));
+    const yes = /^(apply|undo)/.test(line) ? ' --yes' : '';
+    const warnings = warningsIn(await site.must(line.replace('LAST', String(version)) + yes));
+    expect(warnings).toContainEqual(expect.stringMatching(warning));
+    expect(foreseen).toEqual(expect.arrayContaining(warnings));
+  });
+});
+
+test('ordinary work in two networks gives no warning', async () => {
+  const site = await Site.open();
+  await site.must('put /nodes/db/password early', 'range set 10.0.0.0/24@red --path site=/sites/a');
+  for (const line of [
+    `host add db ${RED} --tenant red --path role=/roles/web --forbid ${SECRET}`,
+    'host add web --network blue --tenant blue',
+    `host bind web ${BLUE}`,
+    `host add db ${RED_2}`,
+    `host add app 10.0.0.7@red --tenant red --path peer=/nodes/db`,
+    `host release web ${BLUE}`,
+    `host release db ${RED}`,
+    'host edit db --path site=/sites/a',
+    'host remove web',
+    'host add web --network blue --tenant blue',
+  ])
+    expect(await warningsOf(site, line), line).toEqual([]);
+});
+
+test('a DHCP hook learns that it has crossed, but no names', async () => {
+  const port = ManagePort.open(4);
+  await port.must('PUT /v1/hosts/db', { addresses: [RED] });
+  await port.must('PUT /v1/hosts/app', { addresses: [], networks: ['blue'], mapping: { peer: '/nodes/db' } });
+  const hook = await port.withScopes({ addresses: ['blue'] });
+  const { headers } = await hook.must(`PUT /v1/hosts/app/addresses/${BLUE}`);
+  expect(headers.get('x-metad-warning')).toMatch(/^\["this lets a machine read[^"]*"\]$/);
+});
+
+describe('an undo of a deletion', () => {
+  async function afterDeletion(level: number) {
+    const site = await Site.open(level);
+    await site.must(`host add db ${RED} --tenant red`, 'put /nodes/db/password of-red', 'delete /nodes/db');
+    return { site, undo: `undo ${site.version} --yes` };
+  }
+
+  test.for([
+    ['a later host without an address', 'host remove db', 'host add db --network blue'],
+    ['a further network without an address', 'host edit db --network blue'],
+    ['another tenant', 'host edit db --tenant blue'],
+  ])('is refused for %s', async ([, ...lines]) => {
+    const { site, undo } = await afterDeletion(4);
+    await site.must(...lines);
+    for (const line of [undo, `${undo} --dry-run`])
+      expect(await site.run(line)).toEqual({
+        code: 4,
+        output: expect.stringMatching(/db got .* add --expose/),
+      });
+    await site.must(`${undo} --expose`);
+  });
+
+  test('is not refused after a release', async () => {
+    const { site, undo } = await afterDeletion(4);
+    await site.must(`host release db ${RED}`, undo);
+  });
+
+  test('keeps its effect at level 3, and warns', async () => {
+    const { site, undo } = await afterDeletion(3);
+    const output = await site.must('host remove db', 'host add db --network blue', undo);
+    expect(output).toMatch(/warning: this lets the host "db" \(network blue\) read values .* older than it/);
+  });
+});
+
+describe('a released host', () => {
+  test.for([
+    [4, `host edit db --address ${BLUE}`],
+    [3, `host edit db --address ${BLUE}`],
+    [4, { hosts: { db: { addresses: [BLUE] } } }],
+  ] as const)('leaves its network like one with a lease: level %i, %j', async ([level, move]) => {
+    const site = await Site.open(level);
+    await site.must('host add db --network red', `host bind db ${RED}`, `host release db ${RED}`);
+    const output = await site.must(typeof move === 'string' ? move : `apply --yes ${site.fileWith(move)}`);
+    expect(output).toMatch(/networks of host db +red → blue\n/);
+    expect((await site.manage('/v1/hosts/db')).networks).toEqual(['blue']);
+  });
+
+  test('keeps its network when it gets a further address', async () => {
+    const site = await Site.open();
+    await site.must(`host add db ${RED}`, `host release db ${RED}`, `host add db ${BLUE}`);
+    expect((await site.manage('/v1/hosts/db')).networks).toEqual(['blue', 'red']);
+  });
+});
+
+describe('a new lease', () => {
+  async function restricted(other: string, level = 4) {
+    const site = await Site.open(level);
+    await site.must(`put ${SECRET} s`, 'put /other x', `host add web ${other} ${RED} --path role=/roles/web`);
+    await site.must(`host edit ${RED} --forbid ${SECRET}`);
+    return site;
+  }
+  const [release, bind] = [`host release web ${RED}`, 'host bind web 10.0.0.9@red'];
+
+  test.for([
+    ['beside another network', BLUE, [release, bind]],
+    ['beside the same network', RED_2, [release, bind]],
+    ['before the release', RED_2, [bind, release]],
+    ['after all are released', BLUE, [release, `host release web ${BLUE}`, `host bind web ${BLUE}`, bind]],
+    ['after an edit of the host', BLUE, [release, 'host edit web --path site=/other', bind]],
+    ['after a removal', RED_2, [`host remove ${RED}`, 'host add web 10.0.0.9@red']],
+  ] as const)('shows no more than the last: %s', async ([, other, lines]) => {
+    const site = await restricted(other);
+    await site.must(...lines);
+    expect([await site.read('10.0.0.9@red', SECRET), await site.read(other, SECRET)]).toEqual([null, 's']);
+    expect(await site.read('10.0.0.9@red', '/self')).not.toBe(null);
+  });
+
+  test('gets the edits of its host, but not those of another address', async () => {
+    const site = await restricted(BLUE);
+    await site.must(release, `host edit ${BLUE} --allow /nodes/x`, 'host edit web --path site=/other');
+    expect(await site.must('host show web')).toMatch(
+      /the next address in red, at most\n.*forbid \/roles\/web\/secret/s,
+    );
+    await site.must('put /nodes/x 1', bind);
+    expect([
+      await site.read('10.0.0.9@red', '/self/site'),
+      await site.read('10.0.0.9@red', '/nodes/x'),
+    ]).toEqual(['x', null]);
+  });
+
+  test('is a copy of another address at level 3, as the log of that release says; the release warns', async () => {
+    const site = await restricted(BLUE, 3);
+    expect(await warningsOf(site, release)).toEqual([
+      'this lets the next address of the host "web" in the network red read "/roles/web/secret", which was forbidden',
+    ]);
+    await site.must(bind);
+    expect(await site.read('10.0.0.9@red', SECRET)).toBe('s');
+  });
+});
