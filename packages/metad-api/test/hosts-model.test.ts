@@ -2,7 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
+import { Followers, KINDS } from './followers.ts';
 import { ManagePort } from './manage-port.ts';
+import { withNetworks } from './network-clients.ts';
 
 // Random calls of /v1/hosts, the Metad API, batches and undo, on so few names that they collide all the time.
 
@@ -124,10 +126,11 @@ test.for(SEEDS)('both APIs agree after any calls (seed %i)', { timeout: 120_000 
     const port = ManagePort.open();
     let before = await readState(port);
     /** By version. */
-    const states = [before];
+    const states = [before, before];
+    const followers = await followAll(port);
     for (const step of all) {
       const newest = states.length - 1;
-      const undone = 'back' in step ? Math.max(1, newest - step.back) : 0;
+      const undone = 'back' in step ? Math.max(2, newest - step.back) : 0;
       const { status, version, text } = await ('back' in step
         ? port.ask('POST /v1/undo', { version: undone, overwrite: step.overwrite })
         : port.ask(step.line, step.body));
@@ -137,10 +140,26 @@ test.for(SEEDS)('both APIs agree after any calls (seed %i)', { timeout: 120_000 
       else if ('back' in step) checkUndo(states.slice(undone - 1), after, step.overwrite);
       else checkCall(step, before, after);
       states[version] = before = after;
+      await followers.check();
     }
+    await followers.stop();
   });
   await fc.assert(property, { seed, numRuns: 20 });
 });
+
+/** Makes version 1, in which an address without a host sees other data than any host. Each kind of client follows each address. */
+async function followAll(port: ManagePort): Promise<Followers> {
+  const ranges = ['10.0.0.0/24', '10.0.0.0/24@red'].map((range) => ({
+    put: `/v1/ranges/${range}`,
+    value: { mapping: { k: '/y' } },
+  }));
+  const data = { put: '/v1/data', value: { nodes: { a: 'a', b: 'b' }, x: 'x', y: 'y' } };
+  await port.must('POST /v1/batch', { do: [data, ...ranges] });
+  const followers = new Followers({ apps: withNetworks(port.node.apps) });
+  for (const client of ADDRESSES) for (const kind of KINDS) followers.add(kind, '/self', { client });
+  await followers.check();
+  return followers;
+}
 
 /** Reads both APIs, and compares them. */
 async function readState(port: ManagePort): Promise<State> {

@@ -103,6 +103,13 @@ export class InProcessReplica implements Replica {
     for (const batch of batches) this.deliver(batch);
   }
 
+  /** Delivers a reset in place of the changes that were held back. */
+  installSnapshot(): void {
+    const { applied, version } = this.#machine;
+    this.#heldBack = null;
+    this.deliver({ applied, version, changes: [{ type: 'reset', version }] });
+  }
+
   readBarrier(): Promise<BarrierOutcome> {
     this.barriers += 1;
     return Promise.resolve(this.barrier);

@@ -59,9 +59,10 @@ describe.each([
   });
 });
 
-test('more waits than one turn can end all get the ordinary 404', async () => {
+test('more waits than one turn can end all get the ordinary 404, with the version before the takeover', async () => {
   const node = await openNode();
   const waits = Array.from({ length: 200 }, () => node.metadata(WAIT, GUEST));
+  const ordinary = node.metadata('/no', GUEST);
   await settle();
   await takeOver(node);
   const shown = async (answer: Promise<Response>) => {
@@ -69,9 +70,7 @@ test('more waits than one turn can end all get the ordinary 404', async () => {
     response.headers.delete('x-metad-requestid');
     return JSON.stringify([response.status, [...response.headers], await response.text()]);
   };
-  expect([...new Set(await Promise.all(waits.map(shown)))]).toEqual([
-    await shown(node.metadata('/no', GUEST)),
-  ]);
+  expect([...new Set(await Promise.all(waits.map(shown)))]).toEqual([await shown(ordinary)]);
 });
 
 test('a large read, and one that waits for a version, must be repeated', async () => {

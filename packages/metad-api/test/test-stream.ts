@@ -20,6 +20,9 @@ export class TestStream implements EventSink {
   #isReading = true;
   #onWritable: (() => void) | null = null;
   readonly #gone = new AbortController();
+  readonly #closed = Promise.withResolvers<void>();
+  /** Resolves when the stream is ended or cut. */
+  readonly closed = this.#closed.promise;
 
   /** Resolves when the stream is open and idle. Rejects when the answer is not a stream. */
   static async open(node: Pick<TestNode, 'apps'>, path: string, sent: Sent = {}): Promise<TestStream> {
@@ -55,10 +58,12 @@ export class TestStream implements EventSink {
 
   end(): void {
     this.isEnded = true;
+    this.#closed.resolve();
   }
 
   destroy(): void {
     this.isCut = true;
+    this.#closed.resolve();
     this.leave();
   }
 

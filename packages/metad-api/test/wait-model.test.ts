@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import { createMetadApps } from '../src/metad-apps.ts';
 import { DEFAULT_METAD_SETTINGS } from '../src/settings.ts';
+import { Followers, KINDS } from './followers.ts';
 import { InProcessReplica } from './in-process-replica.ts';
 import { naiveView } from './naive-view.ts';
 import { withNetworks } from './network-clients.ts';
@@ -64,16 +65,22 @@ test.for(WORLDS)(
   '$name: a wait ends if, and only if, the view of its client differs from what it has seen',
   async (world) => {
     await fc.assert(
-      fc.asyncProperty(world.start, stepsIn(world), async (start, steps) => {
-        const run = new Run(world);
-        try {
-          await run.take({ type: 'apply', batch: start, asOne: false });
-          for (const step of steps) await run.take(step);
-          await run.checkEnd();
-        } finally {
-          await run.stop();
-        }
-      }),
+      fc.asyncProperty(
+        world.start,
+        stepsIn(world),
+        fc.constantFrom(...world.queries),
+        async (start, steps, followed) => {
+          const run = new Run(world);
+          try {
+            await run.take({ type: 'apply', batch: start, asOne: false });
+            await run.follow(followed);
+            for (const step of steps) await run.take(step);
+            await run.checkEnd();
+          } finally {
+            await run.stop();
+          }
+        },
+      ),
       isLong ? { numRuns: 600 } : { numRuns: 25, seed: 1 },
     );
   },
@@ -86,6 +93,11 @@ class Run {
   readonly #apps = withNetworks(
     createMetadApps({ replica: this.#replica, settings: DEFAULT_METAD_SETTINGS, clock: this.#clock }),
   );
+  /** The followers use another node, whose time stands still. */
+  readonly #otherApps = withNetworks(
+    createMetadApps({ replica: this.#replica, settings: DEFAULT_METAD_SETTINGS, clock: new ManualClock() }),
+  );
+  readonly #followers = new Followers({ apps: this.#otherApps });
   /** By client, oldest first. */
   readonly #history = new Map<string, Moment[]>();
   readonly #waits = new Map<Asked, Response | null>();
@@ -102,6 +114,15 @@ class Run {
     this.#replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
   }
 
+  /** Adds a follower of each kind for each client. */
+  async follow(query: string): Promise<void> {
+    // Nobody can wait for changes after version 0.
+    await this.#apply([{ type: 'merge', tree: 'data', leaves: [['/first', '1']] }], true);
+    for (const client of this.#world.clients)
+      for (const kind of KINDS) this.#followers.add(kind, query, { client });
+    await this.#followers.check();
+  }
+
   async take(step: Step): Promise<void> {
     if (step.type === 'apply') await this.#apply(step.batch, step.asOne);
     else if ('client' in step) await this.#ask(step);
@@ -115,6 +136,8 @@ class Run {
       if (this.#isHeldBack) this.#replica.holdBack();
       else this.#replica.deliverHeldBack();
     }
+    if (!this.#isHeldBack && (step.type === 'apply' || step.type === 'deliver'))
+      await this.#followers.check();
     // At the last id of a stream, its client saw what it was sent last. So it can reconnect with that id.
     for (const [{ client, query, seen }, { lastId, lastShown, isEnded }] of this.#streams) {
       const shown = lastShown === undefined ? seen.at(query) : JSON.parse(lastShown);
@@ -126,13 +149,16 @@ class Run {
   async checkEnd(): Promise<void> {
     this.#replica.deliverHeldBack();
     for (let i = 0; i < 3; i += 1) await settle();
+    await this.#followers.check();
     for (const [asked, stream] of this.#streams) await this.#checkStream(asked, stream);
     for (const [asked, response] of this.#waits) await this.#checkWait(asked, response);
   }
 
   async stop(): Promise<void> {
     for (const stream of this.#streams.values()) stream.leave();
+    await this.#followers.stop();
     this.#apps.stop();
+    this.#otherApps.stop();
     await settle();
     this.#replica.close();
   }
@@ -182,12 +208,15 @@ class Run {
     if (response === null) {
       expect(this.#at(client).at(query), client + query).toEqual(seen.at(query));
       expectSameOwner(opened, this.#at(client));
+      expect(this.#followsHandover(asked)).toBe(false);
       return;
     }
     if (response.status === 404 && this.#mayHaveNewOwner(asked)) return;
     const moment = this.#at(client, versionOf(response));
     expectSameOwner(opened, moment);
     await checkBody(response, moment, query);
+    // A handover is a change, whatever the views are: the client may have got the 404 that ends a request.
+    if (this.#followsHandover(asked)) return;
     if (this.#isExcused(asked)) return;
     const later = this.#after(client, seen)
       .filter(({ version }) => version <= moment.version)
@@ -222,6 +251,13 @@ class Run {
     if (stream.isEnded) return expect(this.#mayHaveNewOwner(asked)).toBe(true);
     expectSameOwner(opened, this.#at(client));
     expect(last.shown ?? seen.at(query), client + query).toEqual(this.#at(client).at(query));
+  }
+
+  /** Whether the address changed hands between the version that the client names and its request. */
+  #followsHandover({ client, seen, opened }: Asked): boolean {
+    return this.#after(client, seen).some(
+      ({ version, tenure }) => version <= opened.version && tenure !== seen.tenure,
+    );
   }
 
   #mayHaveNewOwner({ client, seen }: Asked): boolean {

@@ -1,3 +1,4 @@
+import type { Version } from '@metad/kv-store';
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import type { Sender } from '../http/api-request.ts';
 import { inNetwork, NETWORK_NAME } from '../http/client-name.ts';
@@ -22,9 +23,13 @@ export interface Caller {
   readonly client: string | null;
   /** The source of the name. `forwarded`: `trusted_proxies`. `proxy`: the `proxies` of a network. */
   readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron';
+  /** Set if a write can give the same request another name: by the settings of networks, or also by a host's instance id. */
+  readonly namedBy?: 'networks' | 'instance';
+  /** With `namedBy`: the name is that of this version, or of a later one. */
+  readonly namedAt?: Version;
   /** The owner of the address, if the request names a machine. */
   readonly owner?: Owner | null;
-  /** Answers the request at once. */
+  /** Answers the request at once. Only an unknown instance may wait instead, for its registration. */
   readonly refusal?: Problem;
   /** Why the request is nobody's, for the log. */
   readonly fault?: string;
@@ -77,13 +82,13 @@ export class Callers {
     const named = request.header(NETWORK_HEADER) ?? DEFAULT_NETWORK;
     const forwardedFor = request.header(FORWARDED_HEADER);
     if (named !== DEFAULT_NETWORK) return this.#behindProxy(peerAddress, named, forwardedFor);
-    if (forwardedFor !== undefined) {
-      if (this.#isTrusted(peerAddress))
-        return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
-      if (networks.hasProxy(peerAddress) || this.#isProxyOf(named, peerAddress))
-        return this.#behindProxy(peerAddress, named, forwardedFor);
-    }
-    return { client: this.peer(peerAddress), via: 'connection' };
+    if (forwardedFor === undefined) return { client: this.peer(peerAddress), via: 'connection' };
+    if (this.#isTrusted(peerAddress))
+      return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
+    const namedAt = this.#parts.feed.version;
+    if (networks.hasProxy(peerAddress) || this.#isProxyOf(named, peerAddress))
+      return this.#behindProxy(peerAddress, named, forwardedFor);
+    return { client: this.peer(peerAddress), via: 'connection', namedBy: 'networks', namedAt };
   }
 
   /** Tells the log about a proxy that may be set up wrongly. Call it once for each request. */
@@ -117,23 +122,26 @@ export class Callers {
   }
 
   #behindProxy(peerAddress: string, network: string, forwardedFor = ''): Caller {
-    const nobody = (fault: string): Caller => ({ client: null, via: 'proxy', fault });
+    const namedAt = this.#parts.feed.version;
+    const nobody = (fault: string): Caller => ({
+      client: null,
+      via: 'proxy',
+      namedBy: 'networks',
+      namedAt,
+      fault,
+    });
     if (!NETWORK_NAME.test(network)) return nobody('X-Metad-Network is not the name of one network');
     if (!this.#isProxyOf(network, peerAddress))
       return nobody(`it is not in the "proxies" of the network ${network}`);
     // Only the last element: a guest may have the address of a proxy, and may have written the elements before it.
     const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
     if (address === null) return nobody('X-Forwarded-For does not end with an address');
-    return { client: inNetwork(address, network), via: 'proxy' };
+    return { client: inNetwork(address, network), via: 'proxy', namedBy: 'networks', namedAt };
   }
 
   #instance(request: Sender): Caller {
-    const nobody = (refusal: Problem, fault: string): Caller => ({
-      client: null,
-      via: 'neutron',
-      refusal,
-      fault,
-    });
+    const source = { via: 'neutron', namedBy: 'instance', namedAt: this.#parts.feed.version } as const;
+    const nobody = (refusal: Problem, fault: string): Caller => ({ client: null, ...source, refusal, fault });
     if (request.network !== undefined)
       return nobody(UNSIGNED, "a network's listener accepts no X-Instance-ID");
     if (this.#secrets.length === 0) return nobody(UNSIGNED, 'this node has no neutron_secret');
@@ -143,7 +151,7 @@ export class Callers {
     return this.#parts.feed.read((view) => {
       const found = findInstance(view, request);
       if (found.type === 'problem') return nobody(NOT_FOUND, found.problem.message);
-      return { client: found.value, via: 'neutron', owner: readOwner(view, found.value) };
+      return { client: found.value, ...source, owner: readOwner(view, found.value) };
     });
   }
 }

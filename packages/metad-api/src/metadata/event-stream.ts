@@ -99,6 +99,8 @@ export class EventStream implements Timed {
   /** Sends a heartbeat. */
   async beat(): Promise<void> {
     const sink = this.#sink;
+    // The id of a heartbeat must not pass a handover.
+    if (this.#end === null) this.#request.checkPass();
     if (sink === null || this.#end !== null) return;
     if (this.#isBlocked) {
       this.#unreadHeartbeats += 1;

@@ -44,7 +44,7 @@ import type { MetadSettings } from '../settings.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { WaitEnd, WaitListener, WaitOptions } from '../wait/waiter.ts';
+import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
@@ -80,7 +80,7 @@ interface MetadataParts {
 }
 
 /** A read with options or conditions. */
-interface Read extends Question {
+interface Read extends Question, WaitQuery {
   readonly reply: Reply;
   /** The state that the client already has, from `If-None-Match`. */
   readonly has: ReturnType<typeof heldVersion>;
@@ -157,7 +157,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const query = target.type === 'ok' ? target.value.query : null;
     const form = { format, pretty: isPretty(query) };
     reply.addressTo(caller, form);
-    if (caller.refusal) return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
+    if (caller.refusal && !(caller.refusal === NOT_FOUND && isFollowing(request, query)))
+      return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
     const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
     const reported = part && this.#answerReport(reply, caller, part, form);
     if (reported) return reported;
@@ -166,18 +167,19 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (target.type === 'problem') return this.#problem(target.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
-    const host = caller.client;
+    const { client: host, namedBy } = caller;
     reply.isLinearizable = query !== null && isLinearizable(query);
     reply.pass = this.#parts.sessions.admit(request, caller);
     if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
-    const question = { host, path, form };
-    if (prefersEvents(accept)) return this.#openStream(question, query, reply);
+    if (prefersEvents(accept)) return this.#openStream({ host, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
       const has = heldVersion(request, format);
-      return this.#answerWithOptions({ host, path, form, reply, has }, query);
+      return this.#answerWithOptions({ host, path, namedBy, form, reply, has }, query);
     }
     const problem = this.#freshness.findProblem();
-    return problem === null ? this.#answers.answer(question, request) : this.#problem(problem, form);
+    return problem === null
+      ? this.#answers.answer({ host, path, form }, request)
+      : this.#problem(problem, form);
   }
 
   /** Null: it is an ordinary request after all. */
@@ -225,7 +227,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return issued.type === 'ok' ? issued.value : this.#problem(issued.problem, form);
   }
 
-  async #openStream(question: Question, query: URLSearchParams | null, reply: Reply): Promise<Answer | null> {
+  async #openStream(
+    question: Question & WaitQuery,
+    query: URLSearchParams | null,
+    reply: Reply,
+  ): Promise<Answer | null> {
     const opened = await this.#parts.streams.open(question, query, reply);
     return opened.type === 'ok' ? opened.value : this.#problem(opened.problem, question.form);
   }
@@ -257,7 +263,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { host, path, form, reply, has } = read;
+    const { host, path, namedBy, form, reply, has } = read;
     const { request } = reply;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
@@ -269,6 +275,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const problem = await this.#catchUp(since, request, timeoutMs.value);
       if (problem !== null) return this.#problem(problem, form);
     }
+    // This also notes that the pass is valid at the client's version, so that its end does not go back.
+    reply.checkPass();
     if (reply.hasBegun) return null;
     // The client has seen a version that this node can't reach: it gets what this node has.
     if (since !== null && since > feed.version) return this.#answerIfNew(read);
@@ -277,7 +285,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const limitMs = wantsPresentState(query) ? PRESENT_STATE_WAIT_MS : Number.POSITIVE_INFINITY;
     const options = { since, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
     const freshness = asksForFreshness(query) ? query : null;
-    this.#hold({ host, path, form, reply, has, share: share.value, freshness, leave: null }, options);
+    this.#hold(
+      { host, path, namedBy, form, reply, has, share: share.value, freshness, leave: null },
+      options,
+    );
     return null;
   }
 
@@ -369,6 +380,12 @@ const PREFLIGHT = answerOf({
   version: null,
   headers: PREFLIGHT_HEADERS,
 });
+
+/** Whether the request is a long poll or asks for a stream. */
+function isFollowing(request: ApiRequest, query: URLSearchParams | null): boolean {
+  if (request.method !== 'GET') return false;
+  return prefersEvents(request.header('accept')) || (query !== null && isWait(query));
+}
 
 /** Whether a header names a state that the client has seen. */
 function hasConditions(request: ApiRequest): boolean {

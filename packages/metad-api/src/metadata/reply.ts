@@ -1,4 +1,5 @@
 import { isAtOrBelow, type Version } from '@metad/kv-store';
+import { assert } from '@metad/raft-core';
 import type { Caller } from '../hosts/callers.ts';
 import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
@@ -13,6 +14,7 @@ import {
   STATUS_OF,
   unavailable,
 } from '../http/problem.ts';
+import { readPreviousVersion } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import { problemAnswer } from '../render/render.ts';
@@ -116,7 +118,7 @@ export class Reply {
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
     this.onWithdrawn = (end) =>
-      stream.withdraw(end === 'tokenNeeded' ? STOPPING : farewell(this.#context.feed.version));
+      stream.withdraw(end === 'tokenNeeded' ? STOPPING : farewell(this.#lastOwnVersion));
     stream
       .run(sink)
       .finally(() => this.#releasePass())
@@ -149,7 +151,13 @@ export class Reply {
     const { version } = this.#context.feed;
     if (end === 'tokenNeeded') return errorAnswer(PASS_ENDED, version);
     if (end === 'reassigned' && !isHeldRoute(this.#route)) return errorAnswer(REASSIGNED, version);
-    return problemAnswer(MISSING, this.#form, version);
+    return problemAnswer(MISSING, this.#form, this.#lastOwnVersion);
+  }
+
+  /** The version of the 404 that ends a request at a handover. It is older than the handover: see `mayFollowHandover`. */
+  get #lastOwnVersion(): Version {
+    assert(this.pass !== null, 'only a request with a pass is withdrawn');
+    return this.pass.validAt;
   }
 
   #send(ready: Answer | null): void {
@@ -161,7 +169,8 @@ export class Reply {
     const { transfers, fieldsFor } = this.#context;
     const problem = transfers.admit(made, this.request);
     const admitted = problem === null ? made : errorAnswer(problem, made.version);
-    const answer = this.#isForNeutron ? forNeutron(admitted) : admitted;
+    const versioned = admitted.status < STATUS_OF.badRequest ? admitted : forRetry(admitted, this.request);
+    const answer = this.#isForNeutron ? forNeutron(versioned) : versioned;
     this.#exchange.end(this.#route, answer.status);
     if (this.#route === IDENTITY_PATH && isDenial(answer))
       this.#exchange.audit({
@@ -198,6 +207,18 @@ const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
 
 function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;
+}
+
+/** A refusal shows no state. If it had a newer version than `prev_version`, the client's next wait would skip changes. */
+function forRetry(error: Answer, { target }: ApiRequest): Answer {
+  const { status, version } = error;
+  const mark = target.indexOf('?');
+  const dependsOnState = status === STATUS_OF.notFound || status === STATUS_OF.tooLarge;
+  if (dependsOnState || version === null || mark < 0) return error;
+  const seen = readPreviousVersion(new URLSearchParams(target.slice(mark)));
+  if (seen === null || seen >= version) return error;
+  const { wire: _, ...unprepared } = error;
+  return { ...unprepared, version: seen };
 }
 
 function forNeutron(answer: Answer): Answer {

@@ -18,7 +18,7 @@ export const STOPPING = 'event: stopping\ndata: null\n\n';
 
 /**
  * The last event for a machine that has lost its address. A client that connects again is the next owner, and has seen nothing.
- * So the empty `id` clears its `Last-Event-ID`.
+ * So the empty `id` clears its `Last-Event-ID`. Some clients ignore that, so `version` must be from before the handover.
  */
 export function farewell(version: number): string {
   return `event: missing\nid: ${version}\ndata: null\n\nid\n\n`;

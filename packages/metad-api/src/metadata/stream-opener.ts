@@ -6,11 +6,11 @@ import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
 import { type Checked, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
-import type { Question } from '../read/answers.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { WaitQuery } from '../wait/waiter.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
 import type { PermittedAnswers } from './permitted-answers.ts';
 import type { Reply } from './reply.ts';
@@ -48,7 +48,7 @@ export class StreamOpener {
 
   /** Starts a stream and returns null. A HEAD request gets an answer without events. */
   async open(
-    { host, path }: Question,
+    { host, path, namedBy }: WaitQuery,
     query: URLSearchParams | null,
     reply: Reply,
   ): Promise<Checked<Answer | null>> {
@@ -64,6 +64,7 @@ export class StreamOpener {
     const since = readLastEventId(query, request.header('last-event-id'));
     const refused = await this.#reach(since, request);
     if (refused !== null) return refuse(refused);
+    reply.checkPass();
     if (reply.hasBegun) return ok(null);
     const fields = [...FIELDS, VERSION_HEADER, String(feed.version)];
     if (request.method === 'HEAD') return ok(headersOnly(fields, feed.version));
@@ -74,6 +75,7 @@ export class StreamOpener {
       {
         host,
         path,
+        namedBy,
         since,
         jitterMs: jitterMs.value,
         fields,

@@ -82,6 +82,8 @@ export class OpenPasses {
     for (const change of changes)
       if ('hosts' in change && change.type !== 'network')
         for (const client of change.hosts) this.#doubt(client);
+    // An unknown instance may be registered now.
+    if (changes.some(({ type }) => type === 'owner')) this.#doubt(null);
     if (!this.#isChecking) this.#check();
   }
 

@@ -1,5 +1,5 @@
 import type { KeyObject } from 'node:crypto';
-import type { Version } from '@metad/kv-store';
+import { type Version, version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
@@ -60,6 +60,8 @@ export interface Pass {
   expiresAt: number;
   /** The value of `Sessions.#epoch` at the last judgement. */
   judgedAt: number;
+  /** The last version at which the pass is known to have been valid. Its end came later. */
+  validAt: Version;
   end: PassEnd | null;
 }
 
@@ -91,14 +93,15 @@ export class Sessions {
   /** Grows with each new state. */
   #epoch = 0;
   /** The version up to which `#policy` is known to be current. */
-  #readAt: Version | null = null;
+  #readAt = version(0);
+  #mustRead = true;
 
   constructor(parts: SessionParts) {
     this.#feed = parts.feed;
     this.#parts = parts;
     parts.feed.listen((changes) => {
       // A replaced state may have another policy at the same version.
-      if (changes.some((change) => change.type === 'reset')) this.#readAt = null;
+      if (changes.some((change) => change.type === 'reset')) this.#mustRead = true;
     });
   }
 
@@ -114,9 +117,9 @@ export class Sessions {
   /** Judges a new read, and counts it if it has no valid token. Null: it must be refused. */
   admit(request: Sender, caller: Caller): Pass | null {
     this.#refresh();
-    const { client, owner, via } = caller;
-    // An instance was looked up in a transaction of its own, which may be older than this epoch.
-    const judgedAt = via === 'neutron' ? 0 : this.#epoch;
+    const { client, owner, namedAt: validAt = this.#readAt } = caller;
+    // The caller may have been named by a state that is older than this epoch.
+    const judgedAt = validAt === this.#readAt ? this.#epoch : 0;
     const pass: Pass = {
       request,
       caller,
@@ -125,9 +128,10 @@ export class Sessions {
       key: null,
       expiresAt: NEVER,
       judgedAt,
+      validAt,
       end: null,
     };
-    const mode = this.#modeOf(client);
+    const mode = this.#modeOf(caller);
     if (mode === 'off') return pass;
     const expiresAt =
       mode === 'required'
@@ -182,15 +186,15 @@ export class Sessions {
     pass.judgedAt = this.#epoch;
     pass.end = this.#findNewOwner(pass);
     if (pass.end !== null) return;
-    if (this.#modeOf(pass.caller.client) !== 'required') pass.expiresAt = NEVER;
+    pass.validAt = this.#readAt;
+    if (this.#modeOf(pass.caller) !== 'required') pass.expiresAt = NEVER;
     else if (pass.expiresAt === NEVER || pass.key !== this.#policy.key) this.#verify(pass);
   }
 
   #findNewOwner(pass: Pass): PassEnd | null {
-    const { client, via } = pass.caller;
+    const { client, namedBy } = pass.caller;
     const { callers, owners } = this.#parts;
-    const isNamedByState = via === 'proxy' || via === 'neutron';
-    if (isNamedByState && callers.identify(pass.request).client !== client) return 'released';
+    if (namedBy !== undefined && callers.identify(pass.request).client !== client) return 'released';
     if (client === null || pass.owner === undefined) return null;
     const now = owners.get(client);
     if (pass.owner !== null && !isSameMachine(pass.owner, now))
@@ -209,9 +213,10 @@ export class Sessions {
     return pass.expiresAt;
   }
 
-  #modeOf(client: string | null): Mode {
+  #modeOf({ client, via }: Caller): Mode {
     const { standard, clients } = this.#policy;
-    if (client === null) return standard;
+    // An unknown instance sees nothing, and can't send a token.
+    if (client === null) return via === 'neutron' ? 'off' : standard;
     const { owners, networks } = this.#parts;
     return (
       (clients.size === 0 ? undefined : clients.get(client)) ??
@@ -223,13 +228,14 @@ export class Sessions {
 
   /** This is in the path of every read, so it reads the state only once per version. */
   #refresh(): void {
-    if (this.#readAt !== null && this.#readAt >= this.#feed.version) return;
+    if (!this.#mustRead && this.#readAt >= this.#feed.version) return;
     this.#feed.read((view, version) => {
       const stamp = stampOf(view);
       if (stamp !== this.#stamp) this.#policy = readPolicy(view);
       this.#stamp = stamp;
       this.#hasHostModes = view.registry().names('session', { limit: 1 }).length > 0;
       this.#readAt = version;
+      this.#mustRead = false;
       this.#epoch += 1;
     });
   }

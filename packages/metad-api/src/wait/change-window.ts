@@ -116,10 +116,12 @@ export class LatestChanges {
   readonly #below = new Map<string, Version>();
   readonly #ofHost = new Map<string, Version>();
   readonly #ofNetwork = new Map<string, Version>();
+  readonly #ofType = new Map<NamedChange['type'], Version>();
 
   add(change: NamedChange): void {
     const { version } = change;
     if (change.type !== 'data') {
+      if (change.hosts.length > 0) this.#ofType.set(change.type, version);
       for (const name of change.hosts) this.#versionsOf(change).set(name, version);
       return;
     }
@@ -151,6 +153,7 @@ export class LatestChanges {
     this.#below.clear();
     this.#ofHost.clear();
     this.#ofNetwork.clear();
+    this.#ofType.clear();
   }
 
   /** Whether data at or below one of these paths changed after `since`. */
@@ -167,6 +170,11 @@ export class LatestChanges {
   concernsClient(host: string, profile: ClientProfile, since: Version): boolean {
     if (this.concernsHost(host, since)) return true;
     return followsRanges(profile) && (this.#ofNetwork.get(networkNameOf(host)) ?? 0) > since;
+  }
+
+  /** Whether such a change has named any client or network after `since`. */
+  hasAny(type: 'owner' | 'network', since: Version): boolean {
+    return (this.#ofType.get(type) ?? 0) > since;
   }
 
   #versionsOf({ type }: NamedChange): Map<string, Version> {

@@ -1,4 +1,5 @@
 import type { Version } from '@metad/kv-store';
+import type { Caller } from '../hosts/callers.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
 import type { Timed } from './deadlines.ts';
 import type { Indexed, WaiterGroup } from './waiter-index.ts';
@@ -11,6 +12,7 @@ export interface WaitQuery {
   /** The client's address; null for a client that can't be identified, which never sees anything. */
   readonly host: string | null;
   readonly path: string;
+  readonly namedBy?: Caller['namedBy'];
 }
 
 export interface WaitOptions {
@@ -72,6 +74,10 @@ export class Waiter implements Indexed<Waiter>, Timed {
 
   get path(): string {
     return this.#query.path;
+  }
+
+  get namedBy(): Caller['namedBy'] {
+    return this.#query.namedBy;
   }
 
   tell(end: WaitEnd): void {

@@ -6,6 +6,7 @@ import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
+import { mayFollowHandover } from './handover.ts';
 import { ProfileComparison, type Verdict } from './profile-comparison.ts';
 import { type WaitEnd, Waiter, type WaitListener, type WaitOptions, type WaitQuery } from './waiter.ts';
 import { WaiterIndex } from './waiter-index.ts';
@@ -134,23 +135,30 @@ export class Waiters {
   }
 
   #lookInView(
-    { host, path }: WaitQuery,
+    { host, path, namedBy }: WaitQuery,
     since: Version,
     at: { readonly view: StateView; readonly version: Version },
   ): Seen {
     const { version } = at;
     const changesKnownTo = this.#feed.deliveredVersion;
     const profile = profileAt(this.#profiles, host, { ...at, changesKnownTo });
-    const verdict = this.#feed.covers(since) ? this.#judge({ ...at, since, host, path, profile }) : 'changed';
+    const verdict = this.#feed.covers(since)
+      ? this.#judge({ ...at, since, host, path, namedBy, profile })
+      : 'changed';
     return { profile, version, since, verdict };
   }
 
   /** Whether a change delivered after `since` concerns the client. */
   #judge(query: QueryInView): Verdict {
-    const { since, path, profile } = query;
+    const { since, path, profile, view, version } = query;
+    if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
     const before = this.#hasOwnChange(query, since) ? this.#profileBefore(query) : profile;
     if (before === null) return 'changed';
-    return new ProfileComparison(query, this.#feed).judge({ path, since, before, after: profile });
+    const verdict = new ProfileComparison(query, this.#feed).judge({ path, since, before, after: profile });
+    // A change that has renamed the sender need not name it, so its delivery would not find the waiter.
+    const mayBeRenamed =
+      query.namedBy !== undefined && version > Math.max(since, this.#feed.deliveredVersion);
+    return verdict === 'same' && mayBeRenamed ? 'undecided' : verdict;
   }
 
   /** Whether a change delivered after `since` may have given the client another profile, as far as its path is concerned. */
@@ -207,9 +215,14 @@ export class Waiters {
 
   #deliverOwn(waiters: readonly Waiter[], change: Exclude<NamedChange, { type: 'data' }>): void {
     for (const waiter of waiters) {
-      if (change.version <= waiter.since || !dependsOn(change.type, waiter.profile, waiter.path)) continue;
-      if (change.version <= waiter.profileFirstReadAt) this.#change(waiter);
-      else this.#postpone(waiter, version(change.version - 1));
+      if (change.version <= waiter.since) continue;
+      const matters = dependsOn(change.type, waiter.profile, waiter.path);
+      if (change.version > waiter.profileFirstReadAt) {
+        if (matters) this.#postpone(waiter, version(change.version - 1));
+        continue;
+      }
+      // The change came before the request. It may be the handover that has ended the client's previous one.
+      if (matters || change.type === 'owner') this.#change(waiter);
     }
   }
 
@@ -244,7 +257,9 @@ export class Waiters {
         const { path, profile: before } = waiter;
         const look = { path, since, before, after: profile };
         // A profile that was read after `since` may already include a change that the client has not seen.
-        const isTooNew = since < waiter.profileFirstReadAt && this.#hasOwnChange(waiter, since);
+        const isTooNew =
+          since < waiter.profileFirstReadAt &&
+          (this.#hasOwnChange(waiter, since) || mayFollowHandover(waiter, since, { view, feed: this.#feed }));
         if (!this.#feed.covers(since) || isTooNew || comparison.judge(look) !== 'same') this.#change(waiter);
         else this.#parkAgain(waiter, profile);
         comparison.count(LEAVES_PER_COMPARISON);
