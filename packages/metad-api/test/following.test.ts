@@ -1,9 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
+import { waitFor } from '../../../test/wait-for.ts';
 import { createMetadApps, type MetadApps } from '../src/metad-apps.ts';
 import { DEFAULT_METAD_SETTINGS } from '../src/settings.ts';
+import { clientOf } from './client-stub.ts';
 import { Followers, KINDS } from './followers.ts';
+import { listening } from './listening.ts';
 import { ADDRESS, NEUTRON_SECRET, PROXY, TenantNode, viaNeutron, viaProxy } from './tenant-node.ts';
 import { type Sent, settle, versionOf } from './test-node.ts';
 
@@ -140,6 +143,17 @@ describe.each(KINDS.filter((kind) => kind !== 'ETag'))('a %s', (kind) => {
     await scene.followers.check();
     expect(shown.filter((content, i) => i === 0 || content !== shown[i - 1])).toEqual(seen);
   });
+});
+
+test('a watch since a version reports the end of its host', async () => {
+  const { node } = await Scene.open([['PUT', '/v1/hosts/a', { addresses: ['127.0.0.1'] }]]);
+  const { port } = await listening(node.apps.metadataListener);
+  const next = clientOf([`http://127.0.0.1:${port}`])
+    .watch('/self', { since: node.replica.version() })
+    .next();
+  await waitFor(() => expect(node.apps.waiters()).toBe(1), { interval: 2 });
+  const version = await node.write('DELETE', '/v1/hosts/a');
+  expect((await next).value).toEqual({ found: false, version });
 });
 
 test('a refused long poll returns the version that it was given', async () => {

@@ -90,6 +90,31 @@ describe('a node', () => {
     ]);
   });
 
+  test('ends the long polls whose clients can go elsewhere, as soon as it is stale', async () => {
+    const node = await startNode();
+    const tagged = { headers: { 'if-none-match': `"${node.replica.version()}"` } };
+    const hold = (sent = {}) => node.hold('/name?wait=true&timeout=600', sent);
+    const [plain, refusing, conditional] = [await hold(), await hold(REFUSING), await hold(tagged)];
+    node.replica.barrier = NO_QUORUM;
+    await pass(node, 6);
+    expect(await Promise.all([plain, refusing, conditional].map((held) => held.isAnswered()))).toEqual([
+      false,
+      true,
+      true,
+    ]);
+    const { status, headers } = await conditional.response;
+    expect([(await refusing.response).status, status, headers.get('x-metad-stale')]).toEqual([
+      503,
+      304,
+      'true',
+    ]);
+    const again = await hold(tagged);
+    await pass(node, 4);
+    expect(await again.isAnswered()).toBe(false);
+    await pass(node, 2);
+    expect(await again.isAnswered()).toBe(true);
+  });
+
   test('sends no stale event in an unmarked stream, and ends a marked one later', async () => {
     const node = await startNode();
     const unmarked = await TestStream.open(node, '/name');

@@ -1,5 +1,5 @@
 import { toBase64 } from '#platform';
-import type { NodeAnswer } from './exchange.ts';
+import type { NoAnswer, NodeAnswer } from './exchange.ts';
 import { finalKind, MetadError } from './metad-error.ts';
 
 /** The content of a path: one value, or a tree of values by name. */
@@ -11,7 +11,7 @@ export interface MetadataTree {
 
 /**
  * The content of a path at a version. `found` is false when the path is missing, or hidden from this client. `isStale` is set
- * when the node is out of touch with the leader, so the content may be outdated.
+ * when no current node has answered: the content is from one that is out of touch with the leader, and may be outdated.
  */
 export type MetadataState =
   | { readonly found: true; readonly value: MetadataValue; readonly version: number; readonly isStale?: true }
@@ -67,6 +67,11 @@ export function versionOf({ headers }: NodeAnswer): number | null {
   const header = headers['x-metad-version'];
   const version = typeof header === 'string' && /^\d{1,16}$/.test(header) ? Number(header) : null;
   return version !== null && Number.isSafeInteger(version) ? version : null;
+}
+
+/** Whether the node has marked its answer: it is out of touch with the leader. */
+export function isStale(result: NodeAnswer | NoAnswer): boolean {
+  return result.type === 'answer' && result.headers['x-metad-stale'] !== undefined;
 }
 
 /** Judges an answer with an error status. */
@@ -128,7 +133,7 @@ export function judgeState(
   if (version === null) return unusable(`answered ${status} without a version`);
   if (status !== 200 && status !== 404) return judgeProblem(answer);
   if (version < minVersion) return tooOld(version, minVersion);
-  const mark = answer.headers['x-metad-stale'] === undefined ? {} : ({ isStale: true } as const);
+  const mark = isStale(answer) ? ({ isStale: true } as const) : {};
   if (status === 404) return done({ found: false, version, ...mark });
   const value = bootFileOf(answer) ?? documentOf(answer);
   if (!isValue(value)) return unusable('sent a body that is not a tree of strings');

@@ -1,5 +1,6 @@
 import type { Judgement } from './answer.ts';
-import type { Attempt, Connection } from './connection.ts';
+import { type Attempt, type Connection, isIdleClose } from './connection.ts';
+import { preferCurrent } from './current-node.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
@@ -37,14 +38,15 @@ interface Failure {
  */
 export async function call<T>(connection: Connection, plan: Plan<T>): Promise<T> {
   const deadlineMs = performance.now() + plan.timeoutMs;
+  const search = { ...plan, deadlineMs, judge: (attempt: Attempt) => judge(attempt, plan) };
   let failures = 0;
   let mayHaveApplied = false;
   let reported: Failure | null = null;
   for (;;) {
     const leftMs = deadlineMs - performance.now();
     const timeLimitMs = Math.max(1, Math.min(plan.outgoing.timeLimitMs, leftMs));
-    const attempt = await connection.ask({ ...plan.outgoing, timeLimitMs }, plan.signal);
-    const judgement = judge(attempt, plan);
+    const first = await connection.ask({ ...plan.outgoing, timeLimitMs }, plan.signal);
+    const { attempt, judgement } = await preferCurrent(connection, first, search);
     if (judgement.type === 'done') return judgement.value;
     if (judgement.type === 'refused') {
       const isSettled = plan.refusesAll?.(judgement.error) ?? false;
@@ -61,14 +63,6 @@ export async function call<T>(connection: Connection, plan: Plan<T>): Promise<T>
     if (performance.now() + pauseMs >= deadlineMs) throw givenUp(reported, mayHaveApplied);
     await pause(pauseMs, connection.signals(plan.signal));
   }
-}
-
-/**
- * Whether the node closed an idle kept connection just as it was used again. That is not a failure, so the same node is
- * tried again at once. This ends, because each time there is one kept connection less.
- */
-export function isIdleClose({ result }: Attempt): boolean {
-  return result.type === 'failed' && result.wasKeptConnection;
 }
 
 function judge<T>({ result }: Attempt, plan: Plan<T>): Judgement<T> {

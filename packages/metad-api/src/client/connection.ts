@@ -9,7 +9,7 @@ import type { Session } from './session.ts';
 export interface ConnectionOptions {
   /**
    * URLs of the nodes, such as `http://10.0.0.1:8080`. A URL may have a path, which is put before the path of every
-   * request. The client uses one node until it fails, then the next.
+   * request. The client uses one node until it fails or is stale, then the next.
    */
   readonly endpoints: readonly string[];
   /** The node to use first. Default `random`, so that clients with the same list spread over all nodes. */
@@ -42,6 +42,14 @@ const MAX_RETRY_AFTER_MS = 30_000;
 export interface Attempt {
   readonly node: RingNode;
   readonly result: NodeAnswer | NoAnswer;
+}
+
+/**
+ * Whether the node closed an idle kept connection just as it was used again. That is not a failure, so the same node is
+ * tried again at once. This ends, because each time there is one kept connection less.
+ */
+export function isIdleClose({ result }: Attempt): boolean {
+  return result.type === 'failed' && result.wasKeptConnection;
 }
 
 /** The connections of one client to the nodes. It decides which node is used next. */
@@ -93,9 +101,12 @@ export class Connection {
     if (this.#version === newest) this.#version = version;
   }
 
-  /** Sends one request to the current node. Rejects only with the reason of an aborted signal. */
-  async ask(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<Attempt> {
-    const node = this.#ring.next(performance.now());
+  /** Sends one request, by default to the node in use. Rejects only with the reason of an aborted signal. */
+  async ask(
+    outgoing: Outgoing,
+    signal: AbortSignal | undefined,
+    node = this.#ring.next(performance.now()),
+  ): Promise<Attempt> {
     const options = { limits: this.#limits, signals: this.signals(signal) };
     const send = (request: Outgoing): Promise<NodeAnswer | NoAnswer> => {
       const target = node.url.pathname.replace(/\/$/, '') + request.target;
@@ -115,6 +126,22 @@ export class Connection {
     const nowMs = performance.now();
     const waitMs = result.type === 'answer' ? retryAfterMs(result.headers['retry-after']) : 0;
     this.#ring.moveOn(node, { nowMs, notBeforeMs: waitMs === 0 ? 0 : nowMs + waitMs });
+  }
+
+  /** The nodes that may be asked in place of a stale one. */
+  alternativesTo(node: RingNode): RingNode[] {
+    return this.#ring.alternativesTo(node, performance.now());
+  }
+
+  /** Leaves the node of a failed attempt out of the alternatives for this time, or for its `Retry-After`. */
+  rest({ node, result }: Attempt, ms: number): void {
+    const askedMs = result.type === 'answer' ? retryAfterMs(result.headers['retry-after']) : 0;
+    node.restsUntilMs = performance.now() + Math.min(Math.max(ms, askedMs), MAX_RETRY_AFTER_MS);
+  }
+
+  /** Sends the next requests to this node. */
+  use(node: RingNode): void {
+    this.#ring.use(node);
   }
 
   /** The pause after this many failures in a row. */

@@ -5,9 +5,11 @@ export interface RingNode {
   readonly url: URL;
   /** The node is not used before this time of `performance.now()`, as its `Retry-After` asks. */
   notBeforeMs: number;
+  /** Before this time, the node is no alternative to a stale one. */
+  restsUntilMs: number;
 }
 
-/** The nodes of a cluster. The client uses one until it fails, then the next. */
+/** The nodes of a cluster. The client uses one until it fails or is stale, then the next. */
 export class NodeRing {
   readonly #nodes: readonly RingNode[];
   #turn: number;
@@ -15,7 +17,11 @@ export class NodeRing {
   /** Throws a TypeError when the list is empty, or an endpoint is not an http or https URL. */
   constructor(endpoints: readonly string[], startAt: 'random' | 'first') {
     if (endpoints.length === 0) throw new TypeError('endpoints: the list is empty; name at least one node');
-    this.#nodes = endpoints.map((endpoint) => ({ url: parseEndpoint(endpoint), notBeforeMs: 0 }));
+    this.#nodes = endpoints.map((endpoint) => ({
+      url: parseEndpoint(endpoint),
+      notBeforeMs: 0,
+      restsUntilMs: 0,
+    }));
     this.#turn = startAt === 'first' ? 0 : Math.floor(Math.random() * endpoints.length);
   }
 
@@ -35,6 +41,17 @@ export class NodeRing {
     const isNext = this.next(times.nowMs) === failed;
     failed.notBeforeMs = Math.max(failed.notBeforeMs, times.notBeforeMs);
     if (isNext) this.#turn = (this.#nodes.indexOf(failed) + 1) % this.#nodes.length;
+  }
+
+  /** The other nodes that may be asked now, in the order in which they follow this one. */
+  alternativesTo(node: RingNode, nowMs: number): RingNode[] {
+    const turn = this.#nodes.indexOf(node);
+    const others = this.#nodes.map((_, step) => this.#at(turn + step)).slice(1);
+    return others.filter(({ notBeforeMs, restsUntilMs }) => Math.max(notBeforeMs, restsUntilMs) <= nowMs);
+  }
+
+  use(node: RingNode): void {
+    this.#turn = this.#nodes.indexOf(node);
   }
 
   #at(turn: number): RingNode {

@@ -2,14 +2,15 @@ import {
   done,
   isManagedValue,
   isMetadataValue,
+  isStale,
   type Judgement,
   judgeState,
   type MetadataState,
   unusable,
   versionOf,
 } from './answer.ts';
-import { isIdleClose } from './call.ts';
-import type { Attempt, Connection } from './connection.ts';
+import { type Attempt, type Connection, isIdleClose } from './connection.ts';
+import { preferCurrent } from './current-node.ts';
 import { type Outgoing, type Query, targetOf } from './exchange.ts';
 import { pause } from './node-ring.ts';
 
@@ -27,7 +28,7 @@ export interface WatchOptions {
   readonly waitSeconds?: number | undefined;
   /** The node delays its answer by a random part of this time, so that many watchers do not return at once. */
   readonly jitterSeconds?: number | undefined;
-  /** Called for each failure that the watch recovers from. */
+  /** Called for each failure that the watch recovers from, and when its node has become stale. */
   readonly onFailure?: ((failure: WatchFailure) => void) | undefined;
 }
 
@@ -87,6 +88,8 @@ class Follower {
   /** The body of the last state, to compare with the next one. Null: no content. Undefined: unknown. */
   #text: string | null | undefined;
   #doubt: Doubt | null = null;
+  /** Whether the last answer came from a stale node. */
+  #isStale = false;
   #failures = 0;
   /** Number of quick answers in a row without a change. */
   #idle = 0;
@@ -104,8 +107,7 @@ class Follower {
       const askedMs = performance.now();
       const newest = this.#connection.version;
       const minVersion = Math.max(newest, this.#version ?? 0);
-      const attempt = await this.#connection.ask(this.#request(minVersion), this.#options.signal);
-      const judgement = judge(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options);
+      const { attempt, judgement } = await this.#ask(minVersion);
       if (judgement.type === 'refused') throw judgement.error;
       if (judgement.type === 'failed') {
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
@@ -127,7 +129,23 @@ class Follower {
     }
   }
 
-  #request(minVersion: number): Outgoing {
+  /** A node ends a wait with `If-None-Match` when it is stale. So the other nodes are asked within seconds. */
+  async #ask(minVersion: number) {
+    const { signal, onFailure } = this.#options;
+    const first = await this.#connection.ask(this.#request(minVersion, { waits: true }), signal);
+    if (isStale(first.result) && !this.#isStale)
+      onFailure?.({ endpoint: first.node.url.href, reason: 'is stale: it may miss writes', retryMs: 0 });
+    const judged = await preferCurrent(this.#connection, first, {
+      outgoing: this.#request(minVersion, { waits: false }),
+      judge: (attempt) => judge(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options),
+      signal,
+      deadlineMs: Number.POSITIVE_INFINITY,
+    });
+    this.#isStale = isStale(judged.attempt.result);
+    return judged;
+  }
+
+  #request(minVersion: number, { waits }: { readonly waits: boolean }): Outgoing {
     const {
       consistency,
       waitSeconds = DEFAULT_WAIT_SECONDS,
@@ -150,6 +168,9 @@ class Follower {
       const target = at({ consistency });
       return { method: 'GET', target, headers, timeLimitMs: attemptTimeoutMs };
     }
+    // Without a change, the node answers 304 without a body. On the manage port this tag begins the wait.
+    const tagged = { ...headers, 'if-none-match': `"${this.#version}.json"` };
+    if (!waits) return { method: 'GET', target: at({}), headers: tagged, timeLimitMs: attemptTimeoutMs };
     // A node can't wait for changes after version 0, that of an empty cluster. So read again every second.
     const timeout = this.#version === 0 ? 1 : waitSeconds;
     const wait = { prev_version: this.#version, timeout, jitter: jitterSeconds };
@@ -157,8 +178,7 @@ class Follower {
     return {
       method: 'GET',
       target: at({ wait: 'true', ...(tree === undefined ? wait : {}) }),
-      // On a time-out without a change, the node answers 304 without a body. On the manage port this tag begins the wait.
-      headers: { ...headers, 'if-none-match': `"${this.#version}.json"` },
+      headers: tagged,
       timeLimitMs: heldMs + attemptTimeoutMs,
     };
   }
@@ -179,7 +199,8 @@ class Follower {
     const text = seen.found && result.type === 'answer' ? result.text : null;
     // A node may answer with an unchanged state: on a time-out, or when it no longer knows the changes since a version.
     const isKnown = this.#text === undefined ? !isNewer : text === this.#text;
-    this.#text = text;
+    // The 404 at the end of a host may have the version `since`, although the caller knows content at that version.
+    if (!isKnown || text !== null) this.#text = text;
     return isKnown ? null : seen;
   }
 

@@ -94,6 +94,8 @@ interface HeldRead extends Read {
   readonly freshness: URLSearchParams | null;
   /** Stops watching the client's connection. */
   leave: (() => void) | null;
+  /** Stops watching whether this node is stale. */
+  unwatch: (() => void) | null;
 }
 
 /** The metadata API: answers reads, holds waits and opens streams. */
@@ -286,7 +288,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const options = { since, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
     const freshness = asksForFreshness(query) ? query : null;
     this.#hold(
-      { host, path, namedBy, form, reply, has, share: share.value, freshness, leave: null },
+      { host, path, namedBy, form, reply, has, share: share.value, freshness, leave: null, unwatch: null },
       options,
     );
     return null;
@@ -300,6 +302,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const drop = (): void => waiters.end(waiter, 'gone');
       read.reply.onWithdrawn = drop;
       read.leave = read.reply.request.onGone(drop);
+      // These clients get no body that they would take for a change: 304, or 503.
+      if (read.has !== null || read.reply.request.header('x-metad-stale') === 'refuse')
+        read.unwatch = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);
       throw error;
@@ -311,6 +316,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Called by `Waiters` when the wait has ended. */
   onWaitEnd(read: HeldRead, end: WaitEnd): void {
     read.leave?.();
+    read.unwatch?.();
     this.#parts.waits.giveBack(read.share);
     const { freshness, reply, host } = read;
     const answer = () =>

@@ -25,6 +25,9 @@ const STALE = unavailable('this node is stale: ask another one');
 /** A stream that opened on a stale node ends after this time, because another node may be current by then. */
 const STALE_STREAM_MS = 30_000;
 
+/** The same for a long poll. Its client can ask other nodes without giving up this one. */
+const STALE_WAIT_MS = 5000;
+
 function notServing(message: string): Problem {
   return { reason: 'notServing', message };
 }
@@ -172,6 +175,17 @@ export class Freshness {
       this.isStale && this.#clock.now() >= staleUntil
         ? STALE
         : this.ensureLag(this.#lagLimitMs(client, maxLagMs));
+  }
+
+  /**
+   * Calls `end` when a long poll should end because this node is stale, until the returned function is called. Its client may
+   * then look for a current node.
+   */
+  watchStaleness(end: () => void): () => void {
+    const staleUntil = this.#clock.now() + (this.isStale ? STALE_WAIT_MS : 0);
+    return this.#staleness.whileStale(() => {
+      if (this.#clock.now() >= staleUntil) end();
+    });
   }
 
   /** The lower one of the client's own limit and that of its network. */

@@ -17,6 +17,7 @@ export class Staleness {
   readonly #staleAfterMs: number;
   readonly #startedAt: number;
   readonly #stopTimer: (() => void) | undefined;
+  readonly #listeners = new Set<() => void>();
   #provenAt = Number.NEGATIVE_INFINITY;
   #openProbes = 0;
 
@@ -27,7 +28,7 @@ export class Staleness {
     this.#staleAfterMs = staleAfterMs ?? Number.POSITIVE_INFINITY;
     this.#startedAt = clock.now();
     if (staleAfterMs !== undefined)
-      this.#stopTimer = clock.every(staleAfterMs / PROBES_PER_BOUND, () => void this.#probe());
+      this.#stopTimer = clock.every(staleAfterMs / PROBES_PER_BOUND, () => this.#tick());
   }
 
   /** This node shows everything that was committed before this time of the clock. */
@@ -50,8 +51,19 @@ export class Staleness {
     this.#provenAt = Math.max(this.#provenAt, begunAt);
   }
 
+  /** Calls `listener` with each probe while this node is stale, until the returned function is called. */
+  whileStale(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
   stop(): void {
     this.#stopTimer?.();
+  }
+
+  #tick(): void {
+    if (this.isStale) for (const listener of this.#listeners) listener();
+    void this.#probe();
   }
 
   async #probe(): Promise<void> {
