@@ -83,6 +83,8 @@ export interface MetadDependencies {
   readonly onUntrustedProxy?: (peer: string) => void;
   /** Called for each request that names a network or an instance in vain. */
   readonly onUnidentified?: (peer: string, reason: string) => void;
+  /** Called for each metadata read whose `wait` is neither `true` nor `false`. `value` is the client's text. */
+  readonly onIgnoredWait?: (client: string | null, value: string) => void;
   /** Responses are marked as stale when no read barrier of this period has succeeded. Default: no limit, and no probes. */
   readonly staleAfterMs?: number;
   readonly clock?: Clock;
@@ -157,6 +159,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     streams: opener,
     callers,
     observer,
+    onIgnoredWait: dependencies.onIgnoredWait,
   });
   const manage = createManageApp({
     parts: {

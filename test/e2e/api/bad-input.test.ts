@@ -33,6 +33,16 @@ const put = (key: unknown, value: unknown): string => JSON.stringify({ Put: { ke
 const deepPath = Array.from({ length: 65 }, (_, depth) => `d${depth}`).join('/');
 const longPath = 'n'.repeat(3000);
 
+test('a wait that is not "true" is answered at once, counted, and logged a few times', async () => {
+  const values = ['%1B[2J%0A5m', ...Array.from({ length: 29 }, () => '5m'), 'false'];
+  for (const value of values)
+    expect((await cluster.metadata(1, `/kept?index=7&wait=${value}`, client)).status).toBe(200);
+  expect((await cluster.manage(1, 'GET', '/metrics')).text).toMatch(/^metad_wait_ignored_total 30$/m);
+  const lines = () => cluster.process(1).log.match(/ignored wait=\S+ from 192\.0\.2\.7(?=.*wait=true)/g);
+  await expect.poll(lines).toHaveLength(10);
+  expect(lines()?.[0]).toContain('wait=%1B%5B2J%0A5m ');
+});
+
 describe('the KV API', () => {
   const bad: readonly (readonly [what: string, body: string, status: number, reason: RegExp])[] = [
     ['cut JSON', '{"Put":{"key":"a"', 400, /JSON/i],

@@ -14,6 +14,12 @@ export function isWait(query: URLSearchParams): boolean {
   return query.get('wait')?.toLowerCase() === 'true';
 }
 
+/** The value of `wait` if it starts no wait, although the client probably wants one. Consul's clients send `wait=5m`. */
+export function findIgnoredWait(query: URLSearchParams): string | null {
+  const value = query.get('wait');
+  return value === null || /^(?:true|false)$/i.test(value) ? null : value;
+}
+
 export function readConsistency(query: URLSearchParams | null, standard: Consistency): Checked<Consistency> {
   const value = query?.get('consistency') ?? standard;
   if (value === 'local' || value === 'linearizable') return ok(value);

@@ -23,6 +23,7 @@ import {
 } from '../http/problem.ts';
 import {
   asksForFreshness,
+  findIgnoredWait,
   isLinearizable,
   isPretty,
   isWait,
@@ -77,6 +78,7 @@ interface MetadataParts {
   readonly transfers: Transfers;
   readonly observer: Observer;
   readonly settings: MetadSettings;
+  readonly onIgnoredWait: ((client: string | null, value: string) => void) | undefined;
 }
 
 /** A read with options or conditions. */
@@ -243,6 +245,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (problem !== null) return this.#problem(problem, read.form);
     read.reply.followOwner();
     if (query !== null && isWait(query)) return this.#wait(read, query);
+    const ignored = query && findIgnoredWait(query);
+    if (ignored !== null) this.#parts.onIgnoredWait?.(read.host, ignored);
     const refusal = await this.#catchUp(read.has === 'any' ? null : read.has, read.reply.request);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }

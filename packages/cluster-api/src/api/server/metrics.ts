@@ -76,6 +76,10 @@ export class HttpMetrics extends RequestMetrics {
     'metad_forwarded_for_ignored_total',
     'Requests whose X-Forwarded-For was ignored under --xff, because the sender is not in --trusted_proxies.',
   );
+  readonly ignoredWaits = this.counter(
+    'metad_wait_ignored_total',
+    'Metadata reads that were answered at once, because their parameter wait is neither true nor false.',
+  );
   readonly #lag = this.gauge(
     'metad_http_thread_eventloop_lag_seconds',
     'Event loop delay of the HTTP thread: 99th percentile since the last scrape.',

@@ -14,6 +14,7 @@ import { reasonOf } from '../../base/process/reason.ts';
 import { clientNameOf, type ServerTls } from '../../base/tls/server.ts';
 import { Signer } from '../../node/signing/signer.ts';
 import { unsigned } from '../../peers/wire/token-call.ts';
+import { ClientMistakes } from '../server/client-mistakes.ts';
 import { Connections } from '../server/connections.ts';
 import { withConsole } from '../server/console-files.ts';
 import { listen, type PortOptions } from '../server/listener.ts';
@@ -21,7 +22,6 @@ import { HttpMetrics } from '../server/metrics.ts';
 import { answerStarting, resetWhileStarting } from '../server/refusals.ts';
 import { failRequest, outsideRequest } from '../server/request-scope.ts';
 import type { ServerPort } from '../server/server-port.ts';
-import { UntrustedProxies } from '../server/untrusted-proxies.ts';
 import { AppliedVersion } from './applied-version.ts';
 import { cacheMetrics } from './cache-metrics.ts';
 import { ChangeDemand } from './change-demand.ts';
@@ -249,7 +249,7 @@ function createApps(
   },
 ): MetadApps {
   const metrics = new HttpMetrics();
-  const untrusted = new UntrustedProxies(logger);
+  const mistakes = new ClientMistakes(logger);
   const apps: MetadApps = createMetadApps({
     replica,
     signer,
@@ -273,9 +273,13 @@ function createApps(
     },
     onUntrustedProxy: (peer) => {
       metrics.ignoredForwards.inc();
-      untrusted.note(peer);
+      mistakes.noteUntrustedProxy(peer);
     },
-    onUnidentified: (peer, reason) => untrusted.noteUnidentified(peer, reason),
+    onIgnoredWait: (client, value) => {
+      metrics.ignoredWaits.inc();
+      mistakes.noteIgnoredWait(client, value);
+    },
+    onUnidentified: (peer, reason) => mistakes.noteUnidentified(peer, reason),
     onAudit: auditLog(logger),
     onError,
   });
