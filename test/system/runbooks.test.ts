@@ -137,6 +137,11 @@ describe('the runbooks', () => {
     await follow('backup-and-restore.md', '## Restore');
   });
 
+  test('All nodes were rolled back', async () => {
+    await follow('backup-and-restore.md', '## All nodes were rolled back');
+    await follow('backup-and-restore.md', '## Restore');
+  });
+
   test('Add or replace a node', () => follow('add-a-node.md'));
 
   test('Incidents', () => follow('incidents.md'));
