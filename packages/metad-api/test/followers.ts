@@ -32,6 +32,8 @@ export class Followers {
   readonly #running: Promise<void>[] = [];
   readonly #stopped = new AbortController();
   #gate: PromiseWithResolvers<void> | null = null;
+  /** Wakes each follower that can't read at all, for lack of a session token. */
+  readonly #refused = new Set<() => void>();
   #fault: unknown = null;
 
   /** A test may replace `node.apps`, as a restart does. It must hold no other request open. */
@@ -59,7 +61,7 @@ export class Followers {
   async check(): Promise<void> {
     this.#open();
     const held = this.#all.filter(({ kind }) => kind !== 'ETag').length;
-    const isIdle = () => this.#node.apps.waiters() === held;
+    const isIdle = () => this.#node.apps.waiters() + this.#refused.size === held;
     await settle();
     await vi.waitUntil(
       async () => {
@@ -72,10 +74,11 @@ export class Followers {
     if (this.#fault !== null) throw this.#fault;
     for (const follower of this.#all) {
       const { kind, path, sent, seen } = follower;
-      await follower.look?.();
-      const plain = await contentOf(await this.#ask(follower, path));
-      expect(seen.at(-1), `${kind} of ${JSON.stringify(sent)} at ${path}`).toEqual(plain);
       follower.requests = 0;
+      const plain = await this.#ask(follower, path);
+      if (isRefusal(plain)) continue;
+      await follower.look?.();
+      expect(seen.at(-1), `${kind} of ${JSON.stringify(sent)} at ${path}`).toEqual(await contentOf(plain));
     }
   }
 
@@ -105,7 +108,8 @@ export class Followers {
       const response = await this.#ask(follower, path + query, tag);
       expect(versionOf(response)).toBeGreaterThanOrEqual(version ?? 0);
       version = versionOf(response);
-      if (response.status === 200 || response.status === 404) seen.push(await contentOf(response));
+      if (isRefusal(response)) await this.#restIfRefused(follower);
+      else if (response.status === 200 || response.status === 404) seen.push(await contentOf(response));
     };
   }
 
@@ -116,7 +120,11 @@ export class Followers {
     while (!this.#stopped.signal.aborted) {
       await this.#mayAsk(follower);
       const sent = await this.#sent(follower, lastId === undefined ? {} : { 'last-event-id': lastId });
-      const stream = await TestStream.open(this.#node, path, sent);
+      const stream = await TestStream.open(this.#node, path, sent).catch((error) => {
+        if (!isRefusal(error.cause)) throw error;
+        return this.#restIfRefused(follower);
+      });
+      if (stream === undefined) continue;
       let taken = 0;
       follower.look = async () => {
         const events = (await stream.events()).filter(({ event }) => event !== 'stopping');
@@ -136,8 +144,7 @@ export class Followers {
   async #watch(follower: Follower): Promise<void> {
     const { server, port } = await listening(async ({ url = '', headers }, outgoing) => {
       try {
-        await this.#mayAsk(follower);
-        const response = await this.#ask(follower, url, Object(headers));
+        const response = await this.#passOn(follower, url, Object(headers));
         outgoing.writeHead(response.status, [...response.headers].flat()).end(await response.bytes());
       } catch (error) {
         this.#fault ??= error;
@@ -166,18 +173,27 @@ export class Followers {
   #open(): void {
     this.#gate?.resolve();
     this.#gate = null;
+    for (const wake of this.#refused) wake();
+    this.#refused.clear();
   }
 
-  /** A request that was refused for its token is repeated by the typed client only if it has its own session. */
+  /** Repeats a refused request, as the client would with a session of its own. */
+  async #passOn(follower: Follower, url: string, headers: Record<string, string>): Promise<Response> {
+    for (;;) {
+      await this.#mayAsk(follower);
+      const response = await this.#ask(follower, url, headers);
+      if (!isRefusal(response) || this.#stopped.signal.aborted) return response;
+      await this.#restIfRefused(follower);
+    }
+  }
+
+  async #restIfRefused(follower: Follower): Promise<undefined> {
+    if (!isRefusal(await this.#ask(follower, follower.path)) || this.#stopped.signal.aborted) return;
+    await new Promise<void>((resolve) => this.#refused.add(resolve));
+  }
+
   async #ask(follower: Follower, url: string, headers: Record<string, string> = {}): Promise<Response> {
-    const response = await askMetadata(
-      this.#node.apps,
-      url,
-      await this.#sent(follower, { ...JSON_TYPE, ...headers }),
-    );
-    if (response.status !== 401 || follower.kind !== 'typed client') return response;
-    await this.#mayAsk(follower);
-    return this.#ask(follower, url, headers);
+    return askMetadata(this.#node.apps, url, await this.#sent(follower, { ...JSON_TYPE, ...headers }));
   }
 
   /** Each request has a new session token, if the node issues one. */
@@ -191,6 +207,10 @@ export class Followers {
     const token = issued.ok ? { 'x-metad-token': await issued.text() } : {};
     return { ...sent, headers: { ...more, ...sent.headers, ...token }, signal: this.#stopped.signal };
   }
+}
+
+function isRefusal({ status }: { readonly status: number }): boolean {
+  return status === 401 || status === 403;
 }
 
 /** The body as an event or the typed client shows it. A boot file is plain text. */

@@ -123,6 +123,12 @@ const STORIES: Record<string, Story> = {
     sent: viaNeutron('i'),
     seen: ['a', null],
   },
+  'a second host with its instance id': {
+    start: [NEUTRON, RED_HOST],
+    calls: [['PUT', '/v1/hosts/b', { addresses: [], instanceId: 'i' }]],
+    sent: viaNeutron('i'),
+    seen: ['a', null],
+  },
   'a new session key together with new data': {
     start: [HOST, ['PUT', '/v1/sessions', { default: 'required' }]],
     calls: [
@@ -239,7 +245,9 @@ const round = fc.record({
   node: fc.constantFrom('well', 'well', 'well', 'delivers late', 'installs a snapshot', 'restarts'),
 });
 
-test('followers of each kind agree with a plain read after any calls', { timeout: 600_000 }, async () => {
+test('followers of each kind agree with a plain read after any calls', {
+  timeout: isLong ? 600_000 : 60_000,
+}, async () => {
   const rounds = fc.array(round, { minLength: 1, maxLength: 15, size: 'max' });
   const property = fc.asyncProperty(fc.constantFrom(...PATHS), rounds, async (path, all) => {
     const both = { proxies: [PROXY], neutron: true };

@@ -33,7 +33,8 @@ export class TestStream implements EventSink {
       node.apps.metadata(
         requestOf(path, { ...sent, headers, signal }, { claimantOf: node.apps.claimants.ofRequest }),
         {
-          answer: ({ status, body }) => reject(new Error(`${path}: ${status} ${body}`)),
+          answer: ({ status, body }) =>
+            reject(new Error(`${path}: ${status} ${body}`, { cause: { status } })),
           open(fields) {
             stream.fields = fields;
             resolve();

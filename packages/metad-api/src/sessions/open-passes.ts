@@ -27,6 +27,8 @@ export class OpenPasses {
   readonly #parts: PassParts;
   /** By client, so that a change of one client costs the others nothing. */
   readonly #holders = new Map<string | null, Map<Pass, PassHolder>>();
+  /** Those that an instance id has named. Any host may get or lose that id, and no change says so. */
+  readonly #ofInstances = new Map<Pass, PassHolder>();
   /** These may wait some turns for their check. Nothing leaks meanwhile, because each holder checks its pass before it sends. */
   readonly #doubted = new Map<Pass, PassHolder>();
   /** The last policy for which all passes were doubted. */
@@ -46,6 +48,7 @@ export class OpenPasses {
   add(pass: Pass, holder: PassHolder): void {
     const { client } = pass.caller;
     this.#holders.set(client, (this.#holders.get(client) ?? new Map()).set(pass, holder));
+    if (pass.caller.namedBy === 'instance') this.#ofInstances.set(pass, holder);
     this.#expect(pass);
   }
 
@@ -54,6 +57,7 @@ export class OpenPasses {
     const holders = this.#holders.get(client);
     holders?.delete(pass);
     if (holders?.size === 0) this.#holders.delete(client);
+    this.#ofInstances.delete(pass);
     this.#doubted.delete(pass);
   }
 
@@ -66,6 +70,7 @@ export class OpenPasses {
 
   stop(): void {
     this.#holders.clear();
+    this.#ofInstances.clear();
     this.#doubted.clear();
     this.#forgetExpiry();
   }
@@ -82,8 +87,8 @@ export class OpenPasses {
     for (const change of changes)
       if ('hosts' in change && change.type !== 'network')
         for (const client of change.hosts) this.#doubt(client);
-    // An unknown instance may be registered now.
-    if (changes.some(({ type }) => type === 'owner')) this.#doubt(null);
+    if (changes.some(({ type }) => type === 'owner'))
+      for (const [pass, holder] of this.#ofInstances) this.#doubted.set(pass, holder);
     if (!this.#isChecking) this.#check();
   }
 

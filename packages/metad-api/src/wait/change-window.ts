@@ -121,7 +121,7 @@ export class LatestChanges {
   add(change: NamedChange): void {
     const { version } = change;
     if (change.type !== 'data') {
-      if (change.hosts.length > 0) this.#ofType.set(change.type, version);
+      this.#ofType.set(change.type, version);
       for (const name of change.hosts) this.#versionsOf(change).set(name, version);
       return;
     }
@@ -172,7 +172,7 @@ export class LatestChanges {
     return followsRanges(profile) && (this.#ofNetwork.get(networkNameOf(host)) ?? 0) > since;
   }
 
-  /** Whether such a change has named any client or network after `since`. */
+  /** Whether there was any such change after `since`. That of a host without addresses names no client. */
   hasAny(type: 'owner' | 'network', since: Version): boolean {
     return (this.#ofType.get(type) ?? 0) > since;
   }
