@@ -20,6 +20,9 @@ export class TestStream implements EventSink {
   #isReading = true;
   #onWritable: (() => void) | null = null;
   readonly #gone = new AbortController();
+  readonly #closed = Promise.withResolvers<void>();
+  /** Resolves when the stream is ended or cut. */
+  readonly closed = this.#closed.promise;
 
   /** Resolves when the stream is open and idle. Rejects when the answer is not a stream. */
   static async open(node: Pick<TestNode, 'apps'>, path: string, sent: Sent = {}): Promise<TestStream> {
@@ -30,7 +33,8 @@ export class TestStream implements EventSink {
       node.apps.metadata(
         requestOf(path, { ...sent, headers, signal }, { claimantOf: node.apps.claimants.ofRequest }),
         {
-          answer: ({ status, body }) => reject(new Error(`${path}: ${status} ${body}`)),
+          answer: ({ status, body }) =>
+            reject(new Error(`${path}: ${status} ${body}`, { cause: { status } })),
           open(fields) {
             stream.fields = fields;
             resolve();
@@ -55,10 +59,12 @@ export class TestStream implements EventSink {
 
   end(): void {
     this.isEnded = true;
+    this.#closed.resolve();
   }
 
   destroy(): void {
     this.isCut = true;
+    this.#closed.resolve();
     this.leave();
   }
 

@@ -23,6 +23,7 @@ import {
 } from '../http/problem.ts';
 import {
   asksForFreshness,
+  findIgnoredWait,
   isLinearizable,
   isPretty,
   isWait,
@@ -44,7 +45,7 @@ import type { MetadSettings } from '../settings.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { WaitEnd, WaitListener, WaitOptions } from '../wait/waiter.ts';
+import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
@@ -77,10 +78,11 @@ interface MetadataParts {
   readonly transfers: Transfers;
   readonly observer: Observer;
   readonly settings: MetadSettings;
+  readonly onIgnoredWait: ((client: string | null, value: string) => void) | undefined;
 }
 
 /** A read with options or conditions. */
-interface Read extends Question {
+interface Read extends Question, WaitQuery {
   readonly reply: Reply;
   /** The state that the client already has, from `If-None-Match`. */
   readonly has: ReturnType<typeof heldVersion>;
@@ -94,6 +96,8 @@ interface HeldRead extends Read {
   readonly freshness: URLSearchParams | null;
   /** Stops watching the client's connection. */
   leave: (() => void) | null;
+  /** Stops watching whether this node is stale. */
+  unwatch: (() => void) | null;
 }
 
 /** The metadata API: answers reads, holds waits and opens streams. */
@@ -157,7 +161,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const query = target.type === 'ok' ? target.value.query : null;
     const form = { format, pretty: isPretty(query) };
     reply.addressTo(caller, form);
-    if (caller.refusal) return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
+    if (caller.refusal && !(caller.refusal === NOT_FOUND && isFollowing(request, query)))
+      return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
     const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
     const reported = part && this.#answerReport(reply, caller, part, form);
     if (reported) return reported;
@@ -166,18 +171,19 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (target.type === 'problem') return this.#problem(target.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
-    const host = caller.client;
+    const { client: host, namedBy } = caller;
     reply.isLinearizable = query !== null && isLinearizable(query);
     reply.pass = this.#parts.sessions.admit(request, caller);
     if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
-    const question = { host, path, form };
-    if (prefersEvents(accept)) return this.#openStream(question, query, reply);
+    if (prefersEvents(accept)) return this.#openStream({ host, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
       const has = heldVersion(request, format);
-      return this.#answerWithOptions({ host, path, form, reply, has }, query);
+      return this.#answerWithOptions({ host, path, namedBy, form, reply, has }, query);
     }
     const problem = this.#freshness.findProblem();
-    return problem === null ? this.#answers.answer(question, request) : this.#problem(problem, form);
+    return problem === null
+      ? this.#answers.answer({ host, path, form }, request)
+      : this.#problem(problem, form);
   }
 
   /** Null: it is an ordinary request after all. */
@@ -225,7 +231,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return issued.type === 'ok' ? issued.value : this.#problem(issued.problem, form);
   }
 
-  async #openStream(question: Question, query: URLSearchParams | null, reply: Reply): Promise<Answer | null> {
+  async #openStream(
+    question: Question & WaitQuery,
+    query: URLSearchParams | null,
+    reply: Reply,
+  ): Promise<Answer | null> {
     const opened = await this.#parts.streams.open(question, query, reply);
     return opened.type === 'ok' ? opened.value : this.#problem(opened.problem, question.form);
   }
@@ -235,6 +245,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (problem !== null) return this.#problem(problem, read.form);
     read.reply.followOwner();
     if (query !== null && isWait(query)) return this.#wait(read, query);
+    const ignored = query && findIgnoredWait(query);
+    if (ignored !== null) this.#parts.onIgnoredWait?.(read.host, ignored);
     const refusal = await this.#catchUp(read.has === 'any' ? null : read.has, read.reply.request);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
@@ -257,7 +269,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { host, path, form, reply, has } = read;
+    const { host, path, namedBy, form, reply, has } = read;
     const { request } = reply;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
@@ -269,6 +281,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const problem = await this.#catchUp(since, request, timeoutMs.value);
       if (problem !== null) return this.#problem(problem, form);
     }
+    // This also notes that the pass is valid at the client's version, so that its end does not go back.
+    reply.checkPass();
     if (reply.hasBegun) return null;
     // The client has seen a version that this node can't reach: it gets what this node has.
     if (since !== null && since > feed.version) return this.#answerIfNew(read);
@@ -277,7 +291,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const limitMs = wantsPresentState(query) ? PRESENT_STATE_WAIT_MS : Number.POSITIVE_INFINITY;
     const options = { since, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
     const freshness = asksForFreshness(query) ? query : null;
-    this.#hold({ host, path, form, reply, has, share: share.value, freshness, leave: null }, options);
+    this.#hold(
+      { host, path, namedBy, form, reply, has, share: share.value, freshness, leave: null, unwatch: null },
+      options,
+    );
     return null;
   }
 
@@ -289,6 +306,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const drop = (): void => waiters.end(waiter, 'gone');
       read.reply.onWithdrawn = drop;
       read.leave = read.reply.request.onGone(drop);
+      // These clients get no body that they would take for a change: 304, or 503.
+      if (read.has !== null || read.reply.request.header('x-metad-stale') === 'refuse')
+        read.unwatch = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);
       throw error;
@@ -300,6 +320,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Called by `Waiters` when the wait has ended. */
   onWaitEnd(read: HeldRead, end: WaitEnd): void {
     read.leave?.();
+    read.unwatch?.();
     this.#parts.waits.giveBack(read.share);
     const { freshness, reply, host } = read;
     const answer = () =>
@@ -369,6 +390,12 @@ const PREFLIGHT = answerOf({
   version: null,
   headers: PREFLIGHT_HEADERS,
 });
+
+/** Whether the request is a long poll or asks for a stream. */
+function isFollowing(request: ApiRequest, query: URLSearchParams | null): boolean {
+  if (request.method !== 'GET') return false;
+  return prefersEvents(request.header('accept')) || (query !== null && isWait(query));
+}
 
 /** Whether a header names a state that the client has seen. */
 function hasConditions(request: ApiRequest): boolean {
