@@ -88,6 +88,14 @@ describe('merged rules', () => {
     ]);
   });
 
+  test('let my forbidding rule work for a path that the other user allowed', () => {
+    expect(mergeRules({ base: [], mine: [forbid('/roles/*/key')] }, theirs([allow('/roles/db')]))).toEqual([
+      allow('/roles/db'),
+      forbid('/roles/*/key'),
+      forbid('/roles/db/key'),
+    ]);
+  });
+
   test('take no list for the targets of the mapping', () => {
     expect(mergeRules({ base: null, mine: [allow('/own'), allow('/new')] }, theirs([]))).toEqual([
       allow('/new'),

@@ -1,5 +1,6 @@
 import { canonicalPath, isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule } from '@metad/metad-api/client';
+import { ownRules, withDerivedRules } from './derived-rules.ts';
 import { type Grant, type Target, targetsOf } from './grant.ts';
 
 /** A null target removes the key. */
@@ -13,10 +14,15 @@ export interface GrantFlags {
   readonly remove_rule?: readonly string[];
 }
 
-/** A new target gets a rule that allows it. A target that no key has any more loses that rule. */
+/**
+ * A new target gets a rule that allows it, unless it has a rule. A target that no key has any more loses the allowing rule.
+ * The derived rules are renewed.
+ */
 export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   const { path = [], allow = [], forbid = [], remove_rule: removed = [] } = flags;
   const mapping = new Map(grant.mapping);
+  if ([path, allow, forbid, removed].every(({ length }) => length === 0))
+    return { mapping, rules: grant.rules };
   for (const [key, target] of path) {
     for (const present of mapping.keys())
       if (present !== key && isAtOrBelow(present, key)) mapping.delete(present);
@@ -28,18 +34,19 @@ export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   const before = new Set(targetsOf(grant).map(canonicalPath));
   const after = new Set(targetsOf({ mapping }).map(canonicalPath));
   const given = [...new Map(path).values()].flatMap((target) => target ?? []).map(canonicalPath);
+  const current = ownRules(grant.rules ?? [...before].map((target) => ({ path: target, mode: 1 })));
+  const unruled = given.filter((target) => !current.some((rule) => rule.path === target));
   const added = new Map<string, AccessRule['mode']>([
-    ...[...given, ...allow].map((allowed) => [allowed, 1] as const),
+    ...[...unruled, ...allow].map((allowed) => [allowed, 1] as const),
     ...forbid.map((forbidden) => [forbidden, 0] as const),
   ]);
-  const current = grant.rules ?? [...before].map((target): AccessRule => ({ path: target, mode: 1 }));
   const isLost = (rule: AccessRule) => rule.mode === 1 && before.has(rule.path) && !after.has(rule.path);
   const kept = current.filter((rule) =>
     added.has(rule.path) ? added.get(rule.path) === rule.mode : !isLost(rule),
   );
   for (const rule of kept) added.delete(rule.path);
   const rules = [...kept, ...[...added].map(([to, mode]) => ({ path: to, mode }))];
-  return { mapping, rules: rules.filter((rule) => !removed.includes(rule.path)) };
+  return { mapping, rules: withDerivedRules(rules.filter((rule) => !removed.includes(rule.path))) };
 }
 
 /** Reads `KEY=PATH`, `KEY=/A,/B` or `KEY=`. Returns null for any other text. */

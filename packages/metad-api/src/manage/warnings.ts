@@ -2,6 +2,7 @@ import { type AccessRule, type Leaf, type Operations, segmentsOf } from '@metad/
 import { targetsOf } from '@metad/kv-store/internal';
 import { canonicalRange } from '../hosts/range.ts';
 import { addressOf } from '../http/client-name.ts';
+import { findLosses, type Loss } from './losing-rules.ts';
 
 const MAX_WARNINGS = 5;
 const MAX_QUOTED_CHARACTERS = 100;
@@ -16,6 +17,8 @@ type Checks = Iterable<string | null>;
 /** Describes mappings and rules that are valid, but probably don't mean what their author thinks. */
 export function warningsOf(operations: Operations): string[] {
   const warnings: string[] = [];
+  for (const loss of findLosses(operations))
+    if (warnings.push(describeLoss(loss)) >= MAX_WARNINGS) return warnings;
   let checks = 0;
   for (const operation of operations) {
     if ('tree' in operation && operation.tree === 'data') continue;
@@ -26,6 +29,10 @@ export function warningsOf(operations: Operations): string[] {
     }
   }
   return warnings;
+}
+
+function describeLoss({ owner, forbidden, allowed, part }: Loss): string {
+  return `${owner} can read ${quote(part)}: forbid ${quote(forbidden)} loses to allow ${quote(allowed)}, as an exact name beats "*"; add a rule for the first path`;
 }
 
 function* checkOperation(operation: Operations[number]): Checks {
@@ -48,13 +55,18 @@ function* checkMapping(leaves: readonly Leaf[], checkKey: (path: string) => stri
 function* checkRules(rules: readonly AccessRule[]): Checks {
   // An empty list must count against the limit, too.
   yield null;
-  for (const { path } of rules) {
-    const isPartial =
-      path.includes('*') && segmentsOf(path).some((name) => name !== '*' && name.includes('*'));
-    yield isPartial
-      ? `the rule ${quote(path)} matches only a name with a literal "*"; a wildcard must be a whole name, as in /nodes/*/key`
-      : null;
-  }
+  for (const rule of rules) yield findPartialWildcard(rule) ?? findSelfRule(rule);
+}
+
+function findPartialWildcard({ path }: AccessRule): string | null {
+  if (!path.includes('*') || !segmentsOf(path).some((name) => name !== '*' && name.includes('*')))
+    return null;
+  return `the rule ${quote(path)} matches only a name with a literal "*"; a wildcard must be a whole name, as in /nodes/*/key`;
+}
+
+function findSelfRule({ path, mode }: AccessRule): string | null {
+  if (mode === 1 || !path.startsWith('/self/')) return null;
+  return `forbid ${quote(path)} hides nothing that a mapping shows: rules name paths of the data, not paths below /self`;
 }
 
 function findStarredTarget(value: string): string | null {

@@ -122,6 +122,26 @@ export class Access {
   }
 }
 
+/**
+ * Returns the paths that both rules match, in the form of a rule, if the allowing one wins there. Returns null for an exception:
+ * an allowing rule that matches only a part of what the other one forbids.
+ */
+export function overruledPart(rules: {
+  readonly forbidden: string;
+  readonly allowed: string;
+}): string | null {
+  const [forbidden, allowed] = [segmentsOf(rules.forbidden), segmentsOf(rules.allowed)];
+  const first = forbidden.findIndex((name, at) => name !== allowed[at]);
+  if (forbidden[first] !== '*' || first >= allowed.length) return null;
+  const part = [...allowed];
+  for (const [at, name] of forbidden.entries()) {
+    if ((part[at] ?? '*') === '*') part[at] = name;
+    else if (name !== '*' && name !== part[at]) return null;
+  }
+  const path = `/${part.join('/')}`;
+  return path === rules.allowed ? null : path;
+}
+
 function createNode(): RuleNode {
   return { exact: null, wildcard: null, ruling: null };
 }

@@ -1,6 +1,7 @@
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule, MetadManageClient } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
+import { ownRules, withDerivedRules } from '../../operator/derived-rules.ts';
 import { MAX_VALUES } from '../../operator/explanation.ts';
 import { type Grant, targetsOf } from '../../operator/grant.ts';
 import type { ReadOptions } from '../state/use-read.ts';
@@ -73,8 +74,9 @@ export function mergeRules(
 ): Grant['rules'] {
   if (mine === null) return base === null ? theirs.rules : null;
   const modesOf = (rules: Grant['rules']) =>
-    new Map(rulesOf({ ...theirs, rules }).map(({ path, mode }) => [path, mode]));
+    new Map(ownRules(rulesOf({ ...theirs, rules })).map(({ path, mode }) => [path, mode]));
   const [old, next] = [modesOf(base), modesOf(mine)];
   const isMine = ({ path }: AccessRule): boolean => old.get(path) !== next.get(path);
-  return [...rulesOf(theirs).filter((rule) => !isMine(rule)), ...mine.filter(isMine)];
+  const kept = ownRules(rulesOf(theirs)).filter((rule) => !isMine(rule));
+  return withDerivedRules([...kept, ...ownRules(mine).filter(isMine)]);
 }

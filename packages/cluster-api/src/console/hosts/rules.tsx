@@ -2,6 +2,7 @@ import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { AccessRule, ManagedHost } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { ownRules } from '../../operator/derived-rules.ts';
 import { MAX_VALUES } from '../../operator/explanation.ts';
 import type { Grant } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
@@ -95,6 +96,7 @@ function RuleList({
 }) {
   if (rules === null) return <p class="padded muted">None, so it may read what its mapping shows.</p>;
   if (rules.length === 0) return <p class="padded muted">The list is empty, so it may read nothing.</p>;
+  const own = new Set(ownRules(rules));
   return (
     <ol class="rules">
       {rules.map((rule, i) => (
@@ -102,7 +104,7 @@ function RuleList({
           <span class="muted">{i + 1}</span>
           {rule.mode === 1 ? <Badge tone="good">allow</Badge> : <Badge tone="bad">forbid</Badge>}
           <Text of={rule.path} />
-          {action?.(rule)}
+          {own.has(rule) ? action?.(rule) : <span class="muted">follows from a rule with *</span>}
         </li>
       ))}
     </ol>
@@ -177,7 +179,7 @@ function Editor({
           class="grow"
           ref={input}
           aria-label="Path of a new rule"
-          placeholder="/roles/*/secret"
+          placeholder="/roles/web/secret"
           maxLength={MAX_PATH_CHARACTERS}
           value={typed}
           onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
