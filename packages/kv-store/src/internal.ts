@@ -8,7 +8,7 @@
 export { type KeySet, readKeySet } from './apply/key-set.ts';
 export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
 export type { ConditionKind } from './commands/command.ts';
-export { HOSTS_LEVEL, KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
+export { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/registry.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';

@@ -68,6 +68,22 @@ test.for([
   expect(dump(file)).toEqual(dump(other));
 });
 
+test.for([
+  [3, true],
+  [4, false],
+] as const)('at feature level %i, hidden values stay after an erase: %s', ([level, stay]) => {
+  const file = join(temporaryDirectory(), 'state.db');
+  const state = openSmall(file);
+  // More rows than one page of the search has, and more hidden values than the history can name.
+  const below = Array.from({ length: 600 }, (_, i): Leaf => [`/secret/${i}/below`, 'x']);
+  const hiding: Command = { type: 'merge', tree: 'data', leaves: [...below, ['/secret-b/c', 'x']] };
+  const values = [put('/secret', SECRET), many(600), put('/secret-b', 'elsewhere')];
+  applyCommands(state, { type: 'setFeatureLevel', level }, ...values, hiding, ERASE);
+  const { tables } = dump(file);
+  expect(JSON.stringify(tables).includes(SECRET)).toBe(stay);
+  expect(tables.data).toHaveLength(stay ? 1203 : 602);
+});
+
 async function clear(store: Store, meanwhile: () => void): Promise<void> {
   const copy = await store.copyState(NEVER);
   meanwhile();

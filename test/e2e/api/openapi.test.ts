@@ -93,6 +93,8 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     ],
     'GET /v1/names': [{ at: '?limit=1' }],
     'GET /v1/names/{path}': [{ at: 'a?prefix=b' }, { at: 'a?cursor=x', status: 400 }],
+    'GET /v1/hidden': [{ at: '?limit=1' }],
+    'GET /v1/hidden/{path}': [{ at: 'a' }, { at: 'a?cursor=x', status: 400 }],
     'GET /v1/search': [{ at: '?text=a' }, { status: 400 }],
     'GET /v1/search/{path}': [{ at: 'a?text=b' }],
     'GET /v1/explain': [{ at: '?ip=10.0.0.1&path=/self' }, { status: 400 }],

@@ -12,7 +12,7 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '../commands/command.ts';
-import { HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
+import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
 import { isIssuerCommand } from '../commands/issuer.ts';
 import {
   ERASED_SETTING,
@@ -25,6 +25,7 @@ import { type Version, version } from '../commands/version.ts';
 import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
 import { ClientRows, clearsNetwork } from './client-rows.ts';
 import { eraseOldValues } from './erase.ts';
+import { findHidden } from './hidden-rows.ts';
 import { HISTORY_LIMITS, type HistoryLimits, HistoryTable } from './history-table.ts';
 import { HostEdits } from './host-edits.ts';
 import { HostPlan } from './host-plan.ts';
@@ -237,12 +238,25 @@ export class CommandApplier {
       this.#records.reports.apply(only, time);
       return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
     }
-    eraseOldValues(this.#db, only.path, {
-      history: this.#history,
-      kept: this.#kept,
-      requests: this.#requests,
-    });
-    return this.#setSettings([[ERASED_SETTING, String(before.version + 1)]], write, { time, before });
+    return this.#erase(only.path, write, { time, before });
+  }
+
+  #erase(
+    path: string,
+    write: WriteCommand,
+    at: { readonly time: number; readonly before: Position },
+  ): Effect {
+    const tables = { history: this.#history, kept: this.#kept, requests: this.#requests };
+    const hidden = at.before.featureLevel >= ERASES_HIDDEN_LEVEL ? findHidden(this.#db, path) : [];
+    const operations: ContentCommand[] = [
+      ...hidden.map((one) => ({ type: 'deleteValue', tree: 'data', path: one }) as const),
+      { type: 'setSettings', settings: [[ERASED_SETTING, String(at.before.version + 1)]] },
+    ];
+    eraseOldValues(this.#db, path, tables);
+    const effect = this.#record(write, at, (recording) => this.#execute(operations, recording));
+    // The hidden values have become old values of this version. So old reads know that they are erased.
+    if (hidden.length > 0) eraseOldValues(this.#db, path, tables);
+    return effect;
   }
 
   #setSettings(

@@ -19,6 +19,9 @@ export const KEPT_SESSIONS_LEVEL = 3;
 /** Adds hosts, networks, ranges, layers, and preconditions on rules. */
 export const HOSTS_LEVEL = 3;
 
+/** An erase also removes the hidden values at and below its path. */
+export const ERASES_HIDDEN_LEVEL = 4;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 4;
 

@@ -1,6 +1,7 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { type Erasable, findErasable } from '../apply/erase.ts';
+import { type HiddenPage, readHiddenPage } from '../apply/hidden-rows.ts';
 import { IS_UNDOABLE } from '../apply/kept-values.ts';
 import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/prior-values.ts';
 import { RegistryView } from '../apply/registry-view.ts';
@@ -171,6 +172,15 @@ export class StateView {
   erasable(path: string): Generator<undefined, Erasable, undefined> {
     this.#open();
     return findErasable(this.#db, path);
+  }
+
+  /**
+   * Finds hidden values of the data.
+   * @internal
+   */
+  hiddenPage(path: string, after: string | null): HiddenPage {
+    this.#open();
+    return readHiddenPage(this.#db, path, after);
   }
 
   /**

@@ -136,7 +136,22 @@ export interface NamePage {
 
 export interface MatchPage {
   readonly matches: Readonly<Record<string, string>>;
+  readonly hidden?: readonly string[];
   readonly cursor: string | null;
+}
+
+export interface HiddenPage {
+  readonly values: Readonly<Record<string, string | null>>;
+  readonly cursor: string | null;
+}
+
+export function isHiddenPage(document: unknown): document is HiddenPage {
+  return (
+    isRecord(document) &&
+    isRecord(document.values) &&
+    Object.values(document.values).every(isText) &&
+    isText(document.cursor)
+  );
 }
 
 export function isNamePage(document: unknown): document is NamePage {
@@ -148,7 +163,11 @@ export function isNamePage(document: unknown): document is NamePage {
 }
 
 export function isMatchPage(document: unknown): document is MatchPage {
-  return isRecord(document) && isLeafPage({ leaves: document.matches, cursor: document.cursor });
+  return (
+    isRecord(document) &&
+    isLeafPage({ leaves: document.matches, cursor: document.cursor }) &&
+    isList(document.hidden ?? [], (path) => typeof path === 'string')
+  );
 }
 
 export function isHistoryPage(document: unknown): document is HistoryPage {

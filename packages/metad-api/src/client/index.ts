@@ -76,7 +76,9 @@ export type {
 } from './managed-records.ts';
 export type { HostReport, ManagedReports } from './managed-reports.ts';
 export type {
+  FindOptions,
   FirstLeaves,
+  HiddenValues,
   JsonValue,
   LeavesOptions,
   ManagedTree,

@@ -62,6 +62,8 @@ export interface ErasePreview {
   readonly versions: number;
   /** Whether there are present values, which stay. */
   readonly present: boolean;
+  /** The hidden values there. They are `erased` from feature level 4 on. Absent if there are none, or if the node has release 0.3.0. */
+  readonly hidden?: { readonly count: number; readonly erased: boolean };
 }
 
 function isErasePreview(document: unknown): document is ErasePreview {

@@ -1,7 +1,7 @@
 import { toBase64 } from '#platform';
 import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
-import { isLeafPage, isMatchPage, isNamePage, type LeafPage } from './documents.ts';
+import { isHiddenPage, isLeafPage, isMatchPage, isNamePage, type LeafPage } from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
 import {
   expectDocument,
@@ -51,6 +51,15 @@ export interface FirstLeaves {
   readonly isComplete: boolean;
   readonly version: number;
 }
+
+export interface FindOptions extends ManageReadOptions {
+  readonly path?: string | undefined;
+  /** Gets the path of each match that is a hidden value, before the match is yielded. */
+  readonly onHidden?: ((path: string) => void) | undefined;
+}
+
+/** By path. A value is null if the credential may not read it. */
+export type HiddenValues = ReadonlyMap<string, string | null>;
 
 const MAX_PAGE_LEAVES = 1000;
 const MAX_SEARCH_CHARACTERS = 1024;
@@ -161,11 +170,11 @@ export class ManagedTree {
   /**
    * Finds a text in the names and values at and below a path, in upper or lower case. A branch whose name has the text is
    * listed once, with a path that ends with "/" and an empty value. The node searches the data in pages; from an older node,
-   * and for mappings, all leaves are downloaded.
+   * and for mappings, all leaves are downloaded. Nodes from release 0.4.0 on also find hidden values.
    */
   async *find(
     text: string,
-    { path = '/', ...options }: ManageReadOptions & { readonly path?: string | undefined } = {},
+    { path = '/', onHidden, ...options }: FindOptions = {},
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
     const matcher = new Matcher(text);
     let cursor: string | null = null;
@@ -174,6 +183,7 @@ export class ManagedTree {
       const document = await this.#askNode('/v1/search', path, { text, cursor }, options);
       if (document === null) break;
       const page = expectDocument(document, isMatchPage, 'a page of matches');
+      for (const hidden of page.hidden ?? []) onHidden?.(hidden);
       yield* Object.entries(page.matches).filter((match) => matcher.unlessRepeated(match) !== null);
       if (page.cursor === null) return;
       cursor = page.cursor;
@@ -185,7 +195,24 @@ export class ManagedTree {
     }
   }
 
-  /** Returns null if the route may be missing. A node of release 0.2.0 answers 404, or 403 to a limited credential. */
+  /**
+   * Reads the values above, at and below a path that values below them hide. Returns null if they are unknown: for mappings, from
+   * a node before release 0.4.0, and without the scope `read` for the path.
+   */
+  async hidden(path = '/', options: ManageReadOptions = {}): Promise<HiddenValues | null> {
+    const values = new Map<string, string | null>();
+    let cursor: string | null = null;
+    do {
+      const document = await this.#askNode('/v1/hidden', path, { cursor }, options);
+      if (document === null) return null;
+      const page = expectDocument(document, isHiddenPage, 'a page of hidden values');
+      for (const [found, value] of Object.entries(page.values)) values.set(found, value);
+      cursor = page.cursor;
+    } while (cursor !== null);
+    return values;
+  }
+
+  /** Returns null if the route may be missing. An older node answers 404, or 403 to a limited credential. */
   async #askNode(
     route: string,
     path: string,

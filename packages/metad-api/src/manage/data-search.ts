@@ -1,7 +1,7 @@
-import { type Leaf, ROOT, type StateView } from '@metad/kv-store';
+import { isAtOrBelow, type Leaf, ROOT, type StateView } from '@metad/kv-store';
 import { Matcher } from '../client/search-match.ts';
 import { LOOK_LEAVES, MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, StepMeter, type Steps } from '../steps.ts';
-import { LeafReader } from '../view/leaf-reader.ts';
+import { type LeafPages, LeafReader } from '../view/leaf-reader.ts';
 
 export interface PageRequest {
   readonly path: string;
@@ -61,6 +61,50 @@ export function* readNames(
     if (meter.isFullWith(2 * LOOK_LEAVES, value.length)) yield;
   }
   return { items, last: null };
+}
+
+/** Shows the hidden values as leaves, too. */
+export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages {
+  return {
+    leavesPage(tree, path, { after, limit }) {
+      const own = after === null ? view.value(tree, path) : undefined;
+      const start = path === ROOT ? ROOT : `${path}/`;
+      const below = view
+        .values(tree, { after: after === null || after === path ? start : after, limit })
+        .filter(([leaf]) => isAtOrBelow(leaf, path));
+      return own === undefined ? below : [[path, own] as const, ...below].slice(0, limit);
+    },
+  };
+}
+
+/** Whether the path has a value, and values below it. */
+export function isHidden(view: Pick<StateView, 'value' | 'leavesPage'>, path: string): boolean {
+  if (view.value('data', path) === undefined) return false;
+  return view.leavesPage('data', path, { after: null, limit: 1 })[0]?.[0] !== path;
+}
+
+/** Lists the hidden values at and below a path. */
+export function* readHidden(
+  view: Pick<StateView, 'hiddenPage' | 'value'>,
+  { path, after, limit }: PageRequest,
+): Steps<ResultPage<Leaf>> {
+  const items: Leaf[] = [];
+  let characters = 0;
+  let last = after;
+  for (let steps = 0; steps < MAX_PAGE_STEPS; steps += 1) {
+    const page = view.hiddenPage(path, last);
+    for (const hidden of page.paths) {
+      if (items.length >= limit || characters > MAX_PAGE_CHARACTERS) return { items, last };
+      const value = view.value('data', hidden) ?? '';
+      items.push([hidden, value]);
+      characters += hidden.length + value.length;
+      last = hidden;
+    }
+    last = page.last;
+    if (last === null) break;
+    yield;
+  }
+  return { items, last };
 }
 
 /** Searches the leaves at and below a path. See `Matcher`. */

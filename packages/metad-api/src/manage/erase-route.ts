@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { type Checked, ok, type Problem } from '../http/problem.ts';
 import { readPath } from '../http/target.ts';
@@ -9,7 +9,7 @@ import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, needs, response } from '../routes/schemas.ts';
-import type { Steps } from '../steps.ts';
+import { inTurns, type Steps } from '../steps.ts';
 import { answerDocument, documentContent, type ManageParts, WRITE_QUERY } from './common.ts';
 import { findLevelProblem } from './hosts/level.ts';
 import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
@@ -49,6 +49,13 @@ const PREVIEW = createRoute({
             path: z.string(),
             versions: z.int().describe('The number of versions with old values there'),
             present: z.boolean().describe('Whether there are present values, which stay'),
+            hidden: z
+              .object({
+                count: z.int(),
+                erased: z.boolean().describe(`False below feature level ${ERASES_HIDDEN_LEVEL}: they stay`),
+              })
+              .optional()
+              .describe('The values that values below them hide, if there are any'),
           })
           .meta({ id: 'ErasePreview' }),
       ),
@@ -61,6 +68,8 @@ const TOO_LOW: Problem = {
   message: `an erase needs feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
 };
 
+const HIDDEN_STAY = `hidden values at or below the path stay until feature level ${ERASES_HIDDEN_LEVEL}; GET /v1/hidden/PATH lists them`;
+
 /** `/v1/erase`: removes old values from the history and from what is kept for undo. */
 export function eraseRoutes(app: PortApp, parts: ManageParts): void {
   for (const route of [ERASE, PREVIEW]) {
@@ -70,14 +79,39 @@ export function eraseRoutes(app: PortApp, parts: ManageParts): void {
       const problem = (await parts.freshness.passBarrier()) ?? (parts.feed.read(findLevelProblem) && TOO_LOW);
       if (problem !== null) return respond(c, problem);
       const path = read.value;
-      return route === ERASE
-        ? write(c, { operations: [{ type: 'erase', path }] }, parts)
-        : answerDocument(c, parts.trees, `erasable ${path}`, (view) => readPreview(view, path));
+      if (route !== ERASE)
+        return answerDocument(c, parts.trees, `erasable ${path}`, (view) => readPreview(view, path));
+      const readPage: HiddenPages = (after) => parts.feed.read((view) => view.hiddenPage(path, after));
+      const left = parts.feed.read(erasesHidden) ? 0 : (await inTurns(countHidden(readPage))).count;
+      return write(
+        c,
+        { operations: [{ type: 'erase', path }], warnings: left > 0 ? [HIDDEN_STAY] : [] },
+        parts,
+      );
     });
   }
 }
 
 function* readPreview(view: StateView, path: string): Steps<Checked<Document>> {
   const { inHistory, inKept, isPresent } = yield* view.erasable(path);
-  return ok(record({ path, versions: new Set([...inHistory, ...inKept]).size, present: isPresent }));
+  const { count } = yield* countHidden((after) => view.hiddenPage(path, after));
+  const hidden = count === 0 ? {} : { hidden: record({ count, erased: erasesHidden(view) }) };
+  return ok(
+    record({ path, versions: new Set([...inHistory, ...inKept]).size, present: isPresent, ...hidden }),
+  );
+}
+
+function erasesHidden(view: StateView): boolean {
+  return view.featureLevel() >= ERASES_HIDDEN_LEVEL;
+}
+
+type HiddenPages = (after: string | null) => ReturnType<StateView['hiddenPage']>;
+
+function* countHidden(readPage: HiddenPages): Steps<{ readonly count: number }> {
+  let count = 0;
+  for (let page = readPage(null); ; page = readPage(page.last)) {
+    count += page.paths.length;
+    if (page.last === null) return { count };
+    yield;
+  }
 }

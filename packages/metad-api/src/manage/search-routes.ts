@@ -1,14 +1,14 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
+import { parentOf, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import { type Checked, ok } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
 import type { PortApp, PortContext } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, REST, response } from '../routes/schemas.ts';
-import type { Steps } from '../steps.ts';
+import { LOOK_LEAVES, StepMeter, type Steps } from '../steps.ts';
 import { answerDocument, cursorOf, documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
-import { type PageRequest, readNames, search } from './data-search.ts';
+import { isHidden, type PageRequest, readHidden, readNames, search, withHidden } from './data-search.ts';
 import { findReadLack } from './permissions.ts';
 import { readCursor } from './tree-reads.ts';
 
@@ -30,11 +30,22 @@ const MATCH_PAGE = z
     matches: z
       .record(z.string(), z.string())
       .describe('Values by path. The path of a branch ends with a slash, and its value is empty'),
+    hidden: z.array(z.string()).optional().describe('The matches that are hidden values, if there are any'),
     cursor: CURSOR,
   })
   .meta({ id: 'MatchPage' });
+const HIDDEN_PAGE = z
+  .object({
+    values: z
+      .record(z.string(), z.string().nullable())
+      .describe(
+        'By path. The first page also has those above the path: null if the sender may not read them',
+      ),
+    cursor: CURSOR,
+  })
+  .meta({ id: 'HiddenPage' });
 
-/** `/v1/names` and `/v1/search`: look into large data without downloading them. */
+/** `/v1/names`, `/v1/search` and `/v1/hidden`: look into large data without downloading them. */
 export function searchRoutes(app: PortApp, parts: ManageParts): void {
   for (const [below, name] of [
     ['', 'Root'],
@@ -69,11 +80,53 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
     app.openapi(find, (c) => {
       const { text, ...query } = c.req.valid('query');
       return answerPage(c, { key: `search ${text}`, query }, parts, function* (view, page) {
-        const { items, last } = yield* search(view, page, text);
-        return ok(record({ matches: new Map(items), cursor: last && cursorOf(last) }));
+        const { items, last } = yield* search(withHidden(view), page, text);
+        const hidden = yield* hiddenAmong(
+          view,
+          items.map(([path]) => path),
+        );
+        const marks = hidden.length === 0 ? {} : { hidden };
+        return ok(record({ matches: new Map(items), ...marks, cursor: last && cursorOf(last) }));
       });
     });
+    const listHidden = createRoute({
+      ...common,
+      path: `/v1/hidden${below}`,
+      operationId: `listHidden${name}`,
+      summary: 'List the values above, at and below a path of the data that values below them hide',
+      request: { query: queryOf(PAGE_QUERY) },
+      responses: { 200: response('A page of hidden values', documentContent(HIDDEN_PAGE)) },
+    });
+    app.openapi(listHidden, (c) => answerHidden(c, c.req.valid('query'), parts));
   }
+}
+
+function answerHidden(
+  c: PortContext,
+  query: z.output<typeof PAGE_QUERY>,
+  parts: ManageParts,
+): Promise<Response> {
+  const above: string[] = [];
+  for (let up = parentOf(c.var.path); up !== null; up = parentOf(up)) above.unshift(up);
+  const readable = above.filter((path) => findReadLack(c.var.identity, 'data', path) === null);
+  // Senders with equal keys share the answer.
+  return answerPage(c, { key: `hidden ${readable.length}`, query }, parts, function* (view, page) {
+    const higher = (yield* hiddenAmong(view, page.after === null ? above : [])).map(
+      (path) => [path, readable.includes(path) ? (view.value('data', path) ?? null) : null] as const,
+    );
+    const { items, last } = yield* readHidden(view, page);
+    return ok(record({ values: new Map([...higher, ...items]), cursor: last && cursorOf(last) }));
+  });
+}
+
+function* hiddenAmong(view: StateView, paths: readonly string[]): Steps<string[]> {
+  const meter = new StepMeter();
+  const hidden: string[] = [];
+  for (const path of paths) {
+    if (isHidden(view, path)) hidden.push(path);
+    if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+  }
+  return hidden;
 }
 
 async function answerPage(
