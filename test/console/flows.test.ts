@@ -289,6 +289,20 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     expect(await valueAt('/sites/fra')).toEqual(before);
   });
 
+  test('finds a hidden value, and deletes it with the last value below it', async () => {
+    await client.data.merge('/vault', { key: 'old-secret', stays: '1' });
+    await client.data.merge('/vault/key/path', 'x');
+    await tab.go('#/data/vault/key/path');
+    await tab.field('Search data').fill('old-secret');
+    await tab.sees('Hidden by the values below it');
+    await tab.field('Search data').fill('');
+    await tab.button('Delete').click();
+    await tab.sees('This also deletes 1 hidden value');
+    await tab.submit('Delete 1 value');
+    expect(await valueAt('/vault')).toEqual({ stays: '1' });
+    await client.data.delete('/vault');
+  });
+
   test('keeps names, values and reports as text, in links and through an edit', async () => {
     const names = ['__proto__', 'a%2Fb #?&=+', MARKUP, 'gnp\u202e.exe'];
     const value = `${MARKUP}\u202e\u001b[31m\r\n`;

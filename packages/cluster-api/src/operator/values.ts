@@ -43,6 +43,10 @@ export function targetOf(
   return `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;
 }
 
+export function deletionOf(path: string): BatchOperation {
+  return { delete: targetOf('/v1/data', path) };
+}
+
 /** A merge has no limit for the number of places. */
 export function mergeOf(path: string, differences: readonly Difference[]): BatchOperation {
   const values = new Map(differences.map(({ place, to }) => [place, String(to)]));

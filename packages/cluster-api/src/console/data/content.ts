@@ -5,10 +5,10 @@ import { Leaves } from '../../operator/files/leaves.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
 import { branchesAbove, treeOf } from '../../operator/files/tree.ts';
 import {
+  deletionOf,
   differencesOf,
   mergeOf,
   type PlaceChange,
-  targetOf,
   type Values,
   valuesAt,
 } from '../../operator/values.ts';
@@ -113,8 +113,5 @@ export function operationsOf(change: PlaceChange): BatchOperation[] {
   };
   const removed = new Set(differences.filter(({ to }) => to === null).map(({ place }) => topOf(place)));
   const written = differences.filter(({ to }) => to !== null);
-  return [
-    ...[...removed].map((place) => ({ delete: targetOf('/v1/data', place) })),
-    ...(written.length === 0 ? [] : [mergeOf(change.path, written)]),
-  ];
+  return [...[...removed].map(deletionOf), ...(written.length === 0 ? [] : [mergeOf(change.path, written)])];
 }

@@ -1,6 +1,6 @@
 import { canonicalPath, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 import { useState } from 'preact/hooks';
-import { differencesOf } from '../../operator/values.ts';
+import { deletionOf, differencesOf } from '../../operator/values.ts';
 import { HistoryList } from '../history/history-list.tsx';
 import { Copy, Field, Switch, submitting } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
@@ -15,6 +15,7 @@ import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { type Content, readContent } from './content.ts';
 import { type Draft, draftOf, Editor } from './editor.tsx';
+import { UncoveredValues, useUncovered, withUncovered } from './removal.tsx';
 
 const TABS = ['Content', 'History'] as const;
 const MAX_PATH_CHARACTERS = 4096;
@@ -166,27 +167,23 @@ function Shown({
   );
 }
 
-function DeleteDialog({
-  content: { path, values, isComplete, version },
-  onClose,
-}: {
-  readonly content: Content;
-  readonly onClose: () => void;
-}) {
+function DeleteDialog({ content, onClose }: { readonly content: Content; readonly onClose: () => void }) {
   const { client } = useSession();
+  const { path, values, isComplete, version } = content;
+  const removed = differencesOf({ path, before: values, after: new Map() });
+  const uncovered = useUncovered(content, removed);
+  const batch =
+    uncovered.value && withUncovered({ if: [{ path, version }], do: [deletionOf(path)] }, uncovered.value);
   const write = useWrite([path, version]);
   const remove = async () => {
-    if (
-      await write.send('Deleted', (options) => client.data.delete(path, { ...options, onlyIf: { version } }))
-    )
-      onClose();
+    if (batch && (await write.send('Deleted', (options) => client.batch(batch, options)))) onClose();
   };
   return (
     <Dialog
       title={`Delete ${shortened(path)}?`}
       onClose={onClose}
       actions={
-        <button type="button" class="danger" disabled={write.isBusy} onClick={() => void remove()}>
+        <button type="button" class="danger" disabled={write.isBusy || !batch} onClick={() => void remove()}>
           Delete {isComplete ? count(values.size, 'value') : 'the whole branch'}
         </button>
       }
@@ -197,7 +194,8 @@ function DeleteDialog({
           title={`The branch has more than these ${count(values.size, 'value')}. All of them are deleted.`}
         />
       )}
-      <Differences of={differencesOf({ path, before: values, after: new Map() })} first={12} />
+      <Differences of={removed} first={12} />
+      <UncoveredValues read={uncovered} />
       <Failure error={write.error} />
     </Dialog>
   );

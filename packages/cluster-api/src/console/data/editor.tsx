@@ -21,6 +21,7 @@ import {
   sourceOf,
   valuesIn,
 } from './content.ts';
+import { UncoveredValues, useUncovered, withUncovered } from './removal.tsx';
 
 export interface Draft extends Source {
   /** The content that the user has edited. */
@@ -53,6 +54,8 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
   // While the content equals the base, its newest version is the condition. A change that was reversed is no conflict.
   const condition: BatchCondition =
     base.values.size === 0 ? { path, absent: true } : { path, version: present.version };
+  const mine = review === null ? [] : differencesOf({ path, before: base.values, after: review });
+  const uncovered = useUncovered({ ...base, version: present.version }, mine);
   const write = useWrite([text, format, condition]);
   const isApplied =
     review !== null &&
@@ -82,11 +85,12 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
     write.clear();
   };
   const save = async (values: Values) => {
-    const batch = { if: [condition], do: operationsOf({ path, before: base.values, after: values }) };
+    if (uncovered.value === undefined) return;
+    const operations = operationsOf({ path, before: base.values, after: values });
+    const batch = withUncovered({ if: [condition], do: operations }, uncovered.value);
     const isDone = await write.send('Saved', (options) => client.batch(batch, options));
     if (isDone) onChange(null);
   };
-  const mine = review === null ? [] : differencesOf({ path, before: base.values, after: review });
   return (
     <>
       <div class="padded stack">
@@ -143,6 +147,7 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
               {mine.length === 0 ? 'Nothing changes' : count(mine.length, 'change')}
             </h3>
             <Differences of={mine} />
+            <UncoveredValues read={uncovered} />
           </>
         )}
         {!(isOvertaken && isKind(write.error, 'preconditionFailed')) && <Failure error={write.error} />}
@@ -183,7 +188,7 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
             <button
               type="button"
               class="primary"
-              disabled={mine.length === 0 || isOvertaken || write.isBusy}
+              disabled={mine.length === 0 || isOvertaken || write.isBusy || !uncovered.value}
               onClick={() => void save(review)}
             >
               Save
@@ -203,7 +208,7 @@ function HiddenValue({ path }: { readonly path: string }) {
   if (!above) return null;
   return (
     <Notice tone="warn" title={`${shortened(above)} is a value`}>
-      <p>Nobody can read it while there are values below it.</p>
+      <p>Values below it hide it from clients, but it stays stored. Delete it first if it is a secret.</p>
     </Notice>
   );
 }

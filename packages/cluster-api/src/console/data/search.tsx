@@ -12,7 +12,7 @@ const MAX_MATCHES = 100;
 const TYPING_MS = 150;
 const CONTEXT_CHARACTERS = 20;
 
-type Match = readonly [path: string, value: string];
+type Match = readonly [path: string, value: string, isHidden?: boolean];
 
 export interface Search {
   readonly query: string;
@@ -37,7 +37,12 @@ async function* matchesOf(
       yield [`${branch.replace(/\/$/, '')}/${name}`, ''];
     }
   }
-  for (const path of isCompleted ? [] : roots) yield* client.data.find(query, { ...options, path });
+  const hidden = new Set<string>();
+  const onHidden = (path: string) => hidden.add(path);
+  for (const path of isCompleted ? [] : roots) {
+    for await (const [found, value] of client.data.find(query, { ...options, path, onHidden }))
+      yield [found, value, hidden.has(found)];
+  }
 }
 
 /** Shows matches as they arrive. It is not live: each change would start it again. */
@@ -96,10 +101,11 @@ export function Matches({
         {isDone ? summary : 'Searching…'}
       </p>
       <ul aria-label="Results">
-        {matches.map(([path, value]) => (
+        {matches.map(([path, value, isHidden]) => (
           <li key={path}>
             <a href={LINKS.data(path)} aria-current={canonicalPath(path) === selected}>
               <Text of={path} />
+              {isHidden && <span class="muted">Hidden by the values below it</span>}
               {value !== '' && (
                 <span class="muted">
                   <Text of={excerpt(value, query)} />

@@ -1,4 +1,5 @@
-import { dataPathOf } from '@metad/kv-store/internal';
+import { isAtOrBelow } from '@metad/kv-store';
+import { dataPathOf, ERASES_HIDDEN_LEVEL } from '@metad/kv-store/internal';
 import type { ErasePreview } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../base/config/values.ts';
@@ -57,22 +58,27 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
   const { client, signal, output, print, show, warn } = session;
   await expectLevel('an erase', session);
   const preview = await client.previewErase(path, { signal });
-  if (preview.versions === 0) warn(`the history has no old value at ${preview.path}; check the spelling`);
+  const hidden = await findHidden(preview, session);
+  if (preview.versions === 0 && hidden?.length === 0)
+    warn(`the history has no old value at ${preview.path}; check the spelling`);
   if (preview.present)
     warn(`${preview.path} has present values, which stay; delete or replace a secret first`);
-  if (flags.dry_run)
-    return show(preview, { table: () => describe(preview), value: () => String(preview.versions) });
-  if (output === 'table') print(describe(preview));
+  const isErased = preview.hidden?.erased ?? false;
+  const text = describe(preview, isErased ? (hidden ?? []) : []);
+  const left = isErased ? null : describeLeft(hidden);
+  if (left !== null) warn(left);
+  if (flags.dry_run) return show(preview, { table: () => text, value: () => String(preview.versions) });
+  if (output === 'table') print(text);
   if (!flags.yes) await confirm(`Erase ${printable(preview.path)} for good?`, signal);
   const { version } = await client.erase(path, { signal });
   if (output === 'table') print(`Erased in version ${version}. Each node now rewrites its files.`);
   const late = await waitForNodes(version, flags.timeout, session);
   show(
-    { version, unfinished: late.map(({ id }) => id) },
+    { version, unfinished: late.map(({ id }) => id), ...(left !== null && { warnings: [left] }) },
     {
       table: () =>
         late.length === 0
-          ? DONE
+          ? `${DONE}${left === null ? '' : ' Hidden values were not erased.'}`
           : late.map((one) => `node ${one.id}: ${obstacleOf(one, version)}`).join('\n'),
       value: () => String(version),
     },
@@ -86,9 +92,36 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
 
 const DONE = 'All nodes have finished. Earlier backups still have the values.';
 
-function describe({ path, versions }: ErasePreview): string {
+const MAX_NAMED = 10;
+
+function describe({ path, versions }: ErasePreview, hidden: readonly string[]): string {
   const count = versions === 1 ? '1 version has' : `${versions} versions have`;
-  return `${count} old values at ${printable(path)}. After an erase, these can't be undone.`;
+  const old = `${count} old values at ${printable(path)}. After an erase, these can't be undone.`;
+  return hidden.length === 0 ? old : `${old}\nIt also removes ${listOf(hidden)}.`;
+}
+
+function describeLeft(hidden: readonly string[] | null): string | null {
+  const advice = `delete the whole branch first, or erase again at feature level ${ERASES_HIDDEN_LEVEL}`;
+  if (hidden === null)
+    return `values that a branch of the same name hides stay, and this node can't list them; ${advice}`;
+  return hidden.length === 0 ? null : `the erase leaves ${listOf(hidden)}; ${advice}`;
+}
+
+function listOf(hidden: readonly string[]): string {
+  const names = [...hidden.slice(0, MAX_NAMED).map(printable), ...(hidden.length > MAX_NAMED ? ['…'] : [])];
+  return `${hidden.length} hidden ${hidden.length === 1 ? 'value' : 'values'}: ${names.join(', ')}`;
+}
+
+/** Returns the paths of the hidden values at and below the path, or null if the node can't tell. */
+async function findHidden(
+  { path, present }: ErasePreview,
+  { client, signal }: ManageSession,
+): Promise<string[] | null> {
+  if (!present) return [];
+  const hidden = await client.data.hidden(path, { signal });
+  if (hidden !== null) return [...hidden.keys()].filter((one) => isAtOrBelow(one, path));
+  const { leaves } = await client.data.firstLeaves(path, { pageSize: 1, signal });
+  return leaves.some(([leaf]) => leaf !== path) ? null : [];
 }
 
 /** Returns the members that have not finished. Does not wait for those that are down. */

@@ -1,13 +1,23 @@
-import { parentOf } from '@metad/kv-store';
+import { isAtOrBelow, parentOf } from '@metad/kv-store';
 import type { BatchOperation } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import type { Leaves } from '../../operator/files/leaves.ts';
 import { branchesAbove } from '../../operator/files/tree.ts';
+import { findAtOrAbove, findUncovered, readRights } from '../../operator/hidden-values.ts';
+import { printable } from '../../operator/text.ts';
 import type { Values } from '../../operator/values.ts';
-import { differencesOf, documentOf, mergeOf, type PlaceChange, targetOf } from '../../operator/values.ts';
+import {
+  deletionOf,
+  differencesOf,
+  documentOf,
+  mergeOf,
+  type PlaceChange,
+  targetOf,
+} from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
 import type { PlannedWrite } from '../command/write.ts';
-import type { Content } from './selection.ts';
+import { type Content, valueAbove } from './selection.ts';
 
 /** Maximum number of operations in a batch. */
 const MAX_OPERATIONS = 1000;
@@ -37,56 +47,89 @@ export function merge(before: Values, added: Values): Values {
   );
 }
 
-/** The earlier values above new ones. They are kept, but can't be read while there are values below them. */
-export function hiddenBy(differences: readonly Difference[], earlier: Values): Difference[] {
-  const removed = new Set(differences.filter(({ to }) => to === null).map(({ place }) => place));
-  const added = differences.filter(({ from, to }) => from === null && to !== null);
-  return [...branchesAbove(added.map(({ place }) => place))].flatMap((place) => {
-    const from = earlier.get(place);
-    return from === undefined || removed.has(place) ? [] : [{ place, from, to: null }];
-  });
-}
-
 /** Plans a write for a credential that may not read, so the old values are unknown. */
 export function planUnread(path: string, values: Values): PlannedWrite {
   const differences = [...values].map(([place, to]) => ({ place, from: undefined, to }));
   return { differences, batch: { do: [mergeOf(path, differences)] } };
 }
 
+type Session = Pick<ManageSession, 'client' | 'signal'>;
+
 /**
- * Plans one write for all changes. A write that removes something fails if the content has changed since it was read.
- * Other writes do so only if they are `exact`.
+ * Plans one write for all changes. It hides no value, and shows no hidden one again: it removes both kinds. A write that removes
+ * something fails if the content has changed since it was read. Other writes do so only if they are `exact`.
  */
-export function planChanges(
+export async function planChanges(
   changes: readonly PlaceChange[],
   content: Content,
+  session: Session,
   { isExact = false }: { readonly isExact?: boolean } = {},
-): PlannedWrite {
-  const differences = changes.flatMap(differencesOf);
-  const removes = differences.some(({ to }) => to === null);
-  const { path, version } = content;
-  const condition = { path, version };
+): Promise<PlannedWrite> {
+  const { client, signal } = session;
+  const { path, values, version } = content;
+  const own = changes.flatMap(differencesOf);
+  const covered = await findCovered(own, content, session);
+  const uncovered = await findUncovered(client, { roots: [path], values, version }, own, { signal });
+  const differences = [...uncovered.differences, ...covered.differences, ...own];
+  const replaced = own.some(({ to }) => to === null) ? changes : [];
+  const places = new Set(replaced.map((change) => change.path));
+  const deleted = [...uncovered.branches, ...covered.differences.map(({ place }) => place)].filter(
+    (place) => findAtOrAbove(place, places) === null,
+  );
+  const operations = [
+    ...deleted.map(deletionOf),
+    ...(replaced.length === 0 ? [mergeOf(path, own)] : replaced.map(replacementOf)),
+  ];
+  const isGuarded = (isExact || deleted.length + replaced.length > 0) && values.size > 0;
   return {
     differences,
+    warnings: [...covered.warnings, ...uncovered.warnings],
     batch: {
-      if: (isExact || removes) && content.values.size > 0 ? [condition] : [],
-      do: removes ? rewrite(changes, content) : [mergeOf(path, differences)],
+      if: [...(isGuarded ? [{ path, version }] : []), ...covered.conditions, ...uncovered.conditions],
+      do: operations.length <= MAX_OPERATIONS ? operations : rewrite(content, differences, deleted),
     },
   };
 }
 
-function rewrite(changes: readonly PlaceChange[], { path, values }: Content): BatchOperation[] {
-  if (changes.length <= MAX_OPERATIONS)
-    return changes.map((change) => replacementOf(change.path, change.after));
-  const after = new Map(values);
-  for (const change of changes) {
-    for (const place of change.before.keys()) after.delete(place);
-    for (const [place, value] of change.after) after.set(place, value);
-  }
-  return [replacementOf(path, after)];
+/** Finds the values above new ones, which the new ones would hide. */
+async function findCovered(
+  changes: readonly Difference[],
+  { path, values }: Content,
+  { client, signal }: Session,
+) {
+  const earlier = values.size > 0 ? values : await valueAbove(client, path, signal);
+  const { version } = client;
+  const removed = new Set(changes.filter(({ to }) => to === null).map(({ place }) => place));
+  const added = changes.filter(({ from }) => from === null).map(({ place }) => place);
+  const places = [...branchesAbove(added)].filter((place) => earlier.has(place) && !removed.has(place));
+  const may = await readRights(client, places, { signal });
+  const removable = places.filter((place) => may('write', place));
+  return {
+    differences: removable.map((place) => ({ place, from: earlier.get(place), to: null })),
+    conditions: values.size > 0 ? [] : removable.map((place) => ({ path: place, version })),
+    warnings: places
+      .filter((place) => !may('write', place))
+      .map((place) => `this hides the value of ${printable(place)}, which this credential may not remove`),
+  };
 }
 
-function replacementOf(path: string, after: Values): BatchOperation {
-  const target = targetOf('/v1/data', path);
-  return after.size === 0 ? { delete: target } : { post: target, value: documentOf(path, after) };
+/** Replaces the whole content, with few operations. */
+function rewrite(
+  { path, values }: Content,
+  differences: readonly Difference[],
+  deleted: readonly string[],
+): BatchOperation[] {
+  const after = new Map(values);
+  for (const { place, to } of differences) {
+    if (to === null) after.delete(place);
+    else after.set(place, String(to));
+  }
+  const above = deleted.filter((place) => !isAtOrBelow(place, path));
+  return [...above.map(deletionOf), replacementOf({ path, after })];
+}
+
+function replacementOf({ path, after }: Omit<PlaceChange, 'before'>): BatchOperation {
+  return after.size === 0
+    ? deletionOf(path)
+    : { post: targetOf('/v1/data', path), value: documentOf(path, after) };
 }

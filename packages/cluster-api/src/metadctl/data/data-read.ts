@@ -59,19 +59,30 @@ export function findCommand(options: ProgramOptions): Command {
     .argument('<text>', 'Text to find, such as 10.0.0.9')
     .argument('[path]', 'Search only below this path', '/')
     .action((text: string, path: string, _flags: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
+      withClient(command, options, async ({ client, signal, output, show, warn }) => {
         const found = new Map<string, string>();
-        for await (const [match, value] of client.data.find(text, { path, signal })) found.set(match, value);
-        if (found.size === 0) throw new CommandError(`found no ${JSON.stringify(text)}`, EXIT.notFound);
+        const hidden = new Set<string>();
+        const onHidden = (match: string) => hidden.add(match);
+        for await (const [match, value] of client.data.find(text, { path, signal, onHidden }))
+          found.set(match, value);
+        if (found.size === 0) {
+          const isBlind = (await client.data.hidden(path, { signal })) === null;
+          const limit = isBlind ? "; a node before release 0.4.0 can't search hidden values" : '';
+          throw new CommandError(`found no ${JSON.stringify(text)}${limit}`, EXIT.notFound);
+        }
+        if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);
         show(Object.fromEntries(found), {
-          table: () => formatTable([...found].map(rowOf)),
+          table: () => formatTable([...found].map((match) => rowOf(match, hidden))),
           value: () => [...found.keys()].join('\n'),
         });
       }),
     );
 }
 
+const HIDDEN = 'hidden by the values below it';
+
 /** Branches have no value. */
-function rowOf([path, value]: readonly [path: string, value: string]): string[] {
-  return path.endsWith('/') ? [printable(path)] : [printable(path), contentText(value)];
+function rowOf([path, value]: readonly [path: string, value: string], hidden: ReadonlySet<string>): string[] {
+  if (path.endsWith('/')) return [printable(path)];
+  return [printable(path), contentText(value), ...(hidden.has(path) ? [`(${HIDDEN})`] : [])];
 }

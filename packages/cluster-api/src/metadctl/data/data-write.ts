@@ -7,8 +7,8 @@ import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../command/write.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
-import { describeTails, hiddenBy, merge, planChanges, planUnread } from './data-changes.ts';
-import { collectFilters, type Filter, isForbidden, select, valueAbove } from './selection.ts';
+import { describeTails, merge, planChanges, planUnread } from './data-changes.ts';
+import { collectFilters, type Filter, isForbidden, select } from './selection.ts';
 
 interface DataFlags extends WriteFlags {
   readonly where?: readonly Filter[];
@@ -66,11 +66,12 @@ async function planPut(
     if (replace) return { path: place, before, after: leaves.values, tails: [] };
     return { path: place, before, after: merge(before, leaves.values), tails: describeTails(leaves, before) };
   });
-  const warnings = changes.flatMap(({ tails }) => tails).slice(0, MAX_WARNINGS);
-  const plan = planChanges(changes, content, { isExact: hasWildcard });
-  const earlier = content.values.size > 0 ? content.values : await valueAbove(client, path, signal);
-  const differences = [...hiddenBy(plan.differences, earlier), ...plan.differences];
-  return { ...plan, differences, warnings, needsConsent: hasWildcard };
+  const plan = await planChanges(changes, content, { client, signal }, { isExact: hasWildcard });
+  const warnings = [...(plan.warnings ?? []), ...changes.flatMap(({ tails }) => tails)].slice(
+    0,
+    MAX_WARNINGS,
+  );
+  return { ...plan, warnings, needsConsent: hasWildcard };
 }
 
 function documentOf(value: string | undefined, flags: PutFlags): Parsed {
@@ -94,7 +95,8 @@ export function deleteCommand(options: ProgramOptions): Command {
           .filter(([, before]) => before.size > 0)
           .map(([place, before]) => ({ path: place, before, after: new Map() }));
         if (changes.length === 0) throw nothingAt(path);
-        await write({ ...planChanges(changes, content), needsConsent: hasWildcard }, flags, session);
+        const plan = await planChanges(changes, content, session);
+        await write({ ...plan, needsConsent: hasWildcard }, flags, session);
       }),
     );
 }

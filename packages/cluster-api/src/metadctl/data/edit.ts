@@ -33,7 +33,7 @@ export function editCommand(options: ProgramOptions): Command {
         const content = { path, values: before, version: state.version };
         await withDraft(path, state.value, async (edited) => {
           const after = valuesAt(path, edited);
-          const plan = planChanges([{ path, before, after }], content, { isExact: true });
+          const plan = await planChanges([{ path, before, after }], content, session, { isExact: true });
           await write(plan, flags, session);
           return !flags.dry_run;
         });

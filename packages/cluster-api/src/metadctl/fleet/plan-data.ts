@@ -1,9 +1,11 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
-import type { BatchOperation } from '@metad/metad-api/client';
+import type { BatchCondition, HiddenValues } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import { branchesAbove } from '../../operator/files/tree.ts';
-import { mergeOf, targetOf } from '../../operator/values.ts';
+import { findUncovered, type Uncovered } from '../../operator/hidden-values.ts';
+import { deletionOf, mergeOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
 import type { Definition } from './definition.ts';
 import type { Present } from './present.ts';
@@ -22,20 +24,67 @@ interface Group {
 
 const MAX_STEP_DELETIONS = 500;
 
-/** Returns the steps by the path that they change. These paths have `depth` names, if the data and the roots allow that. */
-export function planData(
+/** What becomes of the present values, and the new ones. */
+interface Changes extends Group {
+  readonly uncovered: Uncovered;
+}
+
+/**
+ * Compares the data. The result returns the steps by the path that they change. These paths have `depth` names, if the data and
+ * the roots allow that.
+ */
+export async function planData(
   definition: Definition,
   present: Present,
-  { prune, depth }: { readonly prune: readonly string[]; readonly depth: number },
-): Map<string, Step[]> {
+  prune: readonly string[],
+  { client, signal, warn }: ManageSession,
+): Promise<(depth: number) => Map<string, Step[]>> {
+  const changes = compare(definition, present, prune);
+  const differences = [...changes.pruned, ...changes.replaced, ...changes.written];
+  const uncovered = await findUncovered(client, { ...present, roots: [...present.roots] }, differences, {
+    signal,
+  });
+  uncovered.warnings.forEach(warn);
+  return (depth) => divide({ ...changes, uncovered }, definition, present, depth);
+}
+
+function compare(definition: Definition, present: Present, prune: readonly string[]): Group {
   const { values, lists, branches } = definition.data;
-  const isWhole = (path: string) => values.has(path) || lists.has(path) || present.values.has(path);
+  const all: Group = { pruned: [], replaced: [], written: [], kept: [] };
+  for (const [place, to] of values) {
+    const from = present.values.get(place) ?? null;
+    if (from !== to) all.written.push({ place, from, to });
+  }
+  const isExcluded = matcherOf(definition.exclude);
+  for (const [place, from] of present.values) {
+    const { value, list } = values.has(place) ? NOTHING_ABOVE : findAbove(place, definition);
+    const mayGo = !values.has(place) && !isExcluded(place);
+    const isPruned = mayGo && prune.some((path) => isAtOrBelow(place, path));
+    const isReplaced =
+      branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
+    if (isReplaced || isPruned) all[isReplaced ? 'replaced' : 'pruned'].push({ place, from, to: null });
+    else if (value !== null) throw branchInTheWay(value, mayGo);
+    else all.kept.push(place);
+  }
+  return all;
+}
+
+function divide(
+  changes: Changes,
+  { data: { values, lists } }: Definition,
+  present: Present,
+  depth: number,
+): Map<string, Step[]> {
+  const { hidden, branches, conditions } = changes.uncovered;
+  const emptied = new Set(branches);
+  const isWhole = (path: string) =>
+    values.has(path) || lists.has(path) || present.values.has(path) || hidden.has(path);
   const anchorOf = (path: string): string => {
     let isRead = present.roots.has(ROOT);
     for (let end = path.indexOf('/', 1), names = 1; end > 0; end = path.indexOf('/', end + 1), names += 1) {
       const above = path.slice(0, end);
       isRead ||= present.roots.has(above);
-      if (isRead && (names >= depth || isWhole(above))) return above;
+      if (emptied.has(above) || (isRead && (names >= depth || isWhole(above)))) return above;
     }
     return path;
   };
@@ -46,25 +95,15 @@ export function planData(
     groups.set(anchor, group);
     return group;
   };
-  for (const [place, to] of values) {
-    const from = present.values.get(place) ?? null;
-    if (from !== to) groupOf(place).written.push({ place, from, to });
-  }
-  const isExcluded = matcherOf(definition.exclude);
-  const stays: string[] = [];
-  for (const [place, from] of present.values) {
-    const { value, list } = values.has(place) ? NOTHING_ABOVE : findAbove(place, definition);
-    const mayGo = !values.has(place) && !isExcluded(place);
-    const isPruned = mayGo && prune.some((path) => isAtOrBelow(place, path));
-    const isReplaced =
-      branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
-    if (isReplaced || isPruned)
-      groupOf(place)[isReplaced ? 'replaced' : 'pruned'].push({ place, from, to: null });
-    else if (value !== null) throw branchInTheWay(value, mayGo);
-    else stays.push(place);
-  }
-  for (const path of groups.size === 0 ? [] : stays) groups.get(anchorOf(path))?.kept.push(path);
-  return new Map([...groups].map(([anchor, group]) => [anchor, stepsOf(anchor, group)]));
+  for (const kind of ['written', 'pruned', 'replaced'] as const)
+    for (const difference of changes[kind]) groupOf(difference.place)[kind].push(difference);
+  for (const path of groups.size === 0 ? [] : changes.kept) groups.get(anchorOf(path))?.kept.push(path);
+  // The steps have their own conditions for the branches that they delete.
+  const guards = conditions.filter((condition) => 'present' in condition);
+  const lost = new Map([...hidden].filter(([path]) => !values.has(path)));
+  return new Map(
+    [...groups].map(([anchor, group]) => [anchor, stepsOf(anchor, group, { hidden: lost, guards })]),
+  );
 }
 
 const NOTHING_ABOVE = { value: null, list: false };
@@ -92,13 +131,22 @@ function branchInTheWay(path: string, mayGo: boolean): CommandError {
   );
 }
 
-function stepsOf(anchor: string, { pruned, replaced, written, kept }: Group): Step[] {
+function stepsOf(
+  anchor: string,
+  { pruned, replaced, written, kept }: Group,
+  { hidden, guards }: { readonly hidden: HiddenValues; readonly guards: readonly BatchCondition[] },
+): Step[] {
   const steps: Step[] = [];
   const add = (phase: Step['phase'], exists: boolean, { differences, operations }: Piece) =>
-    steps.push({ phase, differences, operations, conditions: [unchanged('data', anchor, exists)] });
+    steps.push({
+      phase,
+      differences,
+      operations,
+      conditions: [unchanged('data', anchor, exists), ...guards],
+    });
   const afterPruning = [...kept, ...replaced.map(({ place }) => place)];
-  for (const piece of deletions(anchor, pruned, afterPruning)) add(PHASE.removal, true, piece);
-  const removals = deletions(anchor, replaced, kept);
+  for (const piece of deletions(anchor, pruned, afterPruning, hidden)) add(PHASE.removal, true, piece);
+  const removals = deletions(anchor, replaced, kept, hidden);
   const merges = chunksOf(written).map((differences) => ({
     differences,
     operations: [mergeOf(anchor, differences)],
@@ -118,7 +166,12 @@ function stepsOf(anchor: string, { pruned, replaced, written, kept }: Group): St
 type Piece = Pick<Step, 'differences' | 'operations'>;
 
 /** Deletes the highest branches in which nothing stays. That also removes the values that these branches hide. */
-function deletions(anchor: string, removed: readonly Difference[], staying: readonly string[]): Piece[] {
+function deletions(
+  anchor: string,
+  removed: readonly Difference[],
+  staying: readonly string[],
+  hidden: HiddenValues,
+): Piece[] {
   if (removed.length === 0) return [];
   const needed = branchesAbove(staying);
   const topOf = ({ place }: Difference): string => {
@@ -130,10 +183,17 @@ function deletions(anchor: string, removed: readonly Difference[], staying: read
   const pieces: Piece[] = [];
   for (let at = 0; at < tops.length; at += MAX_STEP_DELETIONS) {
     const some = tops.slice(at, at + MAX_STEP_DELETIONS);
-    const operations = some.map(([top]): BatchOperation => ({ delete: targetOf('/v1/data', top) }));
-    pieces.push({ differences: some.flatMap(([, differences]) => differences), operations });
+    const differences = some.flatMap(([top, shown]) => [...hiddenAbove(shown, top, hidden), ...shown]);
+    pieces.push({ differences, operations: some.map(([top]) => deletionOf(top)) });
   }
   return pieces;
+}
+
+/** The hidden values at and below `top` that these values hide. */
+function hiddenAbove(removed: readonly Difference[], top: string, hidden: HiddenValues): Difference[] {
+  return [...(hidden.size === 0 ? [] : branchesAbove(removed.map(({ place }) => place)))]
+    .filter((place) => hidden.has(place) && isAtOrBelow(place, top))
+    .map((place) => ({ place, from: hidden.get(place) ?? undefined, to: null }));
 }
 
 function chunksOf(written: readonly Difference[]): Difference[][] {

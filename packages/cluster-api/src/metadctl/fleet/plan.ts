@@ -54,8 +54,8 @@ export async function makePlan(
     ...new HostPlanner(definition, present, { prune: pruned, takesOver: options.takesOver }).plan(),
     ...planRanges(definition, present, prunedRecords),
   ];
-  const stepsAt = (depth: number) =>
-    withData(records, planData(definition, present, { prune: paths, depth }));
+  const dataAt = await planData(definition, present, paths, session);
+  const stepsAt = (depth: number) => withData(records, dataAt(depth));
   let steps = stepsAt(2);
   // Whole top branches need fewer operations and conditions, which may let the plan fit one write.
   if (!fitsOneWrite(steps) && fitsOneWrite(records)) {

@@ -1,0 +1,148 @@
+import { isAtOrBelow, joinPath, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import {
+  type BatchCondition,
+  type CredentialScopes,
+  type HiddenValues,
+  type ManageReadOptions,
+  MetadError,
+  type MetadManageClient,
+} from '@metad/metad-api/client';
+import type { Difference } from './differences.ts';
+import { branchesAbove } from './files/tree.ts';
+import { printable } from './text.ts';
+import type { Values } from './values.ts';
+
+/** The part of the data that a plan is based on. */
+export interface Known {
+  readonly roots: readonly string[];
+  /** The values at and below the roots. */
+  readonly values: Values;
+  readonly version: number;
+}
+
+/** The additions to a write that keep hidden values from coming back. */
+export interface Uncovered {
+  /** The branches to delete as a whole. None is below another. */
+  readonly branches: readonly string[];
+  /** The hidden values that these deletions remove. */
+  readonly differences: readonly Difference[];
+  /** For the data outside the roots. */
+  readonly conditions: readonly BatchCondition[];
+  readonly warnings: readonly string[];
+  /** All hidden values that were found, also those that stay. */
+  readonly hidden: HiddenValues;
+}
+
+const MAX_WARNINGS = 10;
+
+/**
+ * Finds the hidden values that would lose the last value below them. A node of release 0.3.0 can't list hidden values. Then each
+ * branch that becomes empty may have one.
+ */
+export async function findUncovered(
+  client: MetadManageClient,
+  { roots, values, version }: Known,
+  changes: readonly Difference[],
+  options: ManageReadOptions,
+): Promise<Uncovered> {
+  const removed = new Set(changes.flatMap(({ place, to }) => (to === null ? [place] : [])));
+  const emptied = emptiedBranches(removed, [...values.keys(), ...changes.map(({ place }) => place)]);
+  const changed = branchesAbove(removed);
+  const changedRoots = roots.filter((root) => changed.has(root) || removed.has(root));
+  const hidden = await readHidden(client, changedRoots, options);
+  const suspects = emptied.filter((branch) => hidden?.has(branch) ?? true);
+  const may = await readRights(client, suspects, options);
+  const branches = new Set<string>();
+  const conditions: BatchCondition[] = [];
+  const warnings: string[] = [];
+  for (const branch of suspects) {
+    if (findAtOrAbove(branch, branches) !== null) continue;
+    const isKnown = roots.some((root) => isAtOrBelow(branch, root));
+    const other = isKnown || !may('read', branch) ? null : await findOther(client, branch, roots, options);
+    if (other !== null) {
+      // Two deletions at once must not each rely on the value that the other one removes.
+      if (hidden !== null) conditions.push({ path: other, present: true });
+    } else if (may('read', branch) && may('write', branch)) {
+      branches.add(branch);
+      if (!isKnown) conditions.push({ path: branch, version });
+    } else if (hidden !== null && warnings.length < MAX_WARNINGS) warnings.push(comesBack(branch));
+  }
+  const differences = [...(hidden ?? [])]
+    .filter(([place]) => findAtOrAbove(place, branches) !== null)
+    .map(([place, from]) => ({ place, from: from ?? undefined, to: null }));
+  return { branches: [...branches], differences, conditions, warnings, hidden: hidden ?? new Map() };
+}
+
+/** The branches in which none of the paths stays, highest first. */
+function emptiedBranches(removed: ReadonlySet<string>, paths: readonly string[]): string[] {
+  if (removed.size === 0) return [];
+  const staying = new Set(paths.filter((path) => !removed.has(path)));
+  const filled = branchesAbove(staying);
+  return [...branchesAbove(removed)]
+    .filter((branch) => branch !== ROOT && !filled.has(branch) && !staying.has(branch))
+    .sort((a, b) => a.length - b.length);
+}
+
+function comesBack(path: string): string {
+  return `${printable(path)} has a hidden value, which this credential may not remove; clients can read it again once no value is below it`;
+}
+
+/** Returns the nearest of `paths` that is at or above `path`. */
+export function findAtOrAbove(path: string, paths: Pick<ReadonlySet<string>, 'has'>): string | null {
+  for (let at: string | null = path; at !== null; at = parentOf(at)) if (paths.has(at)) return at;
+  return null;
+}
+
+async function readHidden(
+  client: MetadManageClient,
+  roots: readonly string[],
+  options: ManageReadOptions,
+): Promise<HiddenValues | null> {
+  const all = new Map<string, string | null>();
+  for (const root of roots) {
+    const found = await client.data.hidden(root, options);
+    if (found === null) return null;
+    for (const [path, value] of found) all.set(path, value);
+  }
+  return all;
+}
+
+/** Returns a path with content that is below the branch, but outside the roots. */
+async function findOther(
+  client: MetadManageClient,
+  branch: string,
+  roots: readonly string[],
+  options: ManageReadOptions,
+): Promise<string | null> {
+  for await (const name of client.data.names(branch, options)) {
+    const child = joinPath(branch, `/${name.replace(/\/$/, '')}`);
+    if (roots.includes(child)) continue;
+    const hasRoots = name.endsWith('/') && roots.some((root) => isAtOrBelow(root, child));
+    const other = hasRoots ? await findOther(client, child, roots, options) : child;
+    if (other !== null) return other;
+  }
+  return null;
+}
+
+/** Returns a test for the rights of the client's credential. Asks the node only if there are paths to test. */
+export async function readRights(
+  client: MetadManageClient,
+  paths: readonly unknown[],
+  options: ManageReadOptions,
+): Promise<(scope: 'read' | 'write', path: string) => boolean> {
+  const scopes = paths.length === 0 ? {} : await readScopes(client, options);
+  return (scope, path) => {
+    const given = scopes.admin ?? scopes[scope] ?? [];
+    return given === true || given.some((allowed) => isAtOrBelow(path, allowed));
+  };
+}
+
+async function readScopes(client: MetadManageClient, options: ManageReadOptions): Promise<CredentialScopes> {
+  try {
+    return (await client.credentials.whoami(options)).scopes;
+  } catch (error) {
+    // A node of release 0.2.0 lacks the route. It answers 403 to a limited credential.
+    if (!(error instanceof MetadError) || (error.status !== 403 && error.status !== 404)) throw error;
+    return error.status === 404 ? { admin: true } : {};
+  }
+}

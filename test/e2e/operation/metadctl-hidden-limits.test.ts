@@ -1,0 +1,52 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, beforeEach, expect, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import type { Ran } from '../../harness/metadctl.ts';
+import { metadctlHere } from '../../harness/metadctl-here.ts';
+
+// The feature level or a credential can keep metadctl from removing a hidden value. It must then say so.
+
+const SECRET = 'correct-horse-battery-staple';
+const TOKEN = '0f8fad5bd9cb469fa16570867728950e';
+const cluster = useCluster();
+const admin = () => cluster.client([1], { token: TOKEN });
+
+beforeAll(() => cluster.form(1, '--max_feature_level', '3', '--manage_token', TOKEN));
+beforeEach(async () => {
+  await admin().data.replace('/', { r: SECRET });
+});
+
+function run(token: string, line: string): Promise<Ran> {
+  const file = join(cluster.scratch('tokens'), 'token');
+  writeFileSync(file, token, { mode: 0o600 });
+  return metadctlHere(...line.split(' '), ...cluster.endpoints(1), '--token_file', file);
+}
+
+async function teamToken(read: string): Promise<string> {
+  const scopes = { read: [read], write: ['/r/team'] };
+  return (await admin().credentials.make('team', { scopes })).token ?? '';
+}
+
+test.for(['/', '/r/team'])(
+  'a credential that reads %s is warned of a hidden value above its paths',
+  async (read) => {
+    await admin().data.merge('/r/team/a', 'x');
+    const { code, output } = await run(await teamToken(read), 'delete /r/team/a');
+    expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('/r has a hidden value') });
+    expect(output).not.toContain(SECRET);
+  },
+);
+
+test('put does not show a value as removed that it can only hide', async () => {
+  const { code, output } = await run(await teamToken('/'), 'put /r/team/a x');
+  expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('hides the value of /r,') });
+  expect(output).not.toContain('- /r');
+});
+
+test('below feature level 4, erase names the hidden values that stay', async () => {
+  await admin().data.merge('/r/team/a', 'x');
+  const { output } = await run(TOKEN, 'erase /r --yes');
+  expect(output).toContain('warning: the erase leaves 1 hidden value: /r; delete the whole branch first');
+  expect(output).toContain('Hidden values were not erased.');
+});
