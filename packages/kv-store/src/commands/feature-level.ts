@@ -25,6 +25,9 @@ export const HOSTS_LEVEL = 3;
  */
 export const LEASES_LEVEL = 4;
 
+/** An erase also removes the hidden values at and below its path. */
+export const ERASES_HIDDEN_LEVEL = 4;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 4;
 
