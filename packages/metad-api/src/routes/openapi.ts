@@ -99,7 +99,9 @@ const EVERY_RESPONSE = {
 const WRITTEN = {
   [WARNING_HEADER]: header('A JSON list of texts, if the write is probably a mistake'),
   'Idempotency-Replayed': header('"true" if an earlier request with this key made the write'),
-  [UNDO_HEADER]: header('"none" if the write cannot be undone'),
+  [UNDO_HEADER]: header(
+    '"none" if the write cannot be undone; "blocked" if the feature level is too low for that',
+  ),
 };
 const REFUSED = {
   ...EVERY_RESPONSE,
