@@ -93,7 +93,7 @@ async function download(id: number): Promise<string> {
 /** Hashes the rows of a node's state. The digests that nodes compare cover only their logs. */
 async function rowsOf(id: number): Promise<string[]> {
   using db = new DatabaseSync(await download(id), { readOnly: true });
-  return ['data', 'mapping', 'rules', 'history', 'requests', 'state'].map(
+  return ['data', 'mapping', 'rules', 'registry', 'history', 'requests', 'state'].map(
     (table) => `${table} ${hash('sha256', JSON.stringify(db.prepare(`SELECT * FROM ${table}`).all()))}`,
   );
 }
@@ -180,6 +180,51 @@ test.for(releases)(
     expect(cluster.process(3).log).toMatch(
       new RegExp(`feature level ${MAX_FEATURE_LEVEL}, but .* up to ${level}`),
     );
+  },
+);
+
+test(
+  'hosts change alike on nodes of 0.3.0 and new ones, and a dry run writes on neither',
+  WITH_RELEASES,
+  async () => {
+    for (const id of [1, 2, 3]) {
+      await cluster.add(id);
+      cluster.install(id, buildRelease('0.3.0'));
+    }
+    await cluster.form(3);
+    await replace(1, METAD);
+    const run = (id: number, line: string) => metadctl(...line.split(' '), ...cluster.endpoints(id));
+    const lease = async (id: number, name: string, last: number) => {
+      const [red, blue] = [`10.0.0.${last}@red`, `10.0.0.${last}@blue`];
+      for (const line of [
+        `host add ${name} ${blue} ${red} --path role=/roles/web`,
+        `host edit ${red} --forbid /roles/web/secret`,
+        `host release ${name} ${red}`,
+        `host bind ${name} ${red}`,
+        `host add ${name}-2 ${blue} --take-over`,
+      ]) {
+        const version = await cluster.version(id);
+        expect(await run(id, `${line} --dry-run`), line).toMatchObject({ code: 0 });
+        expect(await cluster.version(id)).toBe(version);
+        expect(await run(id, line), line).toMatchObject({ code: 0 });
+      }
+      const { rules } = await cluster.client([id]).rules.get({ hosts: [red] });
+      const undone = await run(id, `undo ${await cluster.version(id)} --yes`);
+      return { isRestricted: rules[red]?.some(({ mode }) => mode === 0), isUndone: undone.code === 0 };
+    };
+    for (const id of [1, 2]) {
+      await lead(id);
+      expect(await lease(id, `early-${id}`, id)).toEqual({ isRestricted: false, isUndone: false });
+    }
+    expect((await run(2, 'put /a 1 --dry-run')).output).toContain('a release without previews');
+    await cluster.converged();
+    expect(await rowsOf(1)).toEqual(await rowsOf(2));
+
+    for (const id of [2, 3]) await replace(id, METAD);
+    await highestLevel();
+    expect(await lease(2, 'late', 9)).toEqual({ isRestricted: true, isUndone: true });
+    await cluster.converged();
+    for (const id of [2, 3]) expect(await rowsOf(id)).toEqual(await rowsOf(1));
   },
 );
 

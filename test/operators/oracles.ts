@@ -1,0 +1,143 @@
+import { expect } from 'vitest';
+import { ADDRESSES, GUARDED } from './random-commands.ts';
+import type { Site } from './site.ts';
+
+interface Grant {
+  readonly mapping: object;
+  readonly rules: unknown;
+}
+
+interface Host extends Grant {
+  readonly name: string;
+  readonly id: string;
+  readonly tenant?: string;
+  readonly addresses: readonly string[];
+  readonly networks: readonly string[];
+  readonly differs: Readonly<Record<string, Grant>>;
+  readonly next?: Readonly<Record<string, Grant>>;
+}
+
+/** What each machine reads at one moment, and whose it is. */
+export interface Sight {
+  readonly hosts: readonly Host[];
+  readonly texts: ReadonlyMap<string, string>;
+}
+
+export const GUARDED_VALUE = 'the-guarded-value';
+
+export async function look(site: Site): Promise<Sight> {
+  const texts = new Map<string, string>();
+  for (const address of ADDRESSES) {
+    const parts = ['/nodes', '/roles', '/self', '/latest/user-data'].map((path) => site.read(address, path));
+    texts.set(address, (await Promise.all(parts)).join('\n'));
+  }
+  return { hosts: (await site.manage('/v1/hosts')).hosts, texts };
+}
+
+const networkOf = (address: string): string => address.split('@')[1] ?? '';
+const ownerOf = ({ hosts }: Sight, address: string) => hosts.find((host) => host.addresses.includes(address));
+
+/** Knows whose each secret is, and what the operators have been told. It judges only by what machines read. */
+export class Secrets {
+  readonly #owners = new Map<string, Host>();
+  /** `SECRET PLACE` for each network and tenant that may have the secret, or `HOST PLACE` for all secrets of a name. */
+  readonly #allowed = new Set<string>();
+  readonly #removed = new Set<string>();
+  readonly #erased = new Set<string>();
+
+  add(secret: string, owner: Host): void {
+    this.#owners.set(secret, owner);
+    for (const place of [...owner.networks, `tenant ${owner.tenant}`])
+      this.#allowed.add(`${secret} ${place}`);
+  }
+
+  /** A warning counts for the places that it names, and for the hosts that it names. */
+  noteWarning(warning: string): void {
+    const places = [
+      ...(warning.match(/(?<=network |, |@)(red|blue)\b/g) ?? []),
+      ...(warning.match(/(?<=tenant ")\w+/g) ?? []).map((tenant) => `tenant ${tenant}`),
+    ];
+    for (const [, name] of warning.matchAll(/(?:host "|"\/nodes\/)(\w+)"/g))
+      for (const place of places) this.#allowed.add(`${name} ${place}`);
+  }
+
+  /** The operator has taken the responsibility. */
+  noteExposure(): void {
+    for (const secret of this.#owners.keys())
+      for (const place of ['red', 'blue', 'tenant red', 'tenant blue'])
+        this.#allowed.add(`${secret} ${place}`);
+  }
+
+  noteChanges(changes: readonly { from?: unknown; to?: unknown }[]): void {
+    for (const { from, to } of changes) {
+      this.#removed.add(String(from));
+      this.#removed.delete(String(to));
+    }
+  }
+
+  /** `paths` has the place of each secret that is a value. */
+  noteErase(path: string, paths: ReadonlyMap<string, string>): void {
+    for (const secret of this.#removed) if (paths.get(secret) === path) this.#erased.add(secret);
+  }
+
+  check(sight: Sight): void {
+    for (const [address, text] of sight.texts) {
+      const reader = ownerOf(sight, address);
+      for (const [secret] of text.matchAll(/secret-\d+/g)) {
+        expect(this.#erased.has(secret), `erased: ${address} reads ${secret}`).toBe(false);
+        const owner = this.#owners.get(secret);
+        if (owner === undefined) continue;
+        const places = [
+          networkOf(address),
+          ...(reader?.tenant && owner.tenant ? [`tenant ${reader.tenant}`] : []),
+        ];
+        const silent = places.filter(
+          (place) => !this.#allowed.has(`${secret} ${place}`) && !this.#allowed.has(`${owner.name} ${place}`),
+        );
+        expect(silent, `crossed: ${address} reads ${secret} of ${owner.name}`).toEqual([]);
+      }
+    }
+  }
+}
+
+/** Knows to which hosts an operator has forbidden the guarded value, in which networks. */
+export class Restrictions {
+  /** By `ID NETWORK`: the addresses that could still read it then. No other one may. */
+  readonly #exempt = new Map<string, Set<string>>();
+
+  /** A command has forbidden it to these addresses, or to the whole host. */
+  noteForbid(sight: Sight, host: Host, address: string | null): void {
+    for (const network of address === null ? host.networks : [networkOf(address)]) {
+      const others = address === null ? [] : host.addresses.filter((one) => one !== address);
+      const known = this.#exempt.get(`${host.id} ${network}`);
+      this.#exempt.set(`${host.id} ${network}`, new Set(others.filter((one) => known?.has(one) ?? true)));
+    }
+    this.check(sight);
+  }
+
+  /** A warning ends the restrictions of the host that it names. So does `--allow`, which no command here has. */
+  noteWarning(warning: string, { hosts }: Sight): void {
+    const name = /host "(\w+)".* which was forbidden/.exec(warning)?.[1];
+    const isGeneral = /forbid/.test(warning) && name === undefined && !/which was forbidden/.test(warning);
+    for (const host of hosts.filter((one) => isGeneral || one.name === name))
+      for (const network of ['red', 'blue']) this.#exempt.delete(`${host.id} ${network}`);
+  }
+
+  check(sight: Sight): void {
+    for (const key of this.#exempt.keys()) {
+      const [id, network = ''] = key.split(' ');
+      const host = sight.hosts.find((one) => one.id === id && one.networks.includes(network));
+      // A rule that hides nothing may go without a warning.
+      const rules =
+        host?.next?.[network] ??
+        host?.differs[host.addresses.find((one) => networkOf(one) === network) ?? ''] ??
+        host;
+      if (!JSON.stringify([rules?.mapping, rules?.rules]).includes('"/roles/web"')) this.#exempt.delete(key);
+    }
+    for (const [address, text] of sight.texts) {
+      const exempt = this.#exempt.get(`${ownerOf(sight, address)?.id} ${networkOf(address)}`);
+      if (exempt === undefined || exempt.has(address)) continue;
+      expect(text.includes(GUARDED_VALUE), `dropped: ${address} reads ${GUARDED}`).toBe(false);
+    }
+  }
+}

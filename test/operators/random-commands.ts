@@ -1,0 +1,116 @@
+import fc from 'fast-check';
+
+export const NETWORKS = ['red', 'blue'] as const;
+export const ADDRESSES = NETWORKS.flatMap((network) => [`10.0.0.1@${network}`, `10.0.0.2@${network}`]);
+export const HOSTS = ['db', 'web'] as const;
+/** Shared by both tenants. Operators forbid it to some machines. */
+export const GUARDED = '/roles/web/secret';
+
+/**
+ * A line for metadctl. The model fills in `SECRET` (a new value), `FILES` (a folder with it as user-data), `BACK:N` (the
+ * version N before the newest), `HAS:HOST` (one of its addresses), and `FILE:JSON` (a file for `apply`).
+ */
+export type Command = string;
+
+type Word = string | fc.Arbitrary<string>;
+
+const one = fc.constantFrom;
+const line = (...words: readonly Word[]): fc.Arbitrary<Command> =>
+  fc
+    .tuple(...words.map((word) => (typeof word === 'string' ? fc.constant(word) : word)))
+    .map((all) => all.filter(Boolean).join(' '));
+
+const host = one(...HOSTS);
+const address = one(...ADDRESSES);
+const network = one(...NETWORKS);
+const own = host.map((name) => `HAS:${name}`);
+const range = fc.tuple(one(24, 16), network).map(([bits, name]) => `10.0.0.0/${bits}@${name}`);
+const password = host.map((name) => `/nodes/${name}/password`);
+const tenant = one('', '--tenant red', '--tenant blue');
+const role = one('--path role=/roles/web', '--path role=/sites/a,/roles/web');
+const forbid = one(`--forbid ${GUARDED}`, '--forbid /roles/*/secret');
+const grant = fc.oneof(
+  role,
+  line(role, forbid),
+  host.map((name) => `--path peer=/nodes/${name}`),
+);
+const definition = fc
+  .record(
+    {
+      addresses: fc.subarray(ADDRESSES, { maxLength: 2 }),
+      tenant: network,
+      rules: fc.subarray([{ allow: '/roles/web' }, { forbid: GUARDED }]),
+    },
+    { requiredKeys: ['addresses'] },
+  )
+  .chain((members) => host.map((name) => `FILE:${JSON.stringify({ hosts: { [name]: members } })}`));
+const back = fc.nat(4).map((count) => `BACK:${count}`);
+
+const weighted = (...choices: readonly (readonly [number, fc.Arbitrary<Command[]>])[]) =>
+  fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })));
+const single = (...words: readonly Word[]) => line(...words).map((command) => [command]);
+
+/** One command, or a few that usually come together. */
+export const commands: fc.Arbitrary<Command[]> = weighted(
+  [
+    5,
+    single(
+      'host add',
+      host,
+      address,
+      tenant,
+      fc.oneof(one('', '--cloud-init FILES', '--take-over'), role, grant),
+    ),
+  ],
+  [2, single('host add', host, '--network', network, one('', '--path role=/roles/web'))],
+  [
+    3,
+    single(
+      'host edit',
+      fc.oneof(host, own),
+      fc.oneof(forbid, forbid, grant, one(`--remove-rule ${GUARDED}`)),
+    ),
+  ],
+  [
+    2,
+    single(
+      'host edit',
+      host,
+      fc.oneof(line('--address', address), line('--network', network), line('--tenant', network)),
+    ),
+  ],
+  [3, single('host bind', host, address)],
+  [3, host.map((name) => [`host release ${name} HAS:${name}`])],
+  [
+    3,
+    fc
+      .tuple(host, address)
+      .map(([name, to]) => [
+        `host edit HAS:${name} --forbid ${GUARDED}`,
+        `host release ${name} HAS:${name}`,
+        `host bind ${name} ${to}`,
+      ]),
+  ],
+  [2, single('host remove', fc.oneof(host, own), one('', '', '--data'))],
+  [
+    2,
+    fc
+      .tuple(host, network, one(1, 2))
+      .map(([name, to, last]) => [
+        `host remove ${name}`,
+        `delete /nodes/${name}`,
+        `host add ${name} --network ${to}`,
+        'undo BACK:1 --yes',
+        `host bind ${name} 10.0.0.${last}@${to}`,
+      ]),
+  ],
+  [2, single('apply', definition, '--yes', one('', '--take-over'))],
+  [2, single('range set', range, fc.oneof(grant, one('--forbid /')))],
+  [1, single('range remove', range)],
+  [4, single('put', password, 'SECRET')],
+  [1, single('put', one('/sites/a/ntp', '/roles/web/ntp'), 'SECRET')],
+  [1, single('delete', password)],
+  [1, password.map((path) => [`put ${path}/path x`, `erase ${path}`, `delete ${path}/path`])],
+  [1, single('erase', password)],
+  [3, single('undo', back, '--yes', one('', '', '--overwrite', '--overwrite --expose'))],
+);
