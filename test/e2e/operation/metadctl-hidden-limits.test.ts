@@ -38,10 +38,9 @@ test.for(['/', '/r/team'])(
   },
 );
 
-test('put does not show a value as removed that it can only hide', async () => {
-  const { code, output } = await run(await teamToken('/'), 'put /r/team/a x');
-  expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('hides the value of /r,') });
-  expect(output).not.toContain('- /r');
+test('put is refused below a value that the credential may not remove', async () => {
+  expect(await run(await teamToken('/'), 'put /r/team/a x')).toMatchObject({ code: 1 });
+  expect(await admin().data.get('/r')).toMatchObject({ value: SECRET });
 });
 
 test('below feature level 4, erase names the hidden values that stay', async () => {

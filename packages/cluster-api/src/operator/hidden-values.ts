@@ -125,9 +125,9 @@ async function findOther(
 }
 
 /** Returns a test for the rights of the client's credential. Asks the node only if there are paths to test. */
-export async function readRights(
+async function readRights(
   client: MetadManageClient,
-  paths: readonly unknown[],
+  paths: readonly string[],
   options: ManageReadOptions,
 ): Promise<(scope: 'read' | 'write', path: string) => boolean> {
   const scopes = paths.length === 0 ? {} : await readScopes(client, options);

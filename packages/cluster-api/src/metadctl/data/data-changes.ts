@@ -3,8 +3,7 @@ import type { BatchOperation } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import type { Leaves } from '../../operator/files/leaves.ts';
 import { branchesAbove } from '../../operator/files/tree.ts';
-import { findAtOrAbove, findUncovered, readRights } from '../../operator/hidden-values.ts';
-import { printable } from '../../operator/text.ts';
+import { findAtOrAbove, findUncovered } from '../../operator/hidden-values.ts';
 import type { Values } from '../../operator/values.ts';
 import {
   deletionOf,
@@ -83,7 +82,7 @@ export async function planChanges(
   const isGuarded = (isExact || deleted.length + replaced.length > 0) && values.size > 0;
   return {
     differences,
-    warnings: [...covered.warnings, ...uncovered.warnings],
+    warnings: uncovered.warnings,
     batch: {
       if: [...(isGuarded ? [{ path, version }] : []), ...covered.conditions, ...uncovered.conditions],
       do: operations.length <= MAX_OPERATIONS ? operations : rewrite(content, differences, deleted),
@@ -102,14 +101,9 @@ async function findCovered(
   const removed = new Set(changes.filter(({ to }) => to === null).map(({ place }) => place));
   const added = changes.filter(({ from }) => from === null).map(({ place }) => place);
   const places = [...branchesAbove(added)].filter((place) => earlier.has(place) && !removed.has(place));
-  const may = await readRights(client, places, { signal });
-  const removable = places.filter((place) => may('write', place));
   return {
-    differences: removable.map((place) => ({ place, from: earlier.get(place), to: null })),
-    conditions: values.size > 0 ? [] : removable.map((place) => ({ path: place, version })),
-    warnings: places
-      .filter((place) => !may('write', place))
-      .map((place) => `this hides the value of ${printable(place)}, which this credential may not remove`),
+    differences: places.map((place) => ({ place, from: earlier.get(place), to: null })),
+    conditions: values.size > 0 ? [] : places.map((place) => ({ path: place, version })),
   };
 }
 
