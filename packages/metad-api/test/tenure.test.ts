@@ -3,7 +3,7 @@ import { Sessions } from '../src/sessions/sessions.ts';
 import { keyOf, makeToken } from '../src/sessions/token.ts';
 import { writeMany } from './large-tree.ts';
 import { ADDRESS, SECRET_PATH, TenantNode } from './tenant-node.ts';
-import { settle } from './test-node.ts';
+import { settle, versionOf } from './test-node.ts';
 import { TestStream } from './test-stream.ts';
 
 const GUEST = { client: ADDRESS };
@@ -79,6 +79,19 @@ test('a large read, and one that waits for a version, must be repeated', async (
   const reads = [node.secret(GUEST), node.secret(GUEST, `?min_version=${node.replica.version() + 1}`)];
   await takeOver(node);
   expect(await Promise.all(reads)).toEqual([503, 503]);
+});
+
+test('a read that a release overtakes gets 404 only if a new read would, and at that version', async () => {
+  const node = await openNode();
+  const overtaken = async () => {
+    const read = node.metadata(`${SECRET_PATH}?min_version=${node.replica.version() + 1}`, GUEST);
+    const version = await node.write('DELETE', '/v1/hosts/old');
+    return [(await read).status, versionOf(await read) - version];
+  };
+  expect(await overtaken()).toEqual([404, 0]);
+  await node.register('old', ADDRESS);
+  await node.write('PUT', '/v1/ranges/10.0.0.0/24', { mapping: { node: '/nodes/old' } });
+  expect(await overtaken()).toEqual([503, 0]);
 });
 
 test('a linearizable read at a node that is behind belongs to the present owner', async () => {

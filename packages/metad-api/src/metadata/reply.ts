@@ -150,11 +150,13 @@ export class Reply {
   #refusal(end: PassEnd): Answer {
     const { version } = this.#context.feed;
     if (end === 'tokenNeeded') return errorAnswer(PASS_ENDED, version);
-    if (end === 'reassigned' && !isHeldRoute(this.#route)) return errorAnswer(REASSIGNED, version);
-    return problemAnswer(MISSING, this.#form, this.#lastOwnVersion);
+    if (isHeldRoute(this.#route)) return problemAnswer(MISSING, this.#form, this.#lastOwnVersion);
+    // Any other read shows the state at its version, or must be repeated.
+    const emptyAt = this.#context.sessions.findVersionWithoutData(this.request);
+    return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, this.#form, emptyAt);
   }
 
-  /** The version of the 404 that ends a request at a handover. It is older than the handover: see `mayFollowHandover`. */
+  /** The version of the 404 that ends a wait or a stream at a handover. It is older than the handover: see `mayFollowHandover`. */
   get #lastOwnVersion(): Version {
     assert(this.pass !== null, 'only a request with a pass is withdrawn');
     return this.pass.validAt;

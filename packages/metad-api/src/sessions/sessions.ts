@@ -3,10 +3,11 @@ import { type Version, version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
-import { isSameMachine, type Owner, type Owners } from '../hosts/owners.ts';
+import { isSameMachine, type Owner, type Owners, readOwner } from '../hosts/owners.ts';
 import { type Answer, answerOf } from '../http/answer.ts';
 import type { Sender } from '../http/api-request.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
+import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type Mode, NO_POLICY, readPolicy, type SessionPolicy, stampOf } from './policy.ts';
 import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
@@ -43,8 +44,8 @@ const FORWARDED: Problem = {
     'a forwarded request gets no session token; ask without a proxy, or start the nodes with --xff and name the proxy in --trusted_proxies',
 };
 
-/** Why a pass has ended. `released`: its machine has lost the address. `reassigned`: and another one has it now. */
-export type PassEnd = 'tokenNeeded' | 'released' | 'reassigned';
+/** Why a pass has ended. `handover`: its machine has lost the address, or its sender has another name now. */
+export type PassEnd = 'tokenNeeded' | 'handover';
 
 /** The right of an admitted request to its answer. It ends when a new request like it would be refused, or be another machine's. */
 export interface Pass {
@@ -158,6 +159,16 @@ export class Sessions {
     return pass.end;
   }
 
+  /** The present version, if a new request of this sender would certainly see nothing at it. Otherwise null. */
+  findVersionWithoutData(request: Sender): Version | null {
+    const namedAt = this.#feed.version;
+    const { client } = this.#parts.callers.identify(request);
+    return this.#feed.read((view, version) => {
+      const source = client && (readOwner(view, client) ?? findRange(view.registry(), client));
+      return source === null && version === namedAt ? version : null;
+    });
+  }
+
   /** Makes `findEnd` judge each pass again, as a new state does. */
   forgetJudgements(): void {
     this.#epoch += 1;
@@ -194,11 +205,10 @@ export class Sessions {
   #findNewOwner(pass: Pass): PassEnd | null {
     const { client, namedBy } = pass.caller;
     const { callers, owners } = this.#parts;
-    if (namedBy !== undefined && callers.identify(pass.request).client !== client) return 'released';
+    if (namedBy !== undefined && callers.identify(pass.request).client !== client) return 'handover';
     if (client === null || pass.owner === undefined) return null;
     const now = owners.get(client);
-    if (pass.owner !== null && !isSameMachine(pass.owner, now))
-      return now === null ? 'released' : 'reassigned';
+    if (pass.owner !== null && !isSameMachine(pass.owner, now)) return 'handover';
     pass.owner = now ?? pass.owner;
     return null;
   }
