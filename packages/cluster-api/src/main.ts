@@ -12,9 +12,9 @@ import { watchFiles } from './base/process/file-watch.ts';
 import { limitHeapGrowth } from './base/process/heap.ts';
 import { logStandardError, reportDroppedLines } from './base/process/log-output.ts';
 import { createLogger } from './base/process/logger.ts';
+import { PidFile, PidFileError } from './base/process/pid-file.ts';
 import { PACKAGE_VERSION, saveCompiledCode } from './base/process/program.ts';
 import { reasonOf } from './base/process/reason.ts';
-import { PidFileError, writePidFile } from './base/process/text-file.ts';
 import { Daemon } from './daemon/daemon.ts';
 import type { BoundPorts } from './daemon/node-ports.ts';
 import { Reloader } from './daemon/reload/reloader.ts';
@@ -69,10 +69,10 @@ interface Run {
 }
 
 async function run({ args, config, logger }: Run): Promise<void> {
-  let removePidFile = (): void => undefined;
+  const pidFile = new PidFile(config.pidFile);
   const die = (error: unknown): never => {
     // As part of the exit, whose time is limited: the file may be on a hung mount.
-    process.once('exit', removePidFile);
+    process.once('exit', () => pidFile.remove());
     return endProcess(logger, error);
   };
   // An exception in the code of a request fails only this request. Any other exception ends the process.
@@ -88,14 +88,14 @@ async function run({ args, config, logger }: Run): Promise<void> {
   process.on('uncaughtException', handleException);
   process.on('unhandledRejection', handleException);
   try {
-    removePidFile = writePidFile(config.pidFile);
+    pidFile.reserve();
     const started = Daemon.start({ config, logger, onFault: die, signal: stopping.signal });
     // A signal during the start also stops the node in order: it may already be the leader.
     onFirstSignal(async (signal) => {
       logger.info({ signal }, 'stopping');
       stopping.abort();
       await started.then((daemon) => daemon.stop()).catch(dieUnlessAborted);
-      removePidFile();
+      pidFile.remove();
       logger.info('stopped');
       setTimeout(() => exitNow(0), LINGER_MS).unref();
     });
@@ -107,7 +107,11 @@ async function run({ args, config, logger }: Run): Promise<void> {
       () => reloader.config.tls,
       (warning) => logger.warn(warning),
     );
-    announce(config, (await started).ports, logger);
+    const { ports } = await started;
+    const other = pidFile.claim();
+    if (other !== null)
+      logger.warn(`pid_file named the running process ${other}; give each node a file of its own`);
+    announce(config, ports, logger);
     limitHeapGrowth();
   } catch (error) {
     dieUnlessAborted(error);

@@ -1,0 +1,80 @@
+import { closeSync, constants, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { reasonOf } from './reason.ts';
+
+const { O_RDONLY, O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW, O_NONBLOCK } = constants;
+/**
+ * Do not follow a link: in a directory like /tmp, another user could make root overwrite any file. Do not wait for the other
+ * end of a FIFO.
+ */
+const SAFELY = O_NOFOLLOW | O_NONBLOCK;
+const MAX_BYTES = 32;
+
+/** The message names the file and the reason. */
+export class PidFileError extends Error {
+  override readonly name = 'PidFileError';
+}
+
+/** The file with this process's id. Another node may have been given the same file. Without a path, it does nothing. */
+export class PidFile {
+  readonly #path: string | null;
+  /** The id alone proves nothing: nodes in two containers can have the same one. */
+  #isWritten = false;
+
+  constructor(path: string | null) {
+    this.#path = path;
+  }
+
+  /** For a start that may still fail. Writes the file, unless it names a running process. */
+  reserve(): void {
+    if (this.#path !== null && runningPidIn(this.#path) === null) this.#write(this.#path);
+  }
+
+  /** For a node that is up. Writes the file, and returns the id of the other running process that it named, or null. */
+  claim(): number | null {
+    if (this.#path === null) return null;
+    const named = runningPidIn(this.#path);
+    if (!this.#isWritten || named !== process.pid) this.#write(this.#path);
+    return named === process.pid ? null : named;
+  }
+
+  /** Removes the file if it is still this process's. */
+  remove(): void {
+    if (this.#path !== null && this.#isWritten && runningPidIn(this.#path) === process.pid)
+      rmSync(this.#path, { force: true });
+  }
+
+  #write(path: string): void {
+    try {
+      withFile(path, O_WRONLY | O_CREAT | O_TRUNC, (handle) => writeFileSync(handle, `${process.pid}\n`));
+    } catch (error) {
+      throw new PidFileError(`cannot write pid_file ${path}: ${reasonOf(error)}`);
+    }
+    this.#isWritten = true;
+  }
+}
+
+/** Null if the file is missing or unreadable, or names no running process. */
+function runningPidIn(path: string): number | null {
+  let pid: number | null = null;
+  try {
+    const bytes = Buffer.alloc(MAX_BYTES);
+    const length = withFile(path, O_RDONLY, (handle) => readSync(handle, bytes));
+    const text = bytes.toString('latin1', 0, length).trim();
+    if (!/^[1-9]\d*$/.test(text)) return null;
+    pid = Number(text);
+    process.kill(pid, 0);
+    return pid;
+  } catch (error) {
+    // The process belongs to another user.
+    return (error as NodeJS.ErrnoException).code === 'EPERM' ? pid : null;
+  }
+}
+
+function withFile<T>(path: string, flags: number, use: (handle: number) => T): T {
+  const handle = openSync(path, flags | SAFELY, 0o644);
+  try {
+    return use(handle);
+  } finally {
+    closeSync(handle);
+  }
+}
