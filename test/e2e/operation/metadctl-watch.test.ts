@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { beforeAll, expect, test } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL } from '../../harness/metadctl.ts';
 import { ScriptProcess } from '../../harness/script-process.ts';
@@ -55,4 +56,59 @@ test('watch ends when nobody reads its output', async () => {
   watching.stdout.destroy();
   await data.merge('/roles/web/port', '90');
   expect(await ended).toEqual([0, null]);
+});
+
+/** A zombie has ended. */
+function isRunning(pid: number): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  } catch {
+    return false;
+  }
+}
+
+/** Watches with a shell script that prints `pids: PID…` and a full stop when it has started its processes. */
+async function watchWith(script: string) {
+  const watching = watch('/roles', '--', 'sh', '-c', script);
+  const [, list = ''] = await waitUntil(() => /pids: ([\d ]+)\./.exec(watching.log), 'the program');
+  const running = () => list.split(' ').map(Number).filter(isRunning);
+  onTestFinished(() => {
+    for (const pid of running()) process.kill(pid, 'SIGKILL');
+  });
+  const ended = () => waitUntil(() => watching.exit, 'the end of watch', 20_000);
+  return { watching, running, ended };
+}
+
+test.for(['SIGTERM', 'SIGINT', 'SIGHUP'] as const)('watch passes %s on to its program', async (signal) => {
+  const { watching, running, ended } = await watchWith(
+    `trap 'echo got ${signal}; exit' ${signal.slice(3)}; echo "pids: $$."; while :; do sleep 0.1; done`,
+  );
+  watching.signal(signal);
+  expect(await ended()).toMatchObject({ code: 0 });
+  expect(watching.log).toContain(`got ${signal}`);
+  expect(running()).toEqual([]);
+});
+
+test("watch ends its program's children: with a new session, without an environment, or without a parent", async () => {
+  const { watching, running, ended } = await watchWith(
+    'setsid sleep 120 & a=$!; env -i sleep 120 & b=$!; c=$(sleep 120 >&2 & echo $!); echo "pids: $$ $a $b $c."; wait',
+  );
+  expect(running()).toHaveLength(4);
+  watching.signal('SIGTERM');
+  expect(await ended()).toMatchObject({ code: 0 });
+  expect(running()).toEqual([]);
+});
+
+test.for([
+  ['after a while', false],
+  ['at a second signal', true],
+] as const)('watch kills a program that ignores the signal %s', async ([, isRepeated]) => {
+  const { watching, running, ended } = await watchWith(`trap '' TERM; sleep 120 & echo "pids: $$ $!."; wait`);
+  watching.signal('SIGTERM');
+  if (isRepeated) {
+    await waitUntil(() => watching.log.includes('waiting for sh'), 'the notice', 20_000);
+    watching.signal('SIGTERM');
+  }
+  expect(await ended()).toMatchObject({ code: 0 });
+  expect(running()).toEqual([]);
 });

@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { canonicalPath } from '@metad/kv-store';
 import type { MetadataState, MetadataValue, WatchFailure } from '@metad/metad-api/client';
 import type { Command } from 'commander';
@@ -15,12 +13,16 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatContent, formatDocument, type OutputForm } from '../command/output.ts';
+import { runProgram } from './program-run.ts';
 
 const NOTES = `
 Without COMMAND, the changes are printed. Otherwise COMMAND runs at the start and
 after each change. It gets the new content on standard input: a value as it is, a
 branch as JSON. METAD_PATH, METAD_VERSION and METAD_FOUND (true or false) describe
 it. Changes while COMMAND runs lead to one more run.
+
+SIGINT, SIGTERM and SIGHUP end the watch, and are passed on to COMMAND and its
+children. These are killed after 5 seconds, or at a second signal.
 
 Example: metadctl watch /roles/web -- ./reload.sh --quiet`;
 
@@ -72,24 +74,17 @@ function printer(path: string, { output, print }: ManageSession): Handler {
 function runner(
   path: string,
   [program = '', ...args]: readonly string[],
-  { output }: ManageSession,
+  { output, signal, warn }: ManageSession,
 ): Handler {
   return async (state) => {
     const env = { METAD_PATH: path, METAD_VERSION: String(state.version), METAD_FOUND: String(state.found) };
-    const child = spawn(program, args, {
-      env: { ...process.env, ...env },
-      stdio: ['pipe', 'inherit', 'inherit'],
-    });
-    // The program may end without reading its input.
-    child.stdin.on('error', () => undefined);
-    child.stdin.end(state.found ? inputOf(state.value, output) : '');
-    const [code, signal] = await once(child, 'close').catch((error: unknown) => {
+    const input = state.found ? inputOf(state.value, output) : '';
+    if (signal.aborted) return;
+    const end = await runProgram({ program, args, env, input, warn }).catch((error: unknown) => {
       throw new CommandError(`cannot run ${program}: ${reasonOf(error)}`);
     });
-    if (code !== 0)
-      process.stderr.write(
-        `metadctl: ${program} ended with ${signal ?? code} for version ${state.version}\n`,
-      );
+    if (end !== 0 && end !== null)
+      process.stderr.write(`metadctl: ${program} ended with ${end} for version ${state.version}\n`);
   };
 }
 

@@ -1,0 +1,131 @@
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const GRACE_MS = 5000;
+/** A process of another user, or one that waits for a disk, outlasts SIGKILL. */
+const KILL_WAIT_MS = 1000;
+const POLL_MS = 100;
+
+export interface ProgramRun {
+  readonly program: string;
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly input: string;
+  readonly warn: (text: string) => void;
+}
+
+/**
+ * Runs a program, and resolves to its exit code or its signal. Rejects if it can't be started. If this process gets a signal
+ * meanwhile, it ends the program and all its descendants, and resolves to null.
+ */
+export async function runProgram(run: ProgramRun): Promise<number | string | null> {
+  const received: NodeJS.Signals[] = [];
+  const interrupted = Promise.withResolvers<NodeJS.Signals>();
+  const onSignal = (signal: NodeJS.Signals) => {
+    received.push(signal);
+    interrupted.resolve(signal);
+  };
+  for (const name of SIGNALS) process.on(name, onSignal);
+  try {
+    const id = randomUUID();
+    const child = spawn(run.program, run.args, {
+      env: { ...process.env, ...run.env, METAD_RUN: id },
+      stdio: ['pipe', 'inherit', 'inherit'],
+    });
+    // The program may end without reading its input.
+    child.stdin.on('error', () => undefined);
+    child.stdin.end(run.input);
+    const end = await Promise.race([once(child, 'close'), interrupted.promise]);
+    if (typeof end !== 'string') return end[1] ?? end[0];
+    const family = new Family(`METAD_RUN=${id}`, child.pid);
+    family.signal(end);
+    await awaitEnd(family, run, () => received.length);
+    child.stdin.destroy();
+    child.unref();
+    return null;
+  } finally {
+    for (const name of SIGNALS) process.off(name, onSignal);
+  }
+}
+
+/** Kills the processes that outlast the grace time, or a further signal. */
+async function awaitEnd(family: Family, { program, warn }: ProgramRun, signals: () => number): Promise<void> {
+  const killAt = performance.now() + GRACE_MS;
+  // `timeout` and a closing terminal send their signal twice. That counts as one.
+  await sleep(POLL_MS);
+  const counted = signals();
+  if (family.find().length === 0) return;
+  process.stderr.write(`metadctl: waiting for ${program} to end; a second signal kills it\n`);
+  while (family.find().length > 0 && signals() === counted && performance.now() < killAt)
+    await sleep(POLL_MS);
+  const givenUpAt = performance.now() + KILL_WAIT_MS;
+  while (family.signal('SIGKILL') > 0 && performance.now() < givenUpAt) await sleep(POLL_MS);
+  const left = family.find();
+  if (left.length > 0) warn(`cannot end these processes of ${program}: ${left.join(' ')}`);
+}
+
+/**
+ * A program and its descendants. A process group would be simpler, but Node.js makes one only with a new session. The program
+ * would then lose the terminal, on which sudo and ssh ask their questions.
+ */
+class Family {
+  /** An entry of the environment. It finds the descendants whose parent has ended. */
+  readonly #mark: string;
+  #members: ReadonlySet<number>;
+
+  constructor(mark: string, first: number | undefined) {
+    this.#mark = mark;
+    this.#members = new Set(first === undefined ? [] : [first]);
+  }
+
+  /** The ids of those that run. Without `/proc`, it knows only the program itself. */
+  find(): number[] {
+    if (!existsSync('/proc/self/stat')) return [...this.#members].filter((pid) => send(pid, 0));
+    const parents = runningProcesses();
+    const isKnown = (pid: number) => this.#members.has(pid) || procFile(pid, 'environ').includes(this.#mark);
+    const members = new Set([...parents.keys()].filter(isKnown));
+    // The loop also visits the members that it adds.
+    for (const member of members)
+      for (const [pid, parent] of parents) if (parent === member) members.add(pid);
+    this.#members = members;
+    return [...members];
+  }
+
+  /** Returns the number of processes that got the signal. */
+  signal(signal: NodeJS.Signals): number {
+    return this.find().filter((pid) => send(pid, signal)).length;
+  }
+}
+
+/** The parent of each process, by id. Zombies are left out. */
+function runningProcesses(): ReadonlyMap<number, number> {
+  const parents = new Map<number, number>();
+  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+    const stat = procFile(pid, 'stat');
+    const [state, parent] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    if (parent !== undefined && state !== 'Z') parents.set(pid, Number(parent));
+  }
+  return parents;
+}
+
+/** Empty if the process has ended, or belongs to another user. */
+function procFile(pid: number, name: string): string {
+  try {
+    return readFileSync(`/proc/${pid}/${name}`, 'latin1');
+  } catch {
+    return '';
+  }
+}
+
+/** False if the process has ended, or belongs to another user. */
+function send(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(pid, signal);
+  } catch {
+    return false;
+  }
+}
