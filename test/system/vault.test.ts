@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { compilePreload } from '../faults/causes/preload.ts';
 import { skipFor } from '../skips.ts';
 import { install } from './debian.ts';
 import { commandsIn } from './document.ts';
@@ -15,6 +16,8 @@ const PROGRAMS = ['metad', 'metadctl']
   .map((name) => `${name}() { '${process.execPath}' '${ROOT}/packages/cluster-api/bin/${name}.js' "$@"; }`)
   .join('\n');
 
+const clock = compilePreload('jumping-clock');
+
 const ATTEMPTS = String.raw`
 echo
 ask() { curl -sf --retry 5 --interface "$1" -H 'Content-Type: application/json' -d "$2" http://127.0.0.1:8080/identity/token; }
@@ -24,6 +27,11 @@ try() {
   echo "pyjwt, $1: $(/usr/bin/python3 '${import.meta.dirname}/verify-token.py' http://127.0.0.1:9611 vault "$2")"
 }
 try 'the right host' token
+
+echo -4 > clock
+ask 127.0.0.11 '{"audience": "vault"}' > fresh
+LD_PRELOAD='${'library' in clock ? clock.library : ''}' FAULT_CLOCK=clock try 'a clock that is behind' fresh
+echo "renewed for: $(VAULT_TOKEN=$login vault token renew -increment=700h -format=json | grep lease_duration)"
 
 metadctl host add db-1 127.0.0.12 --audience vault --claim role=db
 ask 127.0.0.12 '{"audience": "vault"}' > other-host
@@ -43,14 +51,30 @@ while login short | grep -q client_token; do sleep 1; done
 try expired short
 
 metadctl identity withdraw all --yes
-VAULT_TOKEN=root vault write auth/jwt/config oidc_discovery_url=http://127.0.0.1:9611 jwt_supported_algs=RS256,ES256
-metadctl identity setup
+refresh_keys
 try withdrawn token
+
+metadctl identity setup --lifetime 5m
+id=$(metadctl host show web-1 -o json | grep -o 'h-[0-9a-f]\{24\}' | head -1)
+VAULT_TOKEN=root vault write auth/jwt/role/web role_type=jwt bound_subject="$id"
+ask 127.0.0.11 '{"audience": "vault"}' > bound
+try 'the bound host' bound
+metadctl host remove web-1 --yes
+metadctl host add web-1 127.0.0.11 --audience vault --claim role=web
+ask 127.0.0.11 '{"audience": "vault"}' > later
+try 'a later host of the name' later
+
+metadctl identity off --yes
+echo "off, cached: $(login bound)"
+refresh_keys
+echo "off, fetched: $(login bound)"
 `;
 
 describe(
   'the page on Vault',
-  skipFor(hasVault ? null : 'vault is not on the PATH; conda-forge has it'),
+  skipFor(
+    hasVault ? ('missing' in clock ? clock.missing : null) : 'vault is not on the PATH; conda-forge has it',
+  ),
   () => {
     let output = '';
     const resultOf = (name: string) => output.split('\n').find((line) => line.startsWith(`${name}: `));
@@ -75,7 +99,19 @@ describe(
       expect(output).toMatch(/^correct-horse$/m);
     });
 
+    test('a Vault token cannot be renewed beyond ten minutes', () => {
+      expect(Number(/\d+/.exec(resultOf('renewed for') ?? '')?.[0])).toBeLessThanOrEqual(600);
+    });
+
+    test('after identity off, Vault accepts a token until it is made to fetch the key set', () => {
+      expect(resultOf('off, cached')).toContain('"client_token"');
+      expect(resultOf('off, fetched')).toContain('error verifying token signature');
+    });
+
     test.for([
+      ['a clock that is behind', '"client_token"', 'RS256 web-1 default web'],
+      ['the bound host', '"client_token"', 'RS256 web-1 default web'],
+      ['a later host of the name', 'invalid subject', 'RS256 web-1 default web'],
       ['the right host', '"client_token"', 'RS256 web-1 default web'],
       ['ES256', '"client_token"', 'ES256 web-1 default web'],
       ['another host', 'does not match any associated bound claim', 'RS256 db-1 default db'],

@@ -54,6 +54,13 @@ test('an outage leaves the token until it expires, and a refusal ends it at once
   await expect(numberAfter(160)).rejects.toMatchObject({ kind: 'forbidden' });
 });
 
+test('a token ends earlier than its claims suggest, because its iat has a margin', async () => {
+  const { world, numberAfter } = await open();
+  await numberAfter(0);
+  world.status = 503;
+  await expect(numberAfter(295)).rejects.toMatchObject({ kind: 'unavailable' });
+});
+
 test('during an outage, not every use of the kept token waits for a renewal', async () => {
   const { world, numberAfter } = await open();
   await numberAfter(0);

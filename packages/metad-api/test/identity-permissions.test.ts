@@ -183,22 +183,34 @@ describe('the issuer', () => {
 
   test('refuses invalid settings', async () => {
     const { refused } = await open();
-    const urls = [
-      'a',
-      'ftp://a',
-      'https://a/',
-      'https://A',
-      'https://u@a',
-      'https://a?b',
-      'https://a#b',
-      'https://a:443',
-    ];
-    for (const issuer of [...urls, `https://a/${'b'.repeat(250)}`])
-      await refused(400, /URL/, 'PUT /v1/identity', { issuer });
+    for (const [issuer, cause] of [
+      ['a', /URL must begin with http/],
+      ['ftp://a', /URL must begin with http/],
+      ['https://a:99999', /not a valid URL/],
+      ['https://a/', /URL must not end with a slash/],
+      ['https://a/b//', /URL must not end with a slash/],
+      ['https://A', /URL .* write https:\/\/a$/],
+      ['https://a:443', /URL .* write https:\/\/a$/],
+      ['https://a/b c', /URL .* write https:\/\/a\/b%20c$/],
+      ['https://u@a', /URL must not have a user/],
+      ['https://a?b', /URL must not have a query/],
+      ['https://a?', /URL must not have a query/],
+      ['https://a#b?', /URL must not have a fragment/],
+      [`https://a/${'b'.repeat(250)}`, /URL has 260 characters/],
+    ] as const)
+      await refused(400, cause, 'PUT /v1/identity', { issuer });
     await refused(400, /5 to 3600/, 'PUT /v1/identity', { ...ISSUER, lifetime: 3601 });
     await refused(400, /not be shorter/, 'PUT /v1/identity', { ...ISSUER, rotation: 299 });
     await refused(400, /RS256 or ES256/, 'PUT /v1/identity', { ...ISSUER, algorithms: ['none'] });
     await refused(400, /id of a key/, 'DELETE /v1/identity/keys/some');
+  });
+
+  test('with a path is accepted with a warning', async () => {
+    const { must } = await open();
+    const warningsOf = async (issuer: string) =>
+      (await must('PUT /v1/identity', { issuer })).headers.get('x-metad-warning');
+    expect(await warningsOf('https://a:9611/metad')).toContain('/metad/.well-known/');
+    expect(await warningsOf('https://a:9611')).toBeNull();
   });
 
   test('needs feature level 3, and no write has the mark of an admin before', async () => {

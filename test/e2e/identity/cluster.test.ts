@@ -199,6 +199,27 @@ test('a node that is cut off signs nothing after the address has changed owners'
   expect(await nameAt(cutOff)).toBe('next');
 });
 
+test('an export right after a rotation, a withdrawal or a setup has the new keys of all voters', async () => {
+  const folder = cluster.scratch('at-once');
+  const exported = async (): Promise<string[]> => {
+    await ctlOk('identity', 'export', folder);
+    const { keys } = JSON.parse(readFileSync(join(folder, '.well-known/jwks.json'), 'utf8'));
+    return keys.map(({ kid }: { kid: string }) => kid);
+  };
+  const countNewAfter = async (...command: readonly string[]) => {
+    const before = await exported();
+    await ctlOk('identity', ...command);
+    return (await exported()).filter((id) => !before.includes(id)).length;
+  };
+  await untilSigning(VOTERS);
+  expect(await countNewAfter('setup', '--algorithms', 'ES256')).toBe(3);
+  const [first = ''] = await untilSigning(VOTERS);
+  expect(await countNewAfter('withdraw', first, '--yes')).toBe(1);
+  expect(await countNewAfter('rotate', '--after', '2d')).toBe(0);
+  expect(await countNewAfter('rotate', '--after', '1h')).toBe(3);
+  expect(await countNewAfter('withdraw', 'all', '--yes')).toBe(3);
+});
+
 test('a rotation keeps tokens valid; a demotion and a withdrawal do not', async () => {
   const first = await untilSigning(VOTERS);
   const token = await tokenFrom(cluster, LEARNER, WEB);

@@ -39,9 +39,18 @@ test('a token has the claims of the host, and nothing that its guest has reporte
   expect(response.headers.get('cache-control')).toBe('no-store');
   const token = await response.text();
   const claims = await issuer.claims(token);
-  const iat = Date.UTC(2030, 0) / 1000;
+  // Some verifiers also refuse an `iat` in their future.
+  const iat = Date.UTC(2030, 0) / 1000 - 5;
   expect(claims).toEqual({
-    ...{ iss: ISSUER, sub: host.id, aud: 'vault', iat, nbf: iat, exp: iat + 300, jti: expect.any(String) },
+    ...{
+      iss: ISSUER,
+      sub: host.id,
+      aud: 'vault',
+      iat,
+      nbf: iat - 55,
+      exp: iat + 300,
+      jti: expect.any(String),
+    },
     ...{ name: 'web', network: 'default', role: 'shop', alg: 'RS256', kid: expect.any(String) },
   });
   const second = await issuer.claims(issuer.token(GUEST, { audience: 'vault', algorithm: 'ES256' }));
@@ -82,7 +91,10 @@ test('identity is off by default', async () => {
     body: { audience: 'vault' },
   });
   expect([response.status, await response.text()]).toEqual([405, expect.stringContaining('identity is off')]);
-  expect((await node.manage('GET', '/.well-known/jwks.json')).status).toBe(404);
+  expect((await node.manage('GET', '/.well-known/openid-configuration')).status).toBe(404);
+  // After an error, a verifier would keep the keys in its cache.
+  const keySet = await node.manage('GET', '/.well-known/jwks.json');
+  expect([keySet.status, await keySet.json()]).toEqual([200, { keys: [] }]);
 });
 
 test('other audiences, hosts without one, ranges, mappings and strangers get none, which is audited', async () => {

@@ -134,6 +134,7 @@ function normalize(text: string): string {
     .replace(/\d{4}-\d\d-\d\d/g, '2027-01-31')
     .replace(/(?<=2027-01-31[ T])\d\d:\d\d/g, '09:30')
     .replace(/(?<=09:30:)\d\d/g, '00')
+    .replace(/(?<=^nbf: +)\S+/gm, '2027-01-31T09:29:05.000Z')
     .replace(/(?<=^exp: +)\S+/gm, '2027-01-31T09:35:00.000Z')
     .replace(/^[0-9a-f]{32}(?= +(\d))/gm, (_, node) => hash('md5', node))
     .replace(/(?<=signing +\S+ +)\S+ +\S+$/gm, '2027-03-02T09:30:00Z  2027-03-02T09:36:00Z')

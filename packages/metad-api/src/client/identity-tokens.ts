@@ -1,4 +1,5 @@
 import { documentOf, done, type Judgement, judgeProblem, unusable } from './answer.ts';
+import { backdatingSeconds } from './backdating.ts';
 import { type CallOptions, call } from './call.ts';
 import type { Connection } from './connection.ts';
 import { isRecord } from './documents.ts';
@@ -104,8 +105,9 @@ function judgeToken(answer: NodeAnswer, askedAt: number): Judgement<Fetched> {
   const claims = documentOf({ text: Buffer.from(payload, 'base64url').toString() });
   if (!isRecord(claims) || typeof claims.exp !== 'number' || typeof claims.iat !== 'number')
     return unusable('sent a body that is not a JWT');
-  // `iat` is rounded down to whole seconds.
-  const lifetimeMs = (claims.exp - claims.iat - 1) * 1000;
+  const seconds = claims.exp - claims.iat;
+  // `iat` is also rounded down to whole seconds.
+  const lifetimeMs = (seconds - backdatingSeconds(seconds) - 1) * 1000;
   return done({
     token,
     expires: new Date(claims.exp * 1000),

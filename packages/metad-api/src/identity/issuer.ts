@@ -16,15 +16,31 @@ export const KEY_SET_PATH = '/.well-known/jwks.json';
 const DAY_SECONDS = 86_400;
 export const MAX_ROTATION_SECONDS = 366 * DAY_SECONDS;
 
-const EXPECTED_URL =
-  'expected an http:// or https:// URL of up to 255 characters, without a user, a query or a final slash';
+const MAX_URL_LENGTH = 255;
 
-/** Verifiers compare the issuer letter by letter, so it has only one spelling. */
-function isIssuerUrl(text: string): boolean {
-  const url = text.length <= 255 ? URL.parse(text) : null;
-  return (
-    url !== null && /^https?:$/.test(url.protocol) && text === url.origin + url.pathname.replace(/\/$/, '')
-  );
+/** Why a text can't be an issuer, or null. Verifiers compare the issuer letter by letter, so it has only one spelling. */
+function findUrlFault(text: string): string | null {
+  if (text.length > MAX_URL_LENGTH)
+    return `the URL has ${text.length} characters; the maximum is ${MAX_URL_LENGTH}`;
+  if (!/^https?:\/\//i.test(text)) return 'the URL must begin with https:// or http://';
+  const url = URL.parse(text);
+  if (url === null) return `${JSON.stringify(text)} is not a valid URL; check its host and its port`;
+  if (url.username !== '' || url.password !== '') return 'the URL must not have a user or a password';
+  if (text.includes('#')) return 'the URL must not have a fragment (#)';
+  if (text.includes('?')) return 'the URL must not have a query (?)';
+  if (text.endsWith('/')) return 'the URL must not end with a slash';
+  const normal = url.origin + url.pathname.replace(/\/+$/, '');
+  return text === normal ? null : `the URL is not in its normal form; write ${normal}`;
+}
+
+/** A path is valid for a proxy or for exported files, which a node can't see. */
+export function issuerWarnings(url: string): string[] {
+  const { pathname } = new URL(url);
+  if (pathname === '/') return [];
+  return [
+    `a manage port serves only /.well-known/, but verifiers will ask for ${pathname}/.well-known/; ` +
+      'serve that with a proxy or with metadctl identity export, or use an issuer without a path',
+  ];
 }
 
 export function seconds(min: number, max: number): z.ZodInt {
@@ -37,7 +53,10 @@ export const ALGORITHM = z.enum(SIGNING_ALGORITHMS, `expected ${SIGNING_ALGORITH
 /** The settings of the issuer, as they are written. */
 export const ISSUER = z
   .strictObject({
-    issuer: z.string(EXPECTED_URL).refine(isIssuerUrl, EXPECTED_URL).describe('The claim "iss"'),
+    issuer: z
+      .string('expected an https:// or http:// URL')
+      .refine((text) => findUrlFault(text) === null, { error: ({ input }) => findUrlFault(String(input)) })
+      .describe('The claim "iss"'),
     algorithms: z
       .array(ALGORITHM)
       .min(1)
@@ -80,7 +99,7 @@ export function keysInLine(
 }
 
 /** How long a key should be published before it signs, so that caches and copies of the key set have it. */
-export function noticeMs({ rotationSeconds }: Issuer): number {
+export function noticeMs({ rotationSeconds }: Pick<Issuer, 'rotationSeconds'>): number {
   return Math.min(rotationSeconds / 2, DAY_SECONDS) * 1000;
 }
 

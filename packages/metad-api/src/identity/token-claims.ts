@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { StateView } from '@metad/kv-store';
 import { type Issuer, networkNameOf, type SigningAlgorithm } from '@metad/kv-store/internal';
+import { backdatingSeconds } from '../client/backdating.ts';
 import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../http/problem.ts';
 
 /** `POST` makes a token here. `GET` reads data, like everywhere. */
@@ -31,6 +32,9 @@ export interface TokenClaims {
   readonly name: string;
 }
 
+/** A token is valid this long before it was signed, for verifiers whose clocks are behind. */
+const EARLY_SECONDS = 60;
+
 export const NO_IDENTITY: Problem = {
   reason: 'forbidden',
   message: 'this client has no identity for that audience; an admin can run metadctl host edit --audience',
@@ -47,14 +51,15 @@ export function readClaims(
   if (binding?.tenure !== tenure) return refuse(REASSIGNED);
   const host = registry.host(binding.host);
   if (!host?.identity?.audiences.includes(audience)) return refuse(NO_IDENTITY);
-  const issued = Math.floor(now / 1000);
+  const signed = Math.floor(now / 1000);
+  const issued = signed - backdatingSeconds(issuer.lifetimeSeconds);
   return ok({
     ...Object.fromEntries(host.identity.claims),
     iss: issuer.url,
     sub: host.id,
     aud: audience,
     iat: issued,
-    nbf: issued,
+    nbf: signed - EARLY_SECONDS,
     exp: issued + issuer.lifetimeSeconds,
     jti: randomUUID(),
     name: binding.host,

@@ -14,6 +14,7 @@ import {
   CONFIGURATION_PATH,
   findIdentityLevelProblem,
   ISSUER,
+  issuerWarnings,
   jwkSet,
   KEY_SET_PATH,
   keysInLine,
@@ -120,9 +121,13 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
       ),
     );
   });
-  const change = async (c: PortContext, command: IssuerCommand): Promise<Response> => {
+  const change = async (
+    c: PortContext,
+    command: IssuerCommand,
+    warnings: string[] = [],
+  ): Promise<Response> => {
     const problem = (await freshness.passBarrier()) ?? feed.read(findIdentityLevelProblem);
-    return problem === null ? write(c, { operations: [command] }, parts) : respond(c, problem);
+    return problem === null ? write(c, { operations: [command], warnings }, parts) : respond(c, problem);
   };
   app.openapi(SET, (c) => {
     const {
@@ -132,7 +137,7 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
       rotation: rotationSeconds,
     } = c.req.valid('json');
     const issuer = { url, algorithms: [...new Set(algorithms)], lifetimeSeconds, rotationSeconds };
-    return change(c, { type: 'setIssuer', issuer });
+    return change(c, { type: 'setIssuer', issuer }, issuerWarnings(url));
   });
   app.openapi(TURN_OFF, (c) => change(c, { type: 'setIssuer', issuer: null }));
   app.openapi(ROTATE, (c) => change(c, { type: 'retireKeys', afterSeconds: c.req.valid('json').after }));
@@ -167,12 +172,13 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
       const problem = await freshness.passBarrier();
       if (problem !== null) return respond(c, problem);
       const keySet = feed.read(readKeySet);
-      // The version tells the typed client that this 404 is not a proxy's.
-      if (keySet.issuer === null) return respond(c, problemAnswer(OFF, c.var.form, feed.version));
       const keys = publishedKeys(keySet, clusterTimeOf(replica));
-      const body = JSON.stringify(
-        path === KEY_SET_PATH ? jwkSet(keys) : openidConfiguration(keySet.issuer, keys),
-      );
+      // While identity is off, the key set is empty: after an error, verifiers would keep their cached keys.
+      const document =
+        path === KEY_SET_PATH ? jwkSet(keys) : keySet.issuer && openidConfiguration(keySet.issuer, keys);
+      // The version tells the typed client that this 404 is not a proxy's.
+      if (document === null) return respond(c, problemAnswer(OFF, c.var.form, feed.version));
+      const body = JSON.stringify(document);
       return respond(c, answerOf({ form: { format: 'json', pretty: false }, body, version: feed.version }));
     });
   }

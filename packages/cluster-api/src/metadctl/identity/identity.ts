@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
 import type { IdentityState, ManagedKey, SigningAlgorithm } from '@metad/metad-api/client';
+import { noticeMs } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -16,12 +16,12 @@ import { formatTable } from '../command/output.ts';
 import { type WriteFlags, writeCommand } from '../command/write.ts';
 import { expectLevel } from '../grants/level.ts';
 import { exportCommand, IDENTITY_OFF, verifyCommand } from './key-set-commands.ts';
+import { untilKeys } from './key-wait.ts';
 
 type Settings = NonNullable<IdentityState['settings']>;
 
 const HEADINGS = ['ID', 'NODE', 'ALGORITHM', 'STATE', 'PUBLISHED', 'SIGNS UNTIL', 'EXPIRES'];
 const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 } as const;
-const KEY_WAIT = { totalMs: 20_000, pauseMs: 200 };
 
 /** `identity`: the issuer of the hosts' identity tokens, and its keys. */
 export function identityCommand(options: ProgramOptions): Command {
@@ -53,28 +53,15 @@ function setupCommand(options: ProgramOptions): Command {
           rotation = before?.rotation,
         } = flags;
         if (issuer === undefined) throw new CommandError('--issuer: the first setup needs it', EXIT.usage);
-        await client.identity.put({ issuer, algorithms, lifetime, rotation }, { signal });
-        showSettings(await untilSigning(session), session);
+        const { warnings = [] } = await client.identity.put(
+          { issuer, algorithms, lifetime, rotation },
+          { signal },
+        );
+        for (const warning of warnings) session.warn(warning);
+        await untilKeys(session);
+        showSettings((await readEnabled(session)).settings, session);
       }),
     );
-}
-
-/** So that the next command of a script can get a token. */
-async function untilSigning(session: ManageSession): Promise<Settings> {
-  const deadline = performance.now() + KEY_WAIT.totalMs;
-  for (;;) {
-    const { settings, keys } = await readEnabled(session);
-    const signs = (algorithm: string) =>
-      keys.some((key) => key.algorithm === algorithm && key.state === 'signing');
-    if (settings.algorithms.every(signs)) return settings;
-    if (performance.now() > deadline) {
-      session.warn(
-        'no voter has published a key yet; see the logs of the voters, and metadctl identity keys',
-      );
-      return settings;
-    }
-    await sleep(KEY_WAIT.pauseMs, undefined, { signal: session.signal });
-  }
 }
 
 function showCommand(options: ProgramOptions): Command {
@@ -117,8 +104,10 @@ function rotateCommand(options: ProgramOptions): Command {
     .option('--after <duration>', 'How long the present keys may still sign. Default: 1m', parseSeconds)
     .action(({ after = 60 }: { readonly after?: number }, command: Command) =>
       withClient(command, options, async (session) => {
-        await readEnabled(session);
+        const { settings, keys } = await readEnabled(session);
         const { version } = await session.client.identity.rotate({ after, signal: session.signal });
+        // The keys of a later rotation are not made yet.
+        if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation })) await untilKeys(session, keys);
         showDone(
           version,
           `The voters make new keys, which sign in ${formatSeconds(after)} at the latest.`,
@@ -136,7 +125,8 @@ function withdrawCommand(options: ProgramOptions): Command {
     .argument('<id>', 'Id of the key, or "all"')
     .action((id: string, flags: WriteFlags, command: Command) =>
       withClient(command, options, async (session) => {
-        const keys = (await readEnabled(session)).keys.filter((key) => id === 'all' || key.id === id);
+        const { keys: all } = await readEnabled(session);
+        const keys = all.filter((key) => id === 'all' || key.id === id);
         if (keys.length === 0 && id !== 'all')
           throw new CommandError(
             `there is no key ${printable(id)}; see metadctl identity keys`,
@@ -144,9 +134,18 @@ function withdrawCommand(options: ProgramOptions): Command {
           );
         if (!(await mayWithdraw(keys, flags, session))) return;
         const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
+        await untilKeys(
+          session,
+          all.filter((key) => keys.some((gone) => signsNoLonger(key, gone))),
+        );
         showDone(version, 'Withdrawn. Verifiers notice that when they fetch the key set again.', session);
       }),
     );
+}
+
+/** Whether `key` can't take the place of `gone`, a key of the same node and algorithm. */
+function signsNoLonger(key: ManagedKey, gone: ManagedKey): boolean {
+  return key.node === gone.node && key.algorithm === gone.algorithm && key.signsUntil <= gone.signsUntil;
 }
 
 function offCommand(options: ProgramOptions): Command {
