@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           action: Repair NTP on this machine.
-          page: docs/operations/limits.md#clocks
+          page: docs/operations/clocks.md
 
       - alert: MetadRequestsFail
         # 429: a client takes too much. 500: a fault. 503: no leader, or a limit is reached. 507: a disk or the state is full.

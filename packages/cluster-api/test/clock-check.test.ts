@@ -82,8 +82,19 @@ test('a wrong clock of this node is logged and shown in the metric', () => {
 test('a state time ahead of all clocks is logged once, and no clock is blamed', () => {
   lastStamp = BEGIN + HOUR_MS;
   pass(60);
-  expect(lines).toEqual([
-    `the cluster's time is 3598.5 seconds ahead of the voters' clocks: it runs at half speed until they agree`,
-  ]);
+  expect(lines).toEqual([expect.stringMatching(/^the cluster's time went back by 359\d seconds/)]);
   expect(skewSeconds).toBeCloseTo(0);
+  expect(check.now()).toBe(Date.now());
+});
+
+test('each jump of the time is logged', () => {
+  pass(10);
+  for (const error of [HOUR_MS, 0]) {
+    errors.set(2, error).set(3, error);
+    pass(20);
+  }
+  expect(lines.filter((line) => line.startsWith("the cluster's time"))).toEqual([
+    expect.stringContaining('went forward by 3600 seconds'),
+    expect.stringContaining('went back by 3600 seconds'),
+  ]);
 });

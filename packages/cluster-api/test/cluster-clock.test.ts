@@ -59,7 +59,7 @@ class World {
     const time = this.node(leader).clock.now();
     if (time === null) throw new Error(`node ${leader} does not know the time`);
     expect(Number.isSafeInteger(time)).toBe(true);
-    this.lastStamp = Math.max(this.lastStamp, time);
+    this.lastStamp = time;
     return this.lastStamp - this.truth;
   }
 }
@@ -222,20 +222,29 @@ describe('a node that has just started', () => {
 });
 
 describe('a cluster of one', () => {
-  test('follows its clock: jumps forward after a while, and runs at half speed to go back', () => {
+  test('follows its clock after a while, forward and back', () => {
     const world = new World(0);
-    world.node(1).error = HOUR;
-    world.pass(4 * SECOND);
-    expect(Math.abs(world.write(1))).toBeLessThan(10);
-    world.pass(10 * SECOND);
-    expect(Math.abs(world.write(1) - HOUR)).toBeLessThan(10);
-    world.node(1).error = 0;
-    world.pass(HOUR);
-    expect(Math.abs(world.write(1) - HOUR / 2)).toBeLessThan(20 * SECOND);
-    expect(world.node(1).clock.ahead).toBeCloseTo(HOUR / 2, -5);
-    world.pass(HOUR + 20 * SECOND);
-    expect(Math.abs(world.write(1))).toBeLessThan(10);
-    expect(world.node(1).clock.ahead).toBeLessThan(10);
+    for (const [before, after] of [
+      [0, HOUR],
+      [HOUR, 0],
+    ] as const) {
+      world.node(1).error = after;
+      world.pass(4 * SECOND);
+      expect(Math.abs(world.write(1) - before)).toBeLessThan(10);
+      world.pass(10 * SECOND);
+      expect(Math.abs(world.write(1) - after)).toBeLessThan(10);
+    }
+  });
+
+  test('never goes back for a small correction', () => {
+    const world = new World(0);
+    world.node(1).error = -800;
+    for (let step = 0; step < 200; step += 1) {
+      const before = world.node(1).clock.now() ?? 0;
+      world.pass(100);
+      expect(world.node(1).clock.now()).toBeGreaterThan(before);
+    }
+    expect(Math.abs(world.write(1) + 800)).toBeLessThan(10);
   });
 });
 
@@ -247,14 +256,30 @@ test('the time follows when all clocks are set forward together', () => {
   expect(Math.abs(world.write(1))).toBeLessThan(10);
 });
 
-test('the time in the state never decreases, and runs at half speed when it is ahead', () => {
+test('the time is right soon after any wrong clocks are corrected, also after a restart', () => {
+  const error = fc.oneof(fc.constant(0), fc.integer({ min: -400 * DAY, max: 400 * DAY }));
+  const leader = fc.integer({ min: 1, max: 3 });
+  fc.assert(
+    fc.property(fc.tuple(error, error, error), leader, fc.boolean(), (errors, first, isRestarted) => {
+      const world = new World(0, 0, 0);
+      for (const node of world.nodes.values()) node.error = errors[node.id - 1] ?? 0;
+      world.pass(16 * SECOND);
+      world.write(first);
+      for (const node of world.nodes.values()) node.error = 0;
+      if (isRestarted) world.beDown(SECOND);
+      world.pass(15 * SECOND);
+      for (const id of [1, 2, 3]) expect(Math.abs(world.write(id))).toBeLessThan(SECOND);
+    }),
+  );
+});
+
+test('a stamp from the future does not help one wrong clock later', () => {
   const world = new World(0, 0, 0);
-  world.lastStamp = BEGIN + HOUR;
-  expect(world.write(1)).toBe(HOUR);
-  expect(world.node(1).clock.ahead).toBeCloseTo(HOUR, -2);
+  world.lastStamp = BEGIN + DAY;
+  world.pass(20 * SECOND);
   expect(world.node(1).clock.skews().get(nodeId(1)), 'no clock is blamed').toBeCloseTo(0, -2);
-  world.pass(HOUR);
-  expect(Math.abs(world.write(2) - HOUR / 2)).toBeLessThan(5 * SECOND);
-  world.pass(HOUR + 10 * SECOND);
-  expect(Math.abs(world.write(3))).toBeLessThan(SECOND);
+  world.node(3).isReachable = false;
+  world.node(2).error = 3 * DAY;
+  world.pass(20 * SECOND);
+  expect(Math.abs(world.write(1))).toBeLessThan(SECOND);
 });

@@ -5,10 +5,11 @@
  * @module
  */
 
+export { redatedKeys } from './apply/key-dates.ts';
 export { type KeySet, readKeySet } from './apply/key-set.ts';
 export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
 export type { ConditionKind } from './commands/command.ts';
-export { HOSTS_LEVEL, KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
+export { CORRECTED_TIME_LEVEL, HOSTS_LEVEL, KEPT_SESSIONS_LEVEL } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/registry.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';

@@ -131,6 +131,7 @@ test.for([
   ],
   [{ type: 'retireKeys', afterSeconds: 0 }, '94a0a09091922ca130'],
   [{ type: 'withdrawKey', id: 'k' }, '94a0a09091922da16b'],
+  [{ type: 'redateKeys' }, '94a0a09091912e'],
 ] as const)('%o keeps its bytes, and must be alone in its write', ([command, hex]) => {
   const { isByAdmin: _, ...plain } = hostsWrite;
   const write = { ...plain, author: '', idempotencyKey: '', preconditions: [], operations: [command] };

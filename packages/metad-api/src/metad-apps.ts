@@ -21,7 +21,7 @@ import { Answers, type CacheUse } from './read/answers.ts';
 import { Freshness } from './read/freshness.ts';
 import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
-import type { Replica } from './replica.ts';
+import { clusterTimeOf, type Replica } from './replica.ts';
 import type { GuardOptions } from './routes/guard.ts';
 import { OpenPasses } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
@@ -132,7 +132,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
   const answers = new Answers({ feed, profiles, trees, settings });
   const transfers = new Transfers({ maxReceivedBytes: settings.maxBodiesBytes });
-  const sessions = new Sessions({ feed, callers, networks, owners });
+  const sessions = new Sessions({ feed, callers, networks, owners, now: () => clusterTimeOf(replica) });
   const passes = new OpenPasses({ sessions, feed, clock });
   const permitted = new PermittedAnswers({ answers, feed, profiles });
   const parts = {

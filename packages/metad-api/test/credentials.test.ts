@@ -103,6 +103,29 @@ describe('a credential', () => {
     );
   });
 
+  test("expires by the cluster's time, not by this node's clock", async () => {
+    const { node, make } = guarded();
+    let now = Date.now() - 86_400_000;
+    Object.assign(node.replica, { clusterTime: () => now });
+    const short = await make('ci', { read: true }, { expires: '1h' });
+    expect(await statusOf(short('GET', '/v1/data'))).toBe(200);
+    now += 3_600_000;
+    expect(await statusOf(short('GET', '/v1/data'))).toBe(401);
+  });
+
+  test('that was made while the time was ahead does not count as the newest one', async () => {
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { node, admin, make } = guarded();
+    node.replica.applyAll([{ type: 'setFeatureLevel', level: 4 }]);
+    const early = await make('ci', { read: true });
+    vi.setSystemTime(Date.now() - 86_400_000);
+    const [second, third] = [await make('ci', { read: true }), await make('ci', { read: true })];
+    await admin('DELETE', '/v1/credentials/ci?keep=newest');
+    const statuses = [early, second, third].map((ask) => statusOf(ask('GET', '/v1/data')));
+    expect(await Promise.all(statuses)).toEqual([401, 401, 200]);
+  });
+
   test('can be the name in a client certificate', async () => {
     let certificate: string | null = 'backup.example';
     const node = new TestNode({ manageTokens: [OWN] }, { certificateOf: () => certificate });

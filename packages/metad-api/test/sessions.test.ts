@@ -171,6 +171,19 @@ describe('reads', () => {
     expect([status, renewed.status]).toEqual([401, 200]);
   });
 
+  test("have tokens that follow the cluster's time, and that end when it goes back by a day", async () => {
+    const node = await openNode({ default: 'required' });
+    let now = Date.UTC(2020, 0);
+    Object.assign(node.replica, { clusterTime: () => now });
+    const headers = await session(node);
+    const statuses = [];
+    for (const ms of [59_000, 1000, -86_400_000]) {
+      now += ms;
+      statuses.push((await node.metadata('/secret', { headers })).status);
+    }
+    expect(statuses).toEqual([200, 401, 401]);
+  });
+
   test('have the mode of their client, in any spelling of its address', async () => {
     const node = await openNode({ default: 'required', clients: { '::ffff:10.1.0.1': 'off' } });
     await node.allow('10.1.0.2', '/');

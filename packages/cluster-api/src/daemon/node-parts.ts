@@ -331,6 +331,7 @@ export class NodeParts {
       moved: this.moved,
       clusterToken: this.#options.credentials.token,
       allowFounding: (without) => this.self.allowFounding(without),
+      now: () => this.clocks.now(),
       maxFeatureLevel: this.#levels.allowed,
       disk: this.reserve,
       diskReports: this.diskWatch.reports,

@@ -31,7 +31,7 @@ import { HostPlan } from './host-plan.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './kept-values.ts';
 import { settingsAfter, withdrawals } from './key-set.ts';
 import { LARGE_LIMITS, type LargeLimits } from './large-edits.ts';
-import type { Effect, Position } from './position.ts';
+import { type Effect, type Position, timeOfWrite } from './position.ts';
 import { Preconditions } from './preconditions.ts';
 import { HISTORY_ONLY, PriorValues } from './prior-values.ts';
 import { RecordEdits } from './record-edits.ts';
@@ -147,7 +147,7 @@ export class CommandApplier {
 
   /** Whether a request with this key was applied, so that a write proposed at `now` would not be applied again. */
   hasRequest(idempotencyKey: string, now: number, before: Position): boolean {
-    return this.#requests.has(idempotencyKey, Math.max(now, before.time));
+    return this.#requests.has(idempotencyKey, timeOfWrite(now, before));
   }
 
   apply(command: Command, before: Position): Effect {
@@ -200,14 +200,14 @@ export class CommandApplier {
   }
 
   #write(write: WriteCommand, before: Position): Effect {
-    const time = Math.max(write.time, before.time);
+    const time = timeOfWrite(write.time, before);
     const refusal = this.#refuse(write, time, before);
     if (refusal !== null) return { ...withoutChange(refusal), moves: { time } };
     const effect = this.#applyAlone(write, time, before) ?? this.#carryOut(write, time, before);
     // A refused request is not remembered, as it may succeed later.
     const isApplied = effect.result.type === 'applied';
     if (isApplied && write.idempotencyKey !== '')
-      this.#requests.add(write, { version: effect.result.version, time });
+      this.#requests.add(write, { version: effect.result.version, time }, before.featureLevel);
     return effect;
   }
 

@@ -85,6 +85,7 @@ export class HostPlan {
       case 'setIssuer':
       case 'addKey':
       case 'retireKeys':
+      case 'redateKeys':
       case 'withdrawKey':
         return null;
       default:

@@ -9,6 +9,7 @@ import {
   SIGNING_KEY_SETTING,
   type SigningKey,
 } from '../commands/issuer.ts';
+import { redatedKeys } from './key-dates.ts';
 
 /** The issuer and the public keys in the state. */
 export interface KeySet {
@@ -41,7 +42,8 @@ export function readKeySet(stored: SettingsReader): KeySet {
 /** The settings to write for a command. */
 export function settingsAfter(before: KeySet, command: IssuerCommand, moment: Moment): Setting[] {
   const issuer = command.type === 'setIssuer' ? command.issuer : before.issuer;
-  const present = before.keys.filter((key) => keyExpiry(key) > moment.time);
+  const redated = command.type === 'redateKeys' ? redatedKeys(before.keys, moment.time) : null;
+  const present = (redated ?? before.keys).filter((key) => keyExpiry(key) > moment.time);
   const keys = issuer === null ? [] : keysAfter({ issuer, keys: present }, command, moment);
   // The last value of a name counts.
   const settings = new Map([
@@ -88,6 +90,8 @@ function keysAfter(
     }
     case 'retireKeys':
       return keys.map((key) => endingBy(key, time + command.afterSeconds * 1000));
+    case 'redateKeys':
+      return keys;
     case 'withdrawKey':
       return keys.filter(({ id }) => command.id !== '' && id !== command.id);
     default:
@@ -104,6 +108,9 @@ function underIssuer(key: SigningKey, issuer: Issuer, time: number): SigningKey 
   return endingBy({ ...key, lifetimeSeconds }, time + issuer.rotationSeconds * 1500);
 }
 
+/** A key that is ended early never gets its former dates back. */
 function endingBy(key: SigningKey, time: number): SigningKey {
-  return { ...key, signsUntil: Math.min(key.signsUntil, time) };
+  if (key.signsUntil <= time) return key;
+  const { former: _, ...ended } = key;
+  return { ...ended, signsUntil: time };
 }

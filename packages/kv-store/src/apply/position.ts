@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Entry, LogId, StoredMembership } from '@metad/raft-core';
 import type { WriteResult } from '../commands/command.ts';
-import { MAX_FEATURE_LEVEL } from '../commands/feature-level.ts';
+import { CORRECTED_TIME_LEVEL, MAX_FEATURE_LEVEL } from '../commands/feature-level.ts';
 import { type Version, version } from '../commands/version.ts';
 import { StoreError } from '../files/store-error.ts';
 import {
@@ -25,7 +25,7 @@ export interface Position {
   readonly digest: Buffer;
   /** Determines which commands the log may have from here on, and their meaning. Never decreases. */
   readonly featureLevel: number;
-  /** Time of the last write, in milliseconds since 1970. Never decreases. */
+  /** Time of the last write, in milliseconds since 1970. See `timeOfWrite`. */
   readonly time: number;
   /** Rows with an older version count as set by this one, as their own version can't be relied on. */
   readonly versionFloor: Version;
@@ -39,6 +39,15 @@ export interface Effect {
   readonly changes: readonly Change[];
   /** New values for the position; the others stay the same. */
   readonly moves: Partial<Omit<Position, 'applied' | 'membership' | 'digest'>>;
+}
+
+/** The stamp of a new leader, or of a write that was proposed again, may be this old. Part of the format. */
+const MAX_STAMP_LAG_MS = 10_000;
+
+/** The time at which a write with this stamp is applied. It goes back only after a clock was corrected. 0 = no stamp. */
+export function timeOfWrite(stamp: number, { time, featureLevel }: Position): number {
+  const isCorrected = featureLevel >= CORRECTED_TIME_LEVEL && stamp > 0 && stamp < time - MAX_STAMP_LAG_MS;
+  return isCorrected ? stamp : Math.max(stamp, time);
 }
 
 /** The position after `entry`. */

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type Database from 'better-sqlite3';
 import { isUndo, type WriteCommand } from '../commands/command.ts';
 import { contentOf } from '../commands/command-codec.ts';
+import { CORRECTED_TIME_LEVEL } from '../commands/feature-level.ts';
 import { type Version, version } from '../commands/version.ts';
 
 /** How long idempotency keys are kept. All nodes must have the same limits, or their rows would differ. */
@@ -16,10 +17,14 @@ export const REQUEST_LIMITS: RequestLimits = { maxAgeMs: 24 * 60 * 60 * 1000, ma
 /** Old requests are removed each time this many new ones were added. */
 const trimInterval = 64;
 
+/** The rows of this many requests stay although they have expired: the time may be ahead, and be corrected. */
+const spareRequests = 10_000;
+
 /** Size of a row without its key, which is in an index as well. */
 const rowBytes = 80;
 
 interface RequestRow {
+  readonly number: number;
   readonly digest: Buffer;
   readonly version: number;
   readonly time: number;
@@ -27,7 +32,7 @@ interface RequestRow {
 
 /**
  * The requests with an idempotency key that were applied, so that none is applied twice. They are numbered in the order
- * of their application, and their times never decrease. Must run inside a transaction.
+ * of their application. Their times decrease only where a clock was corrected. Must run inside a transaction.
  */
 export class RequestTable {
   readonly #limits: RequestLimits;
@@ -58,14 +63,18 @@ export class RequestTable {
     return this.#rowOf(idempotencyKey, time) !== null;
   }
 
-  add(write: WriteCommand, result: { readonly version: Version; readonly time: number }): void {
+  add(
+    write: WriteCommand,
+    result: { readonly version: Version; readonly time: number },
+    featureLevel: number,
+  ): void {
     this.#last += 1;
     const { idempotencyKey } = write;
     // An expired request may still have the key.
     this.#bytes -= this.#statements.remove.get(idempotencyKey) ?? 0;
     this.#statements.add.run(this.#last, idempotencyKey, digestOf(write), result.version, result.time);
     this.#bytes += bytesOf(idempotencyKey.length);
-    if (this.#last % trimInterval === 0) this.#trim(result.time);
+    if (this.#last % trimInterval === 0) this.#trim(result.time, featureLevel);
   }
 
   /** Removes the digests of the requests that ended at these versions. A retry of one is then refused, not applied again. */
@@ -75,13 +84,17 @@ export class RequestTable {
 
   #rowOf(idempotencyKey: string, time: number): RequestRow | null {
     const row = this.#statements.find.get(idempotencyKey);
-    return row === undefined || row.time < time - this.#limits.maxAgeMs ? null : row;
+    const oldest = time - this.#limits.maxAgeMs;
+    if (row === undefined || row.time < oldest) return null;
+    // A request from the future has a wrong time, but it is older than all later ones.
+    return row.time > time && this.#statements.laterBefore.get(row.number, oldest) !== undefined ? null : row;
   }
 
-  #trim(time: number): void {
+  #trim(time: number, featureLevel: number): void {
     const { maxAgeMs, maxRequests } = this.#limits;
     const youngEnough = this.#statements.firstSince.get(time - maxAgeMs) ?? 0;
-    const first = Math.max(youngEnough, this.#last - maxRequests + trimInterval);
+    const firstSpare = this.#last + 1 - (featureLevel >= CORRECTED_TIME_LEVEL ? spareRequests : 0);
+    const first = Math.max(Math.min(youngEnough, firstSpare), this.#last - maxRequests + trimInterval);
     this.#bytes -= this.#statements.bytes.get(first) ?? 0;
     this.#statements.removeBefore.run(first);
   }
@@ -108,7 +121,9 @@ function prepareStatements(db: Database.Database) {
     bytes: db
       .prepare<[before: number], number>(`SELECT coalesce(sum(${bytes}), 0) FROM requests WHERE number < ?`)
       .pluck(),
-    find: db.prepare<[key: string], RequestRow>('SELECT digest, version, time FROM requests WHERE key = ?'),
+    find: db.prepare<[key: string], RequestRow>(
+      'SELECT number, digest, version, time FROM requests WHERE key = ?',
+    ),
     remove: db
       .prepare<[key: string], number>(`DELETE FROM requests WHERE key = ? RETURNING ${bytes}`)
       .pluck(),
@@ -118,6 +133,9 @@ function prepareStatements(db: Database.Database) {
     firstSince: db
       .prepare<[time: number], number>('SELECT number FROM requests WHERE time >= ? ORDER BY number LIMIT 1')
       .pluck(),
+    laterBefore: db.prepare<[number: number, time: number]>(
+      'SELECT 1 FROM requests WHERE number > ? AND time < ? LIMIT 1',
+    ),
     forget: db.prepare<[versions: string]>(
       "UPDATE requests SET digest = x'' WHERE version IN (SELECT value FROM json_each(?))",
     ),

@@ -111,7 +111,7 @@ export const STATE_FORMAT: FileFormat = {
       membership_index  INTEGER NOT NULL,
       membership        TEXT NOT NULL,    -- the last membership applied: JSON
       feature_level     INTEGER NOT NULL DEFAULT 1, -- determines which commands may follow, and their meaning
-      time              INTEGER NOT NULL DEFAULT 0, -- of the last write: Unix milliseconds; never decreases
+      time              INTEGER NOT NULL DEFAULT 0, -- of the last write: Unix milliseconds
       version_floor     INTEGER NOT NULL DEFAULT 0, -- rows with an older version count as set by this one
       history_start     INTEGER NOT NULL DEFAULT 0  -- the history has all changes after this version
     ) STRICT;

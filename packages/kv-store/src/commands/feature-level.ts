@@ -19,6 +19,9 @@ export const KEPT_SESSIONS_LEVEL = 3;
 /** Adds hosts, networks, ranges, layers, and preconditions on rules. */
 export const HOSTS_LEVEL = 3;
 
+/** The time of the state may go back, and the signing keys can get new dates. */
+export const CORRECTED_TIME_LEVEL = 4;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 4;
 

@@ -3,7 +3,7 @@ import { CommandFormatError, readList, readText } from './fields.ts';
 import { type Issuer, type IssuerCommand, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer.ts';
 import type { Plain } from './message-pack.ts';
 
-const OPCODE = { setIssuer: 42, addKey: 43, retireKeys: 44, withdrawKey: 45 } as const;
+const OPCODE = { setIssuer: 42, addKey: 43, retireKeys: 44, withdrawKey: 45, redateKeys: 46 } as const;
 
 /** Numbers are decimal digits, as MessagePack has several forms for integers above 127. */
 export function issuerFields(command: IssuerCommand): Plain[] {
@@ -18,6 +18,8 @@ export function issuerFields(command: IssuerCommand): Plain[] {
       return [code, command.id, String(command.node), command.algorithm, command.publicKey, command.follows];
     case 'retireKeys':
       return [code, String(command.afterSeconds)];
+    case 'redateKeys':
+      return [code];
     case 'withdrawKey':
       return [code, command.id];
     default:
@@ -41,6 +43,8 @@ export function readIssuerFields(code: unknown, next: () => unknown): IssuerComm
       };
     case OPCODE.retireKeys:
       return { type: 'retireKeys', afterSeconds: readCount(next()) };
+    case OPCODE.redateKeys:
+      return { type: 'redateKeys' };
     case OPCODE.withdrawKey:
       return { type: 'withdrawKey', id: readText(next()) };
     default:

@@ -37,6 +37,8 @@ export interface SigningKey {
   readonly signsUntil: number;
   /** The longest lifetime of a token that it may have signed. */
   readonly lifetimeSeconds: number;
+  /** Its dates before `redateKeys` moved them back. */
+  readonly former?: Pick<SigningKey, 'published' | 'signsUntil'>;
 }
 
 export type IssuerCommand =
@@ -52,12 +54,20 @@ export type IssuerCommand =
     >)
   /** All present keys stop signing after this time at the latest. Their tokens stay valid. */
   | { readonly type: 'retireKeys'; readonly afterSeconds: number }
+  /** Fits the dates of the keys to a corrected time; see `redatedKeys`. Its sender must check for `CORRECTED_TIME_LEVEL`. */
+  | { readonly type: 'redateKeys' }
   /** Removes a key from the key set. An empty id stands for all keys. */
   | { readonly type: 'withdrawKey'; readonly id: string };
 
 export function isIssuerCommand(operation: { readonly type: string }): operation is IssuerCommand {
   const { type } = operation;
-  return type === 'setIssuer' || type === 'addKey' || type === 'retireKeys' || type === 'withdrawKey';
+  return (
+    type === 'setIssuer' ||
+    type === 'addKey' ||
+    type === 'retireKeys' ||
+    type === 'redateKeys' ||
+    type === 'withdrawKey'
+  );
 }
 
 /** When a key leaves the key set. */

@@ -29,6 +29,8 @@ export const CREDENTIAL = z.strictObject({
   expiresAt: z.number().int().nullable(),
   /** In ms since 1970. */
   createdAt: z.number().int().optional(),
+  /** Replaces `createdAt` in the order of a name's credentials, if an earlier one has a later time. Needs feature level 4. */
+  order: z.number().int().optional(),
 });
 export type Credential = z.output<typeof CREDENTIAL>;
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, ROOT, type Setting, type StateView } from '@metad/kv-store';
+import { CORRECTED_TIME_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import {
   ALL_SCOPES,
@@ -15,6 +16,7 @@ import { EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findPathProblem, findWrittenExcess } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
+import { clusterTimeOf } from '../replica.ts';
 import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
@@ -164,7 +166,8 @@ function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean)
     const token = body.certificate
       ? null
       : `${TOKEN_PREFIX}${randomBytes(TOKEN_BYTES).toString('base64url')}`;
-    const credential = checked.value;
+    const mayOrder = parts.feed.read((view) => view.featureLevel()) >= CORRECTED_TIME_LEVEL;
+    const credential = mayOrder ? asNewest(checked.value, stored) : checked.value;
     const setting = token === null ? settingOfCertificate(credential.name) : settingOfToken(token);
     const made = storedCredential(setting, credential);
     const document = record({
@@ -226,14 +229,15 @@ const TOO_MANY: Problem = {
 function readCredential(
   path: string,
   body: z.output<typeof GIVEN>,
-  { settings }: ManageParts,
+  { settings, replica }: ManageParts,
 ): Checked<Credential> {
+  const now = clusterTimeOf(replica);
   const name = path.slice(1);
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name)) return refuse(badRequest(nameProblem(name)));
-  const expiresAt = body.expires === null ? null : readExpiry(body.expires, Date.now());
+  const expiresAt = body.expires === null ? null : readExpiry(body.expires, now);
   if (Number.isNaN(expiresAt))
     return refuse(badRequest(`expires: ${EXPIRES}, not ${JSON.stringify(body.expires)}`));
-  if (expiresAt !== null && expiresAt <= Date.now())
+  if (expiresAt !== null && expiresAt <= now)
     return refuse(badRequest(`expires: ${JSON.stringify(body.expires)} is in the past`));
   const scopes: Record<string, readonly string[]> = {};
   for (const [scope, given] of Object.entries(body.scopes)) {
@@ -251,7 +255,7 @@ function readCredential(
   }
   if (Object.keys(scopes).length === 0)
     return refuse(badRequest(`scopes: name at least one of ${ALL_SCOPES.join(', ')}`));
-  return ok({ name, scopes, createdAt: Date.now(), expiresAt });
+  return ok({ name, scopes, createdAt: now, expiresAt });
 }
 
 function nameProblem(name: string): string {
@@ -279,17 +283,23 @@ function expiredOf(stored: readonly CredentialSetting[], { name, createdAt = 0 }
 function olderTokens(own: readonly CredentialSetting[]): CredentialSetting[] {
   return own
     .filter(({ setting, credential }) => setting !== settingOfCertificate(credential.name))
-    .toSorted((a, b) => createdAt(b) - createdAt(a))
+    .toSorted((a, b) => orderOf(b) - orderOf(a))
     .slice(1);
 }
 
-function createdAt({ credential }: CredentialSetting): number {
-  return credential.createdAt ?? 0;
+function orderOf({ credential }: Pick<CredentialSetting, 'credential'>): number {
+  return credential.order ?? credential.createdAt ?? 0;
+}
+
+/** After the time has gone back, `keep=newest` would otherwise revoke the new token and keep an old one. */
+function asNewest(credential: Credential, stored: readonly CredentialSetting[]): Credential {
+  const last = Math.max(...stored.filter((one) => one.credential.name === credential.name).map(orderOf));
+  return last < orderOf({ credential }) ? credential : { ...credential, order: last + 1 };
 }
 
 function* listCredentials(view: StateView): Steps<Checked<Document>> {
   const stored = credentialsIn(view).toSorted(
-    (a, b) => compareUtf8(a.credential.name, b.credential.name) || createdAt(a) - createdAt(b),
+    (a, b) => compareUtf8(a.credential.name, b.credential.name) || orderOf(a) - orderOf(b),
   );
   return ok(record({ credentials: stored.map((one) => record(membersOf(one))) }));
 }

@@ -4,6 +4,7 @@ import { storedCredentials } from '../credentials/stored-credentials.ts';
 import type { Observer } from '../http/observer.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { createPortApp } from '../middleware/port-app.ts';
+import { clusterTimeOf } from '../replica.ts';
 import type { PortApp } from '../routes/context.ts';
 import { createGuard, type GuardOptions } from '../routes/guard.ts';
 import { nodeListener } from '../routes/node-listener.ts';
@@ -63,7 +64,11 @@ export function createManageApp(options: {
     guard: createGuard({
       port: 'manage',
       tokens: () => tokens,
-      ...storedCredentials({ state: replica.state, version: () => replica.version() }),
+      ...storedCredentials({
+        state: replica.state,
+        version: () => replica.version(),
+        now: () => clusterTimeOf(replica),
+      }),
       certificateOf,
       isOwnName: (name) => allowedHosts.has(name) || (replica.status().memberHosts?.includes(name) ?? false),
     }),

@@ -5,7 +5,7 @@ import type { Clock } from '../wait/deadlines.ts';
 import type { SessionPolicy } from './policy.ts';
 import type { Pass, PassEnd, Sessions } from './sessions.ts';
 
-/** Tokens expire by the wall clock, which can jump. So expiry is polled, not scheduled. */
+/** Tokens expire by the cluster's time, which can jump. So expiry is polled, not scheduled. */
 const SWEEP_EVERY_MS = 100;
 
 /** Each check may verify a signature and write a response. */
@@ -102,7 +102,7 @@ export class OpenPasses {
   }
 
   #sweepIfDue(): void {
-    const now = Date.now();
+    const now = this.#parts.sessions.now();
     if (this.#holders.size > 0 && now < this.#nextExpiry) return;
     this.#forgetExpiry();
     for (const holders of this.#holders.values()) {

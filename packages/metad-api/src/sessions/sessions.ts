@@ -19,6 +19,8 @@ const TOKEN_HEADERS = ['x-metad-token', 'x-aws-ec2-metadata-token'];
 const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER];
 const MAX_TTL_SECONDS = 6 * 60 * 60;
+/** A token with more time left was made while the time was ahead. The margin is for nodes of older releases, which use their own clocks. */
+const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
 
 const CHALLENGE = 'Metad-Token realm="metadata"';
 const ADVICE = `get one with PUT ${TOKEN_PATH} and send it as X-Metad-Token`;
@@ -68,6 +70,8 @@ interface SessionParts {
   readonly callers: Callers;
   readonly networks: Networks;
   readonly owners: Owners;
+  /** The cluster's time, so that a node with a wrong clock judges tokens like the others. */
+  readonly now: () => number;
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -102,6 +106,11 @@ export class Sessions {
     });
   }
 
+  /** The time by which tokens expire, in ms since 1970. */
+  now(): number {
+    return this.#parts.now();
+  }
+
   get policy(): SessionPolicy {
     this.#refresh();
     return this.#policy;
@@ -132,7 +141,7 @@ export class Sessions {
     const expiresAt =
       mode === 'required'
         ? this.#verify(pass)
-        : tokenExpiry(request, this.#policy.key, client && subjectOf(client, this.#parts.owners.get(client)));
+        : this.#tokenExpiry(request, client && subjectOf(client, this.#parts.owners.get(client)));
     if (expiresAt === 0) {
       this.#counts[mode] += 1;
       if (client !== null) this.clientsWithoutToken.add(client);
@@ -150,7 +159,7 @@ export class Sessions {
   findEnd(pass: Pass): PassEnd | null {
     this.#refresh();
     if (pass.end === null && pass.judgedAt !== this.#epoch) this.#judge(pass);
-    if (pass.expiresAt !== NEVER && Date.now() >= pass.expiresAt) pass.end ??= 'tokenNeeded';
+    if (pass.expiresAt !== NEVER && this.now() >= pass.expiresAt) pass.end ??= 'tokenNeeded';
     return pass.end;
   }
 
@@ -173,7 +182,7 @@ export class Sessions {
     const { client } = caller;
     if (client === null || !this.#parts.callers.isOwnRequest(request, caller)) return refuse(FORWARDED);
     const subject = subjectOf(client, this.#parts.owners.get(client));
-    const body = makeToken(key, { client: subject, expiresAt: Date.now() + seconds * 1000 });
+    const body = makeToken(key, { client: subject, expiresAt: this.now() + seconds * 1000 });
     const headers = { [name]: String(seconds), 'Cache-Control': 'no-store' };
     return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
   }
@@ -205,8 +214,22 @@ export class Sessions {
     this.follow(pass);
     pass.subject ??= client && subjectOf(client, pass.owner ?? null);
     pass.key = this.#policy.key;
-    pass.expiresAt = tokenExpiry(pass.request, pass.key, pass.subject);
+    pass.expiresAt = this.#tokenExpiry(pass.request, pass.subject);
     return pass.expiresAt;
+  }
+
+  /** When the token of the request expires, in ms since 1970; 0 without a valid token. */
+  #tokenExpiry(request: Sender, subject: string | null): number {
+    const { key } = this.#policy;
+    if (subject === null || key === null) return 0;
+    const now = this.now();
+    for (const name of TOKEN_HEADERS) {
+      const token = request.header(name);
+      if (token === undefined || !isValidToken(token, key, { client: subject, now })) continue;
+      const expiresAt = expiryOf(token);
+      if (expiresAt - now <= MAX_LEFT_MS) return expiresAt;
+    }
+    return 0;
   }
 
   #modeOf(client: string | null): Mode {
@@ -238,17 +261,6 @@ export class Sessions {
 /** Without a tenure, it is the text that release 0.2.0 signs. So its tokens stay valid during an upgrade. */
 function subjectOf(client: string, owner: Owner | null): string {
   return owner?.bindsTokens ? `${client} ${owner.tenure}` : client;
-}
-
-/** When the token of the request expires, in ms since 1970; 0 without a valid token. */
-function tokenExpiry(request: Sender, key: KeyObject | null, subject: string | null): number {
-  if (subject === null || key === null) return 0;
-  const now = Date.now();
-  for (const name of TOKEN_HEADERS) {
-    const token = request.header(name);
-    if (token !== undefined && isValidToken(token, key, { client: subject, now })) return expiryOf(token);
-  }
-  return 0;
 }
 
 const MAX_RECENT_CLIENTS = 10_000;

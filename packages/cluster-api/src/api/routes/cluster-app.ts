@@ -37,6 +37,8 @@ export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>
   readonly node: KvDeps['node'];
   readonly transfers: Transfers;
   readonly addressOf: (node: number) => string | null;
+  /** The cluster's time, by which credentials expire. Null or absent: this node's clock counts. */
+  readonly now?: () => number | null;
   /** Whether a host name in a request is one of this node. */
   readonly isOwnName: (name: string) => boolean;
   /** Called for each answered request. */
@@ -54,7 +56,7 @@ export interface ClusterApp {
 
 /** The KV and cluster API, on the cluster port. */
 export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
-  const credentials = storedCredentials({ state: deps.state });
+  const credentials = storedCredentials({ state: deps.state, now: () => deps.now?.() ?? Date.now() });
   const { hasCredentials } = credentials;
   const run: RunTask = (task, signal) => runNodeTask(task, deps, signal);
   const port: PortOptions = {
@@ -95,6 +97,7 @@ type PassedDeps = Pick<
   | 'clusterToken'
   | 'moved'
   | 'allowFounding'
+  | 'now'
   | 'isOwnName'
   | 'onRequest'
   | 'onAudit'

@@ -16,7 +16,13 @@ import { ThreadWatch } from '../../base/process/vitals.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { AppliedVersion } from './applied-version.ts';
-import type { PackedOutcomes, Reloaded, ToConsensus, ToHttp } from './messages.ts';
+import {
+  type PackedOutcomes,
+  type Reloaded,
+  sharedMonotonicMs,
+  type ToConsensus,
+  type ToHttp,
+} from './messages.ts';
 import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
 
 /** The replica in the HTTP thread. It reads the state itself, and sends everything else to the consensus thread. */
@@ -50,7 +56,7 @@ export class ChannelReplica implements Replica {
   #status: ReplicaStatus;
   #isStopping = false;
   #lastId = 0;
-  #clockOffsetMs = 0;
+  #clockOffsetMs: number | null = null;
   #batchVersion: Version;
   /** How often this thread has opened a replaced file. */
   #replacements = 0n;
@@ -173,7 +179,7 @@ export class ChannelReplica implements Replica {
   }
 
   clusterTime(): number {
-    return Date.now() + this.#clockOffsetMs;
+    return this.#clockOffsetMs === null ? Date.now() : sharedMonotonicMs() + this.#clockOffsetMs;
   }
 
   /** Lets another node sign an identity token. */

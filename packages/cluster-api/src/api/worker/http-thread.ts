@@ -20,7 +20,14 @@ import type { ClusterApi } from '../routes/cluster-api.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import { ListenError } from '../server/server-port.ts';
 import { AppliedVersion } from './applied-version.ts';
-import type { HttpPorts, HttpThreadData, Reloaded, Serve, ToConsensus } from './messages.ts';
+import {
+  type HttpPorts,
+  type HttpThreadData,
+  type Reloaded,
+  type Serve,
+  sharedMonotonicMs,
+  type ToConsensus,
+} from './messages.ts';
 import { Outbox } from './outbox.ts';
 import { unpackProposals } from './packing.ts';
 
@@ -226,12 +233,12 @@ export class HttpThread {
 
   async #passBarrier(id: number): Promise<void> {
     const outcome = await this.#service.node.readBarrier();
-    const now = outcome.type === 'ready' ? this.#service.now() : null;
+    const now = this.#service.now();
     this.#outbox.post({
       type: 'barrier',
       id,
       outcome,
-      ...(now !== null && { clockOffsetMs: now - Date.now() }),
+      ...(now !== null && { clockOffsetMs: now - sharedMonotonicMs() }),
     });
   }
 

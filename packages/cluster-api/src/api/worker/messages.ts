@@ -72,7 +72,7 @@ export type ToHttp =
   | { readonly type: 'status'; readonly status: ReplicaStatus }
   /** Outcomes of proposals. `batch` has the changes that were applied before. */
   | ({ readonly type: 'outcomes'; readonly batch: PackedBatch | null } & PackedOutcomes)
-  /** `clockOffsetMs`: how far the cluster's time is ahead of this machine's clock. */
+  /** `clockOffsetMs`: how far the cluster's time is ahead of `sharedMonotonicMs`. */
   | {
       readonly type: 'barrier';
       readonly id: number;
@@ -97,4 +97,9 @@ export interface PackedOutcomes {
   /** Pairs of id and version, in a flat list: writes that were applied for the first time. These are nearly all writes. */
   readonly applied: readonly number[];
   readonly others: readonly { readonly id: number; readonly outcome: ProposeOutcome }[];
+}
+
+/** A monotonic clock that is the same in all threads. Unlike the wall clock, nobody can set it. */
+export function sharedMonotonicMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n);
 }

@@ -71,6 +71,7 @@ export function isRemoval(command: Command): boolean {
     case 'setIssuer':
     case 'addKey':
     case 'retireKeys':
+    case 'redateKeys':
     case 'withdrawKey':
       return true;
     case 'setRange':

@@ -18,20 +18,26 @@ const INTERVAL_MS = 2_000;
 const WRONG_SECONDS = 1;
 /** Well below WRONG_SECONDS, so that a clock near the limit is not reported again and again. */
 const RIGHT_SECONDS = 0.5;
+/** Slow answers of the peers can cause smaller jumps. */
+const JUMP_SECONDS = 10;
 
 /**
  * Keeps the cluster's time on this node. Warns once of each clock that differs from it, until that clock agrees
- * again.
+ * again, and of each jump of the time.
  */
 export class ClockCheck {
   readonly #options: ClockCheckOptions;
   readonly #clock: ClusterClock;
   readonly #wrong = new Set<NodeId>();
-  #isAhead = false;
+  /** How far the cluster's time was ahead of the monotonic clock at the last check. */
+  #offsetMs: number | null = null;
+  /** The time of the state at the start. */
+  readonly #firstStamp: number;
   #ticker: NodeJS.Timeout | null = null;
 
   constructor(options: ClockCheckOptions) {
     this.#options = options;
+    this.#firstStamp = options.lastStamp();
     this.#clock = new ClusterClock({ ...options, monotonic: () => performance.now() });
     this.#readOwn();
   }
@@ -84,13 +90,19 @@ export class ClockCheck {
   }
 
   #checkTime(): void {
-    const aheadSeconds = Math.round(this.#clock.ahead) / 1000;
-    const isAhead = aheadSeconds > WRONG_SECONDS;
-    if (isAhead && !this.#isAhead) {
-      const message = `the cluster's time is ${describe(aheadSeconds)} the voters' clocks: it runs at half speed until they agree`;
-      this.#options.logger.warn({ aheadSeconds }, message);
-    }
-    this.#isAhead = isAhead;
+    const now = this.#clock.now();
+    if (now === null) return;
+    const at = performance.now();
+    const expected =
+      this.#offsetMs === null
+        ? Math.max(now, this.#firstStamp, this.#options.lastStamp())
+        : at + this.#offsetMs;
+    this.#offsetMs = now - at;
+    const jumpSeconds = Math.round((now - expected) / 1000);
+    if (Math.abs(jumpSeconds) < JUMP_SECONDS) return;
+    const jump = `${jumpSeconds > 0 ? 'forward' : 'back'} by ${Math.abs(jumpSeconds)} seconds`;
+    const message = `the cluster's time went ${jump}, to follow the voters' clocks: see docs/operations/clocks.md`;
+    this.#options.logger.warn({ jumpSeconds }, message);
   }
 }
 

@@ -27,6 +27,8 @@ const SETTLING_MS = 10_000;
  * clock is corrected and another one becomes wrong, the last reading of the first would still support the second.
  */
 const MAX_SILENCE_MS = 5_000;
+/** A time that is further ahead of the range was set by wrong clocks. */
+const MAX_LEAD_MS = 1_000;
 
 /**
  * The cluster's time, which the leader writes into each command. It advances with this node's monotonic clock. It is
@@ -34,8 +36,8 @@ const MAX_SILENCE_MS = 5_000;
  * time. So while few voters answer, the median may lie anywhere in a wide range, and a time within it is not
  * corrected. One wrong clock of three changes nothing.
  *
- * If the time is behind the range, it jumps forward. If it is ahead, it runs at half speed, because it must never go
- * back.
+ * If the time is outside the range, it jumps there. If it is only a little ahead, it runs at half speed instead, so that
+ * the drift of clocks never sets it back.
  */
 export class ClusterClock {
   readonly #options: ClusterClockOptions;
@@ -47,6 +49,8 @@ export class ClusterClock {
   #time: number | null = null;
   /** A moment of the monotonic clock. */
   #timeAt = 0;
+  /** Each stamp counts once. Otherwise one from the future would come back whenever the range widens. */
+  #seenStamp = 0;
 
   constructor(options: ClusterClockOptions) {
     this.#options = options;
@@ -75,22 +79,15 @@ export class ClusterClock {
     const last = this.#time ?? UNKNOWN.least;
     const elapsed = at - this.#timeAt;
     const slowed = Math.max(last + elapsed / 2, Math.min(last + elapsed, at + most));
-    this.#time = Math.max(slowed, at + least, lastStamp());
+    const stamp = lastStamp();
+    const time = Math.max(slowed, at + least, stamp === this.#seenStamp ? 0 : stamp);
+    this.#time = time > at + most + MAX_LEAD_MS ? at + most : time;
+    this.#seenStamp = stamp;
     this.#timeAt = at;
     return Math.floor(this.#time);
   }
 
-  /** How far the time is ahead of the range of the median, in milliseconds. It was set by a wrong clock then. */
-  get ahead(): number {
-    const now = this.now();
-    return now === null ? 0 : Math.max(now - this.#options.monotonic() - this.#median.most, 0);
-  }
-
-  /**
-   * How far each node's clock is ahead of the cluster's time, in milliseconds; negative if it is behind. While the
-   * cluster's time is ahead of the range of the median, clocks are compared with the median instead: they are not
-   * wrong.
-   */
+  /** How far each node's clock is ahead of the cluster's time, in milliseconds; negative if it is behind. */
   skews(): ReadonlyMap<NodeId, number> {
     const skews = new Map<NodeId, number>();
     const now = this.now();

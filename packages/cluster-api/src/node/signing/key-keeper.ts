@@ -1,5 +1,12 @@
 import { writeOf } from '@metad/kv-store';
-import { type KeySet, keyExpiry, MAX_NODE_KEYS, type SigningAlgorithm } from '@metad/kv-store/internal';
+import {
+  CORRECTED_TIME_LEVEL,
+  type KeySet,
+  keyExpiry,
+  MAX_NODE_KEYS,
+  redatedKeys,
+  type SigningAlgorithm,
+} from '@metad/kv-store/internal';
 import type { Replica } from '@metad/metad-api';
 import { clusterTimeOf, keysInLine, noticeMs } from '@metad/metad-api/internal';
 import type { Logger } from 'pino';
@@ -41,12 +48,32 @@ export class KeyKeeper {
     const { replica, keys } = this.#options;
     // A removed node may never apply the entry that withdraws its keys.
     if (replica.status().removal) return await this.#remove(keys.ids);
-    if (this.#findWork() === null) return;
+    if (!this.#hasWrongDates() && this.#findWork() === null) return;
     // A node that is behind would take its newest key for a withdrawn one.
-    const work = (await replica.readBarrier()).type === 'ready' ? this.#findWork() : null;
+    if ((await replica.readBarrier()).type !== 'ready') return;
+    // This comes first, because wrong dates make good keys look spent.
+    if (this.#hasWrongDates()) return await this.#redate();
+    const work = this.#findWork();
     if (work === null) return;
     await this.#remove(work.spent);
     for (const due of work.due) await this.#publish(due);
+  }
+
+  #hasWrongDates(): boolean {
+    const { replica, keySet } = this.#options;
+    return (
+      !this.#isStopped &&
+      replica.status().isVoter === true &&
+      redatedKeys(keySet().keys, clusterTimeOf(replica)) !== null &&
+      replica.state.read((view) => view.featureLevel()) >= CORRECTED_TIME_LEVEL
+    );
+  }
+
+  /** The leader's time decides. If that is not corrected yet, nothing changes, and the next check proposes it again. */
+  async #redate(): Promise<void> {
+    const { node, replica, logger } = this.#options;
+    const outcome = await replica.propose(writeOf([{ type: 'redateKeys' }], { author: `node ${node}` }));
+    logger.info({ outcome }, "proposed to fit the dates of the signing keys to the cluster's time");
   }
 
   #findWork(): Work | null {

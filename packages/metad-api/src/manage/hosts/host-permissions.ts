@@ -47,6 +47,7 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'setIssuer':
     case 'addKey':
     case 'retireKeys':
+    case 'redateKeys':
     case 'withdrawKey':
       return [ADMIN];
     default:
