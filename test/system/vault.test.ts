@@ -31,7 +31,7 @@ try 'the right host' token
 echo -4 > clock
 ask 127.0.0.11 '{"audience": "vault"}' > fresh
 LD_PRELOAD='${'library' in clock ? clock.library : ''}' FAULT_CLOCK=clock try 'a clock that is behind' fresh
-echo "renewed for: $(VAULT_TOKEN=$login vault token renew -increment=700h -format=json | grep lease_duration)"
+echo "renewed for: $(VAULT_TOKEN=$login vault token renew -increment=700h -format=json | grep lease_duration | tail -1)"
 
 metadctl host add db-1 127.0.0.12 --audience vault --claim role=db
 ask 127.0.0.12 '{"audience": "vault"}' > other-host
@@ -100,7 +100,9 @@ describe(
     });
 
     test('a Vault token cannot be renewed beyond ten minutes', () => {
-      expect(Number(/\d+/.exec(resultOf('renewed for') ?? '')?.[0])).toBeLessThanOrEqual(600);
+      const seconds = Number(/\d+/.exec(resultOf('renewed for') ?? '')?.[0]);
+      expect(seconds).toBeGreaterThan(0);
+      expect(seconds).toBeLessThanOrEqual(600);
     });
 
     test('after identity off, Vault accepts a token until it is made to fetch the key set', () => {
