@@ -5,10 +5,12 @@
  * @module
  */
 
+export { redatedKeys } from './apply/key-dates.ts';
 export { type KeySet, readKeySet } from './apply/key-set.ts';
 export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
 export type { ConditionKind } from './commands/command.ts';
 export {
+  CORRECTED_TIME_LEVEL,
   ERASES_HIDDEN_LEVEL,
   HOSTS_LEVEL,
   KEPT_SESSIONS_LEVEL,

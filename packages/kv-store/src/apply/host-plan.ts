@@ -91,6 +91,7 @@ export class HostPlan {
       case 'setIssuer':
       case 'addKey':
       case 'retireKeys':
+      case 'redateKeys':
       case 'withdrawKey':
         return null;
       default:
