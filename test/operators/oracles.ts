@@ -132,7 +132,8 @@ export class Restrictions {
         host?.next?.[network] ??
         host?.differs[host.addresses.find((one) => networkOf(one) === network) ?? ''] ??
         host;
-      if (!JSON.stringify([rules?.mapping, rules?.rules]).includes('"/roles/web"')) this.#exempt.delete(key);
+      if (!JSON.stringify(rules?.rules ?? rules?.mapping ?? null).includes('"/roles/web"'))
+        this.#exempt.delete(key);
     }
     for (const [address, text] of sight.texts) {
       const exempt = this.#exempt.get(`${ownerOf(sight, address)?.id} ${networkOf(address)}`);

@@ -136,7 +136,7 @@ test.for([
   const { isByAdmin: _, ...plain } = hostsWrite;
   const write = { ...plain, author: '', idempotencyKey: '', preconditions: [], operations: [command] };
   const bytes = Buffer.from(encodeCommand(write));
-  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([4, hex]);
+  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([command.type === 'redateKeys' ? 5 : 4, hex]);
   expect(decodeCommand(bytes)).toEqual(write);
   expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
 });

@@ -103,6 +103,10 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/history': [{ at: '?limit=3' }],
     'GET /v1/history/{path}': [{ at: 'a' }],
     'GET /v1/diff': [{ at: '?from=1' }, { at: '?from=2&to=1', status: 400 }],
+    'POST /v1/batch-preview': [{ body: { do: [{ put: '/v1/hosts/tried', value: { addresses: [] } }] } }],
+    'POST /v1/undo-preview': [{ body: { version: 1_000_000 }, status: 410 }],
+    'PUT /v1/networks-preview/{name}': [{ at: 'tried', body: { maxLag: 5 } }],
+    'DELETE /v1/networks-preview/{name}': [{ at: 'tried' }],
     'POST /v1/undo': [
       { body: { version: 1 }, status: 412 },
       { body: { version: 1, overwrite: true, expose: true } },

@@ -33,7 +33,7 @@ import {
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { isRegistryCommand, standsAlone } from './registry.ts';
-import { needsHostsLevel, needsLeasesLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
+import { needsFourthLevel, needsHostsLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
 
@@ -48,8 +48,8 @@ export { CommandFormatError };
 export const COMMAND_FORMAT = 3;
 /** The first byte of a write that needs `HOSTS_LEVEL`. Its layout is the same. */
 export const HOSTS_FORMAT = 4;
-/** The same for `LEASES_LEVEL`. */
-export const LEASES_FORMAT = 5;
+/** The same for the commands of feature level 4. */
+export const FOURTH_LEVEL_FORMAT = 5;
 
 /** The first byte of a write at the first feature level. Its stamp has no `undoBytes`. */
 export const FIRST_LEVEL_FORMAT = 2;
@@ -84,7 +84,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** The oldest format that has the write. */
 function formatOf(command: WriteCommand): number {
-  if (needsLeasesLevel(command)) return LEASES_FORMAT;
+  if (needsFourthLevel(command)) return FOURTH_LEVEL_FORMAT;
   if (needsHostsLevel(command)) return HOSTS_FORMAT;
   return command.undoBytes === null ? FIRST_LEVEL_FORMAT : COMMAND_FORMAT;
 }
@@ -104,7 +104,7 @@ function encodeWrite(command: WriteCommand): Uint8Array {
  * needs a higher level.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
-  if (bytes[0] === LEASES_FORMAT) return level >= LEASES_LEVEL ? bytes : null;
+  if (bytes[0] === FOURTH_LEVEL_FORMAT) return level >= LEASES_LEVEL ? bytes : null;
   if (bytes[0] === HOSTS_FORMAT) return level >= HOSTS_LEVEL ? bytes : null;
   if (level >= UNDO_LEVEL || bytes[0] !== COMMAND_FORMAT) return bytes;
   const command = decodeCommand(bytes);
@@ -116,7 +116,7 @@ export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | 
 /** Checks every field, as the bytes may come from the network. Throws a CommandFormatError. */
 export function decodeCommand(bytes: Uint8Array): Command {
   switch (bytes[0]) {
-    case LEASES_FORMAT:
+    case FOURTH_LEVEL_FORMAT:
     case HOSTS_FORMAT:
     case COMMAND_FORMAT:
     case FIRST_LEVEL_FORMAT: {
@@ -125,7 +125,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
       const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
       if (write.isByAdmin && bytes[0] < HOSTS_FORMAT)
         throw new CommandFormatError('a write has 4 fields, not 5');
-      if (bytes[0] < LEASES_FORMAT && needsLeasesLevel(write))
+      if (bytes[0] < FOURTH_LEVEL_FORMAT && needsFourthLevel(write))
         throw new CommandFormatError(`a write of format ${bytes[0]} has a newer command`);
       return write;
     }

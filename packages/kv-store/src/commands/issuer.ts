@@ -54,7 +54,7 @@ export type IssuerCommand =
     >)
   /** All present keys stop signing after this time at the latest. Their tokens stay valid. */
   | { readonly type: 'retireKeys'; readonly afterSeconds: number }
-  /** Fits the dates of the keys to a corrected time; see `redatedKeys`. Its sender must check for `CORRECTED_TIME_LEVEL`. */
+  /** Fits the dates of the keys to a corrected time; see `redatedKeys`. Needs `CORRECTED_TIME_LEVEL`. */
   | { readonly type: 'redateKeys' }
   /** Removes a key from the key set. An empty id stands for all keys. */
   | { readonly type: 'withdrawKey'; readonly id: string };

@@ -256,8 +256,8 @@ function readReportPart(value: unknown): ReportPart {
 }
 
 /** Whether release 0.3.0 could not read a write. */
-export function needsLeasesLevel({ operations }: WriteCommand): boolean {
-  return operations.some(({ type }) => type === 'setNextGrant');
+export function needsFourthLevel({ operations }: WriteCommand): boolean {
+  return operations.some(({ type }) => type === 'setNextGrant' || type === 'redateKeys');
 }
 
 /** Whether release 0.2.0 could not read a write, or would give it another meaning. */

@@ -2,10 +2,10 @@ import { type AccessRule, type Leaf, type Operations, segmentsOf } from '@metad/
 import { targetsOf } from '@metad/kv-store/internal';
 import { canonicalRange } from '../hosts/range.ts';
 import { addressOf } from '../http/client-name.ts';
+import { quote } from '../render/quote.ts';
 import { findLosses, type Loss } from './losing-rules.ts';
 
 const MAX_WARNINGS = 5;
-const MAX_QUOTED_CHARACTERS = 100;
 /** The search takes one turn, so it covers only the first keys and rules of a large write. */
 const MAX_CHECKS = 2000;
 /** Smaller numbers are usually the keys of a numbered group. */
@@ -90,9 +90,4 @@ function findPrefixKey(path: string): string | null {
 function findBootKey(path: string): string | null {
   if (segmentsOf(path)[0] !== 'cloud-init') return null;
   return 'a range never serves boot files, so its key "cloud-init" is ordinary data; register the machines as hosts';
-}
-
-export function quote(text: string): string {
-  const isLong = text.length > MAX_QUOTED_CHARACTERS;
-  return JSON.stringify(isLong ? `${text.slice(0, MAX_QUOTED_CHARACTERS).toWellFormed()}...` : text);
 }

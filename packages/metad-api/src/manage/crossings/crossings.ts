@@ -7,9 +7,9 @@ import {
   networkNameOf,
 } from '@metad/kv-store/internal';
 import { nextGrant } from '@metad/kv-store/internal/host-model';
+import { quote } from '../../render/quote.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { quote } from '../warnings.ts';
 import { AfterWrite } from './after-write.ts';
 import { EndedHosts } from './ended-hosts.ts';
 import { lostProtection } from './lost-protection.ts';

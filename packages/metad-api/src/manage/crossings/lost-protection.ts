@@ -2,8 +2,8 @@ import type { StateView } from '@metad/kv-store';
 import { type AccessChange, type Grant, type HostAccess, networkNameOf } from '@metad/kv-store/internal';
 import { isSameGrant, NO_GRANT, nextGrant } from '@metad/kv-store/internal/host-model';
 import { NETWORK, readNetwork } from '../../hosts/networks.ts';
+import { quote } from '../../render/quote.ts';
 import { readStandardMode } from '../../sessions/policy.ts';
-import { quote } from '../warnings.ts';
 import type { AfterWrite } from './after-write.ts';
 import { findLostRestriction } from './restrictions.ts';
 
