@@ -168,6 +168,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       answers,
       trees,
       networks,
+      callers,
       sessions,
       settings,
       clock,
@@ -181,7 +182,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   return {
     metadata: (request, writer) => metadata.handle(request, writer),
     metadataListener: listenerOf(metadata, claimants),
-    networkListener: (network) => listenerOf(metadata, claimants, network),
+    networkListener(network) {
+      callers.addListener(network);
+      return listenerOf(metadata, claimants, network);
+    },
     setNeutronSecrets(secrets) {
       callers.setNeutronSecrets(secrets);
       passes.doubtAll();

@@ -59,6 +59,10 @@ test('explain names the range and the layer of each value, in a network too', as
   await cluster.client().data.merge('/sites/a', { ntp: 'n', port: '1', secret: 'z' });
   const flags = ['--path', 'config=/sites/a,/roles/web', '--forbid', '/roles/web/secret'];
   expect(await run('range', 'set', '10.0.8.0/24@red', ...flags)).toMatchObject({ code: 0 });
+  expect((await run('explain', '10.0.8.5@red')).output).toMatch(
+    /^10.0.8.5@red: It gets 404 for each request: the network red has no proxy/,
+  );
+  expect(await run('network', 'set', 'red', '--proxies', '10.0.9.1')).toMatchObject({ code: 0 });
   expect((await run('explain', '10.0.8.5@red')).output).toBe(`10.0.8.5@red (in the range 10.0.8.0/24@red)
           PATH                                     VALUES  DECIDED BY
 sees      /self/config/ntp → /sites/a/ntp          1       layer 1
@@ -70,6 +74,14 @@ hidden    all other paths                                  nothing allows them
 `);
   expect(await run('get', '/self/config/port', '--as', '10.0.8.5@red')).toEqual({ code: 0, output: '80\n' });
   expect(await run('get', '/self/config/port', '--as', '10.0.8.5')).toMatchObject({ code: 3 });
+});
+
+test('explain and get --as say that a host needs a session token', async () => {
+  expect(await run('network', 'set', 'red', '--session', 'required')).toMatchObject({ code: 0 });
+  const refusal =
+    /10.0.8.5@red: It gets 401 without a session token .*: the network red has the session mode/;
+  expect((await run('explain', '10.0.8.5@red')).output).toMatch(refusal);
+  expect((await run('get', '/self/config/port', '--as', '10.0.8.5@red')).output).toMatch(refusal);
 });
 
 test('explain says why a host sees nothing', async () => {

@@ -1,5 +1,5 @@
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
-import type { ExplainedLeaf } from '@metad/metad-api/client';
+import type { ExplainedLeaf, Refusal } from '@metad/metad-api/client';
 import { type Grant, targetsOf } from './grant.ts';
 import { printable, ruleText } from './text.ts';
 
@@ -23,6 +23,11 @@ export function reasonOf({ rule, target, reason }: ExplainedLeaf): string {
   if (rule !== undefined) return `rule ${rule.index + 1}: ${ruleText(rule)}`;
   if (target !== undefined) return `mapping: ${pathText(`/self${target.key}`, target.path)}`;
   return reason ?? '';
+}
+
+/** One sentence. */
+export function refusalText({ status, certain, reason }: Refusal): string {
+  return printable(`It gets ${status}${certain ? ' for each request:' : ''} ${reason}.`);
 }
 
 export function pathText(path: string, data: string): string {

@@ -103,6 +103,16 @@ export interface ExplainedLeaf {
 }
 
 /** The content that a client sees at a path, and the reasons. */
+/** A reason why the metadata port refuses a client, whatever its rules allow. */
+export interface Refusal {
+  readonly cause: 'maxLag' | 'network' | 'neutron' | 'session';
+  /** The status that the client gets. */
+  readonly status: number;
+  /** Whether each request to this node is refused. Otherwise `reason` begins by saying which ones are. */
+  readonly certain: boolean;
+  readonly reason: string;
+}
+
 export interface Explanation {
   readonly version: number;
   readonly ip: string;
@@ -120,6 +130,9 @@ export interface Explanation {
   readonly mapping: number | null;
   readonly branches: readonly ExplainedBranch[];
   readonly truncated: boolean;
+  /** Since release 0.4.0. */
+  readonly refusals?: readonly Refusal[];
+  /** The answer to a request that meets none of the `refusals`. */
   readonly answer: { readonly status: number; readonly document: unknown; readonly truncated: boolean };
 }
 

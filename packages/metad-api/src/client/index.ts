@@ -15,6 +15,7 @@ export type {
   HistoryEntry,
   HistoryPage,
   RecordChange,
+  Refusal,
   RuleSets,
 } from './documents.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
@@ -32,7 +33,7 @@ export {
   type ManagedRules,
   MetadManageClient,
 } from './manage-client.ts';
-export type { ClusterStatus, ManagedCluster } from './managed-cluster.ts';
+export type { ClusterStatus, ManagedCluster, Silence } from './managed-cluster.ts';
 export type {
   CredentialScopes,
   ManagedCredential,

@@ -56,6 +56,43 @@ export interface ClusterStatus {
   readonly dropped_log_lines?: number | null;
   /** Ports of the node that can be used without a token or without TLS. Since release 0.3.0. */
   readonly exposures?: readonly { readonly fault: string; readonly remedy: string }[] | null;
+  /** When each member last answered the leader, in nanoseconds since 1970. Earlier releases pass it on as `{ text }`. */
+  readonly heartbeat?: ById<number | { readonly text: string } | null> | null;
+  /** Whether the node lacks a recent proof that it has all committed writes. This and the following: since release 0.4.0. */
+  readonly stale?: boolean | null;
+  /** Why the node can't sync its log. Null: it can. */
+  readonly sync_fault?: string | null;
+  /** The size of the state, and its limit while this node leads (0 = no limit). */
+  readonly state_bytes?: number | null;
+  readonly max_state_bytes?: number | null;
+  /** How far the node's clock is ahead of the cluster's time. Negative: it is behind. */
+  readonly clock_skew_ms?: number | null;
+  /** Whether most of its voters belong to another cluster now, as after a restore. Then `removed` is true as well. */
+  readonly left_behind?: boolean | null;
+  /** Nodes of other clusters that have taken this node for a member of theirs in the last seconds. */
+  readonly strays?: readonly { readonly id: number; readonly host: string }[] | null;
+  /** The members that gave no status. Only the node that answers `members` has it. */
+  readonly silent?: ById<Silence> | null;
+}
+
+/** Why a member gave no status. */
+export interface Silence {
+  /**
+   * - `down`: nothing listens at its address. `timeout`: no answer arrived in time. `failed`: see `detail`.
+   * - `otherCluster`, `otherNode`, `otherDisk`: a node answers there, but it is not the member.
+   * - `noToken`: the cluster has credentials but no cluster token. `noTls`: the token can't be sent safely.
+   */
+  readonly cause:
+    | 'down'
+    | 'timeout'
+    | 'failed'
+    | 'otherCluster'
+    | 'otherNode'
+    | 'otherDisk'
+    | 'noToken'
+    | 'noTls';
+  /** The error, or the id of the other node. */
+  readonly detail?: string;
 }
 
 type ById<T> = Readonly<Record<string, T>>;

@@ -49,6 +49,7 @@ export class Callers {
   readonly #clientIp: ClientIp;
   readonly #isTrusted: (peerAddress: string) => boolean;
   readonly #isFromClient: ReturnType<typeof createForwardCheck>;
+  readonly #listeners = new Set<string>();
   #secrets: readonly string[] = [];
 
   /** Throws a RangeError for an invalid setting. */
@@ -63,6 +64,19 @@ export class Callers {
   setNeutronSecrets(secrets: readonly string[]): void {
     if (secrets.includes('')) throw new RangeError('neutronSecrets: anybody can sign with an empty secret');
     this.#secrets = secrets;
+  }
+
+  get hasNeutronSecret(): boolean {
+    return this.#secrets.length > 0;
+  }
+
+  /** Notes that this node has a port whose clients are all in this network. */
+  addListener(network: string): void {
+    this.#listeners.add(network);
+  }
+
+  hasListener(network: string): boolean {
+    return this.#listeners.has(network);
   }
 
   /** This is in the path of every read. */

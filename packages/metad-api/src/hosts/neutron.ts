@@ -20,7 +20,7 @@ export function isSigned(request: Sender, secrets: readonly string[]): boolean {
 }
 
 /** The client of a signed request. The message of a problem is for the log, not for the guest. */
-export function findInstance(view: StateView, request: Sender): Checked<string> {
+export function findInstance(view: StateView, request: Pick<Sender, 'header'>): Checked<string> {
   const registry = view.registry();
   const id = request.header(INSTANCE_HEADER) ?? '';
   const unknown = (why: string) =>

@@ -3,6 +3,7 @@ import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
+import type { Refusal } from '../client/documents.ts';
 import { canonicalClient } from '../http/client-name.ts';
 import { type Checked, NOT_FOUND, ok } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
@@ -20,6 +21,7 @@ import { FAVICON } from '../view/mapping.ts';
 import { readMetadata } from '../view/metadata-read.ts';
 import { answerDocument, contentOf, documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
 import { type Branch, explain, type LeafVerdict } from './explanation.ts';
+import { findRefusals } from './refusals.ts';
 
 const LIMITS = { standard: 100, max: 1000 };
 const MAX_LISTED_BYTES = 4 * 1024 * 1024;
@@ -59,6 +61,11 @@ const EXPLANATION = z
     mapping: z.int().nullable(),
     branches: z.array(BRANCH),
     truncated: z.boolean(),
+    refusals: z
+      .array(z.object({ cause: z.string(), status: z.int(), certain: z.boolean(), reason: z.string() }))
+      .describe(
+        'Why the metadata port may refuse the client. `answer` is for a request that meets none of them',
+      ),
     answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() }),
   })
   .meta({ id: 'Explanation' });
@@ -67,6 +74,7 @@ interface Question {
   readonly host: string;
   readonly path: string;
   readonly limit: number;
+  readonly refusals: readonly Refusal[];
 }
 
 /** Routes that show operators what a client sees. */
@@ -101,8 +109,10 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     if (problem !== null) return respond(c, problem);
     const host = clientOf(query);
     const limit = Math.min(query.limit ?? LIMITS.standard, LIMITS.max);
-    return answerDocument(c, trees, `explain ${host} ${limit} ${path}`, (view) =>
-      report(view, clientProfile(host, view, parts), { host, path, limit }),
+    const refusals = await findRefusals(host, parts);
+    // The refusals depend on more than the version.
+    return answerDocument(c, trees, `explain ${host} ${limit} ${JSON.stringify(refusals)} ${path}`, (view) =>
+      report(view, clientProfile(host, view, parts), { host, path, limit, refusals }),
     );
   });
 }
@@ -148,12 +158,12 @@ function clientProfile(host: string, view: StateView, { profiles, feed }: Manage
 function* report(
   view: StateView,
   profile: ClientProfile,
-  { host, path, limit }: Question,
+  { host, path, limit, refusals }: Question,
 ): Steps<Checked<Document>> {
   const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
   const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
   const { branches, truncated } = yield* explain(readers, profile, { path, maxBranches: limit });
-  const answer = yield* preview(view, profile, { host, path, limit });
+  const answer = yield* preview(view, profile, { path, limit });
   const { range = null } = profile;
   const rules = range === null ? view.rules(host) : view.registry().range(range)?.rules;
   const boot = bootAt(profile, path);
@@ -169,12 +179,18 @@ function* report(
     mapping: profile.mapping?.length ?? null,
     branches: branches.map((branch) => branchDocument(branch, profile)),
     truncated,
+    refusals: refusals.map((refusal) => record({ ...refusal })),
     answer,
   });
   return ok(document);
 }
 
-function* preview(view: StateView, profile: ClientProfile, { path, limit }: Question): Steps<Document> {
+function* preview(
+  view: StateView,
+  profile: ClientProfile,
+  { path, limit }: Pick<Question, 'path' | 'limit'>,
+): Steps<Document> {
+  if (path === FAVICON) return previewDocument({ type: 'missing' }, limit);
   const boot = bootAt(profile, path);
   if (boot !== null) {
     const bytes = readBootFile(view.registry(), boot, path);

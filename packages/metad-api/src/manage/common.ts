@@ -1,5 +1,6 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
+import type { Callers } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
 import { type Answer, answerOf } from '../http/answer.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
@@ -35,6 +36,7 @@ export interface ManageParts {
   /** Answers all other reads of the state. */
   readonly trees: TreeAnswers;
   readonly networks: Networks;
+  readonly callers: Callers;
   readonly sessions: Sessions;
   readonly settings: MetadSettings;
   readonly clock: Clock;

@@ -5,7 +5,7 @@ import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { Layers } from '../view/layers.ts';
 import type { LeafReader } from '../view/leaf-reader.ts';
-import { belowSelf, type MappedKey, relativeTo, SELF } from '../view/mapping.ts';
+import { belowSelf, FAVICON, type MappedKey, relativeTo, SELF } from '../view/mapping.ts';
 
 /** Explains the content that a client sees at a path of the metadata API. */
 export interface Explanation {
@@ -88,7 +88,7 @@ function* withShadows(
 
 /** The branches of the data tree that a path shows, in the order of a normal read. */
 function branchesAt(profile: ClientProfile, path: string): BranchPaths[] {
-  if (bootAt(profile, path) !== null) return [];
+  if (path === FAVICON || bootAt(profile, path) !== null) return [];
   if (isAtOrBelow(path, SELF)) return mappedBranches(profile, path);
   const branch = { path, data: path, mapped: null };
   return path === ROOT ? [branch, ...mappedBranches(profile, SELF)] : [branch];

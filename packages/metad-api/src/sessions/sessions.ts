@@ -111,6 +111,12 @@ export class Sessions {
     return this.#counts;
   }
 
+  /** The mode by which `admit` judges this client. */
+  modeOf(client: string): Mode {
+    this.#refresh();
+    return this.#modeOf(client);
+  }
+
   /** Judges a new read, and counts it if it has no valid token. Null: it must be refused. */
   admit(request: Sender, caller: Caller): Pass | null {
     this.#refresh();

@@ -2,10 +2,10 @@ import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
 import type { ExplainedLeaf, Explanation } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { MAX_VALUES, reasonOf } from '../../operator/explanation.ts';
+import { MAX_VALUES, reasonOf, refusalText } from '../../operator/explanation.ts';
 import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Badge, Card, Table } from '../parts/layout.tsx';
-import { Empty, Loaded } from '../parts/notice.tsx';
+import { Empty, Loaded, Notice } from '../parts/notice.tsx';
 import { Block, comparePaths, count, DataLink, shortened, Text } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
@@ -66,12 +66,32 @@ export function Sees({
             </button>
           ))}
       </form>
+      <Refusals address={address} />
       {view === 'Explained' ? (
         <Explained address={address} path={path} namesOwner={namesOwner} />
       ) : (
         <Response address={address} path={path} />
       )}
     </Card>
+  );
+}
+
+/** They decide before any rule does, so both views show them. */
+function Refusals({ address }: Pick<Question, 'address'>) {
+  const { client } = useSession();
+  const read = useRead(address, (options) => client.explain({ ip: address, path: SELF, limit: 1 }, options));
+  const refusals = read.value?.refusals ?? [];
+  if (refusals.length === 0) return null;
+  const isCertain = refusals.some(({ certain }) => certain);
+  return (
+    <Notice
+      tone={isCertain ? 'warn' : 'info'}
+      title={isCertain ? 'It gets none of this' : 'It may be refused'}
+    >
+      {refusals.map((refusal) => (
+        <p key={refusal.cause}>{refusalText(refusal)}</p>
+      ))}
+    </Notice>
   );
 }
 
@@ -92,7 +112,7 @@ function textOf(document: unknown): string {
 function Nothing() {
   return (
     <Empty icon="lock" title="It sees nothing here">
-      <p>It gets 404. No key of its mapping leads to a value at this path, and no rule allows one.</p>
+      <p>It gets 404: there is no value at this path that it may read.</p>
     </Empty>
   );
 }

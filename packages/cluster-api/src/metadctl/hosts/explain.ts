@@ -1,8 +1,14 @@
 import { styleText } from 'node:util';
-import type { ExplainedBranch, Explanation } from '@metad/metad-api/client';
+import type { ExplainedBranch, Explanation, Refusal } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
-import { allowedOutsideSelf, MAX_VALUES, pathText, reasonOf } from '../../operator/explanation.ts';
+import {
+  allowedOutsideSelf,
+  MAX_VALUES,
+  pathText,
+  reasonOf,
+  refusalText,
+} from '../../operator/explanation.ts';
 import { type Grant, grantOf, isEmpty, targetsOf } from '../../operator/grant.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -25,6 +31,7 @@ export function explainCommand(options: ProgramOptions): Command {
         const { host, clients } = expectAddress(await readNamed(name, session));
         const views: View[] = [];
         for (const one of clients) views.push(await readView(host, one, path, session));
+        if (session.output === 'value') for (const view of views) warnOfRefusals(view, session);
         session.show(
           views.flatMap(({ explanations }) => explanations),
           {
@@ -36,8 +43,18 @@ export function explainCommand(options: ProgramOptions): Command {
     );
 }
 
-/** The address whose answer `get --as` shows. */
+/** The address whose answer `get --as` shows. Warns if the host gets that answer only with a session token. */
 export async function addressToAsk(text: string, session: ManageSession): Promise<string | undefined> {
+  const { client, signal, warn } = session;
+  const ip = await findAddress(text, session);
+  if (ip === undefined) return undefined;
+  // This path shows no data, so the answer is cheap.
+  const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
+  for (const refusal of refusals) if (refusal.status === 401) warn(`${ip}: ${refusalText(refusal)}`);
+  return ip;
+}
+
+async function findAddress(text: string, session: ManageSession): Promise<string | undefined> {
   const address = canonicalClient(text);
   if (address !== null && !address.includes('@')) return address;
   const { clients } = expectAddress(await readNamed(text, session));
@@ -101,7 +118,24 @@ const HIDDEN = 'hidden';
 const SHADOWED = 'shadowed';
 const REST = [HIDDEN, 'all other paths', '', 'nothing allows them'];
 
-function formatView({ name, address, range, grant, explanations, hidesRest }: View): string {
+function refusalsOf({ explanations }: View): readonly Refusal[] {
+  return explanations[0]?.refusals ?? [];
+}
+
+function warnOfRefusals(view: View, { warn }: ManageSession): void {
+  for (const refusal of refusalsOf(view)) warn(`${view.address}: ${refusalText(refusal)}`);
+}
+
+/** The refusals come first, because they decide before any rule does. */
+function formatView(view: View): string {
+  const refusals = refusalsOf(view).map((refusal) =>
+    styleText('red', `${view.address}: ${refusalText(refusal)}`),
+  );
+  const heading = refusals.length === 0 ? [] : ['A request that is not refused gets this:'];
+  return [...refusals, ...heading, formatContent(view)].join('\n');
+}
+
+function formatContent({ name, address, range, grant, explanations, hidesRest }: View): string {
   const served = range === null ? address : `${address} (in the range ${range})`;
   const title = name === null ? served : `${printable(name)} (${address})`;
   const [{ bootFiles, answer } = { answer: null }] = explanations;
@@ -134,7 +168,12 @@ function colour(line: string): string {
 
 function notesOf({ ip, path, answer, truncated }: Explanation): string[] {
   if (typeof answer.document === 'string') return [`The value is ${printable(answer.document) || '""'}`];
-  if (!truncated) return [];
+  if (answer.status === 413)
+    return [`It gets 413 for ${path} as a whole, because the response is too large.`, ...cutNote(ip, path)];
+  return truncated ? cutNote(ip, path) : [];
+}
+
+function cutNote(ip: string, path: string): string[] {
   return [
     `This covers only the first ${MAX_VALUES} values at ${path}. For others, run metadctl explain ${ip} PATH.`,
   ];
