@@ -99,7 +99,11 @@ describe('adding a learner', () => {
     expect(leader.node.status().membership.membership.nodes.get(nodeId(2))?.addr).toBe('metad-2.metad:2');
     identified('metad-2.metad:2', 3);
     expect(await execute(addLearner(3, 'metad-2.metad.:2'))).toMatchObject({
-      error: { type: 'conflict', message: 'metad-2.metad:2 is already the address of node 2' },
+      error: {
+        type: 'conflict',
+        message:
+          'metad-2.metad:2 is already the address of node 2; to put node 3 in its place, run metadctl member replace 2 3 metad-2.metad:2 --learner',
+      },
     });
   });
 

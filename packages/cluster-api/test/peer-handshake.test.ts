@@ -7,7 +7,7 @@ import {
   judgeAnswer,
   judgeUpgrade,
   printable,
-  readWithout,
+  readRefusal,
   type UpgradeVerdict,
 } from '../src/peers/handshake/handshake.ts';
 import { type PeerIdentity, readIdentity } from '../src/peers/handshake/peer-identity.ts';
@@ -128,7 +128,7 @@ describe('a refusal says what to do', () => {
     });
     if (verdict.type !== 'refused') throw new Error(`not refused: ${verdict.type}`);
     const headers = received(verdict.headers ?? {});
-    expect(readWithout(headers)).toEqual(without);
+    expect(readRefusal(headers).without).toEqual(without);
     expect(signed.isAnsweredBy(headers)).toBe(true);
     expect(signed.isAnsweredBy({ ...headers, 'x-metad-without': '9.1.99' })).toBe(false);
   });

@@ -325,15 +325,13 @@ describe('the dialling node learns why it is refused, and what to do', () => {
   });
 
   test('the other node refuses this one', async () => {
-    const one = await TestPeer.start({ node: 1, cluster: 'other' });
+    const one = await TestPeer.start({ node: 1 });
     const two = await TestPeer.start({
       node: 2,
-      admit: ({ cluster }) => ({ type: 'refused', reason: `you are of cluster ${cluster}`, without: null }),
+      admit: ({ node }) => ({ type: 'refused', reason: `you are node ${node}`, without: null }),
     });
     one.know(two);
-    await until(() =>
-      expect(one.eventsOf('linkRefused')[0]?.reason).toBe('HTTP 409: you are of cluster other'),
-    );
+    await until(() => expect(one.eventsOf('linkRefused')[0]?.reason).toBe('HTTP 409: you are node 1'));
     expect(two.eventsOf('linkRefused')[0]).toMatchObject({ node: 1, direction: 'accepted' });
   });
 

@@ -171,7 +171,7 @@ test(
     await cluster.stop(3);
     const foreign = spawnMetad(words(3, { '--data_dir': cluster.scratch('foreign') }));
     await says(foreign, /caught up/);
-    await says(cluster.process(1), /node 3 runs on another data directory than its membership record says/);
+    await says(cluster.process(1), /node 1 belongs to another cluster than node 3/);
     await foreign.end('SIGKILL');
     await cluster.start(3);
     await expectWhole('after/foreign');

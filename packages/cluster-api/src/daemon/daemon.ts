@@ -92,6 +92,7 @@ export class Daemon {
     node.start();
     parts.moved.start(node, router);
     parts.diskWatch.start();
+    parts.syncProbe.start();
     store.startCheckpoints();
     parts.snapshots.start();
     parts.digests.start();
@@ -156,6 +157,7 @@ export class Daemon {
     parts.self.stop();
     parts.clocks.stop();
     parts.diskWatch.stop();
+    parts.syncProbe.stop();
     this.#ports.drain();
     if (node.state.leader === node.id) await node.transferLeadership(null);
     // Clients of a single node have no other node to go to.

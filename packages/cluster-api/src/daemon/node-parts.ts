@@ -18,6 +18,7 @@ import { RememberedDisks } from '../node/checks/remembered-disks.ts';
 import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
+import { SyncProbe } from '../node/disk/sync-probe.ts';
 import { admitPeer } from '../node/membership/admission.ts';
 import {
   lostCommitMessage,
@@ -36,6 +37,7 @@ import {
   type SupportedLevels,
   supportedLevels,
 } from '../peers/handshake/peer-identity.ts';
+import { Strays } from '../peers/strays.ts';
 import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
 import type { PeerHandlers } from '../peers/transport.ts';
 
@@ -67,6 +69,7 @@ export class NodeParts {
   readonly moved: MovedMembers;
   readonly transport: TcpTransport;
   readonly diskWatch: DiskWatch;
+  readonly syncProbe: SyncProbe;
   readonly peerDisks: RememberedDisks;
   readonly node: Node;
   readonly snapshots: Snapshots;
@@ -75,6 +78,7 @@ export class NodeParts {
   readonly router: CallRouter;
   readonly clusterApi: ClusterApi;
   readonly #options: NodePartsOptions;
+  readonly #strays = new Strays();
   readonly #run = randomUUID();
   readonly #levels: SupportedLevels;
   readonly #leaderCalls: LeaderCalls;
@@ -101,6 +105,11 @@ export class NodeParts {
     this.moved = new MovedMembers(config.dataDir, logger);
     this.transport = this.#createTransport();
     this.diskWatch = this.#createDiskWatch();
+    this.syncProbe = new SyncProbe({
+      dataDir: config.dataDir,
+      lastIndex: () => store.log.lastLog.index,
+      logger,
+    });
     this.peerDisks = new RememberedDisks({
       log: store.log,
       membership: () => this.node.status().committedMembership.membership,
@@ -125,6 +134,7 @@ export class NodeParts {
       onEvent: (event) => {
         this.metrics.peerLinks.inc({ event: event.type });
         this.peerLog.write(event);
+        this.#strays.note(event);
       },
     });
   }
@@ -168,6 +178,7 @@ export class NodeParts {
       clock: (reading, { node }) => this.clocks.receive(reading, node),
       disk: (writableBytes, { node }) => this.diskWatch.reports.note(node, writableBytes),
       notMember: (without) => this.node.reportNotMember(without),
+      otherCluster: (peer) => this.node.reportOtherCluster(peer),
       unreachable: (peer) => this.node.reportUnreachable(peer),
     };
   }
@@ -334,6 +345,9 @@ export class NodeParts {
       maxFeatureLevel: this.#levels.allowed,
       disk: this.reserve,
       diskReports: this.diskWatch.reports,
+      syncProbe: this.syncProbe,
+      strays: this.#strays,
+      now: () => this.clocks.now(),
       security: this.#options.credentials,
     });
   }

@@ -1,20 +1,27 @@
-import type { ClusterView } from './cluster-view.ts';
-import { describeTolerance, isStuck, listNodes, type Member } from './cluster-view.ts';
+import {
+  BAD_DISK,
+  CLOSED,
+  diagnose,
+  FAR_BEHIND,
+  type Fault,
+  FULL_DISK,
+  joinFaults,
+  QUARANTINED,
+  STALE,
+  START_EMPTY,
+  STUCK,
+  UNREACHABLE,
+} from './ailments.ts';
+import {
+  type ClusterView,
+  describeTolerance,
+  isClosed,
+  isStuck,
+  listNodes,
+  type Member,
+  spareVoters,
+} from './cluster-view.ts';
 import { formatBytes } from './text.ts';
-
-/** A member this far behind the leader has a problem, whatever the clients write just now. */
-const LARGE_LAG = 10_000;
-
-interface Test {
-  readonly name: string;
-  /** Returns what is wrong and what to do, or null. */
-  readonly findFault: (view: ClusterView) => Fault | null;
-}
-
-export interface Fault {
-  readonly fault: string;
-  readonly remedy: string;
-}
 
 export interface Finding extends Partial<Fault> {
   readonly test: string;
@@ -23,137 +30,185 @@ export interface Finding extends Partial<Fault> {
   readonly warning?: true;
 }
 
-/** The result of each test of the cluster. */
+/** Each test returns what is wrong and what to do, or null. */
+const TESTS: Readonly<Record<string, (view: ClusterView) => Fault | null>> = {
+  leader: findLeaderFault,
+  writes: findWriteFault,
+  connections: (view) => diagnose(UNREACHABLE, view),
+  current: (view) => diagnose(STALE, view),
+  quarantine: (view) => diagnose([QUARANTINED], view),
+  failures: findToleranceFault,
+  lag: (view) => diagnose([FAR_BEHIND], view),
+  disks: (view) => diagnose(BAD_DISK, view),
+  releases: findMixedReleases,
+  threads: (view) => diagnose([STUCK], view),
+  strays: findStrays,
+};
+
+/** The result of each test. All pass only if the cluster takes writes, and each member answers and is current. */
 export function testCluster(view: ClusterView): Finding[] {
-  return TESTS.map(({ name, findFault }) => findingOf(name, findFault(view)));
+  const outside = findOutsider(view);
+  // Its list of members is out of date, so the other tests would blame the wrong nodes.
+  if (outside !== null) return ['leader', 'connections'].map((test) => findingOf(test, outside));
+  return Object.entries(TESTS).map(([test, findFault]) => findingOf(test, findFault(view)));
 }
 
 export function findingOf(test: string, found: Fault | null): Finding {
   return { test, passed: found === null, ...found };
 }
 
-export function warningsOf({ id, status }: Member): Finding[] {
-  const warn = (test: string, { fault, remedy }: Fault): Finding => ({
-    test,
-    passed: true,
-    warning: true,
-    fault: `node ${id}: ${fault}`,
-    remedy,
-  });
-  const exposures = (status?.exposures ?? []).map((exposure) => warn('security', exposure));
-  if (!status?.dropped_log_lines) return exposures;
-  const fault = `${status.dropped_log_lines} lines were dropped since the start`;
-  return [
-    ...exposures,
-    warn('log', { fault, remedy: 'check the program that reads its log, such as journald' }),
-  ];
-}
-
-const TESTS: readonly Test[] = [
-  { name: 'leader', findFault: findLeaderFault },
-  {
-    name: 'connections',
-    findFault: ({ asked, members }) =>
-      faultOf(
-        members.filter(({ isConnected }) => !isConnected),
-        (nodes) => ({
-          fault: `node ${asked.id} can't reach ${nodes}`,
-          remedy: 'start each of these nodes, or replace it with metadctl member replace. Its log says more',
-        }),
-      ),
-  },
-  {
-    name: 'quarantine',
-    findFault: ({ members }) =>
-      faultOf(
-        members.filter(({ role }) => role === 'quarantined'),
-        (nodes) => ({
-          fault: `the data of ${nodes} differs from that of the others`,
-          remedy: 'start it with an empty data directory, and run metadctl member replace',
-        }),
-      ),
-  },
-  {
-    name: 'failures',
-    findFault: (view) =>
-      // A single node is a cluster by choice.
-      view.faultTolerance === 0 && view.voters.length > 1
-        ? {
-            fault: describeTolerance(view),
-            remedy:
-              view.voters.length === 2
-                ? 'add nodes with metadctl member add until three vote'
-                : 'start the missing voters, or replace them with metadctl member replace',
-          }
-        : null,
-  },
-  {
-    name: 'lag',
-    findFault: ({ members }) =>
-      faultOf(
-        members.filter(({ lag }) => lag !== null && lag > LARGE_LAG),
-        (nodes) => ({
-          fault: `${nodes} is far behind`,
-          remedy: 'wait, if it has just started. Otherwise look for a slow disk or network',
-        }),
-      ),
-  },
-  {
-    name: 'disks',
-    findFault: ({ members }) =>
-      faultOf(
-        members.filter(({ status }) => status?.disk_short),
-        (nodes, full) => ({
-          fault: `nearly full on ${nodes} (${full.map(freeOn).join(', ')} free)`,
-          remedy: 'remove other files from the disk, enlarge it, or delete data',
-        }),
-      ),
-  },
-  {
-    name: 'releases',
-    findFault: ({ members }) => {
-      const releases = [...new Set(members.flatMap(({ status }) => status?.release ?? []))];
-      return releases.length < 2
-        ? null
-        : {
-            fault: `the nodes run different ones: ${releases.join(', ')}`,
-            remedy: 'upgrade all nodes to the newest',
-          };
-    },
-  },
-  {
-    name: 'threads',
-    findFault: ({ members }) =>
-      faultOf(members.filter(isStuck), (nodes) => ({
-        fault: `a thread of ${nodes} is stuck, so its clients get no response`,
-        remedy: 'restart each of these nodes',
-      })),
-  },
-];
-
-function findLeaderFault({ asked, leader, members }: ClusterView): Fault | null {
-  if (leader !== null) return null;
-  const silent = members.find(({ role, isConnected }) => role === 'leader' && isConnected);
-  if (silent !== undefined)
+/** The node that was asked is no member any more. */
+export function findOutsider({ asked: { id, removed, left_behind } }: ClusterView): Fault | null {
+  if (left_behind)
     return {
-      fault: `node ${asked.id} follows node ${silent.id}, but gets no status from it`,
-      remedy: `check that node ${silent.id} does not hang, and that all nodes have a cluster token`,
+      fault: `node ${id} is left from an earlier cluster: its voters belong to another one now, as after a restore`,
+      remedy: `start node ${id} ${START_EMPTY}, and run metadctl member add ${id} ADDRESS with a voter in --endpoints`,
     };
+  if (!removed) return null;
   return {
-    fault: 'there is none, so nothing can be written',
-    remedy:
-      'start a majority of the voters. If their addresses have changed, run metadctl member move. If they are lost for good, ' +
-      'restore a backup',
+    fault: `node ${id} was removed from the cluster`,
+    remedy: `name a member in --endpoints. Stop node ${id}, or add it again with metadctl member add`,
   };
 }
 
-function faultOf(
-  members: readonly Member[],
-  describe: (nodes: string, members: readonly Member[]) => Fault,
-): Fault | null {
-  return members.length === 0 ? null : describe(listNodes(members), members);
+export function findLeaderFault(view: ClusterView): Fault | null {
+  const { asked, leader, members } = view;
+  if (leader !== null) return null;
+  const silent = members.filter(({ role, isConnected }) => role === 'leader' && isConnected);
+  const cause = diagnose([...CLOSED, ...UNREACHABLE], view, silent);
+  if (cause !== null) return { ...cause, fault: `${listNodes(silent)} leads, but ${cause.fault}` };
+  return {
+    fault: `node ${asked.id} finds none, so nothing can be written through it`,
+    remedy: view.hasQuorum
+      ? 'wait some seconds for an election. If none succeeds, repair the network between the voters'
+      : quorumRemedy(view),
+  };
 }
 
-function freeOn({ status }: Member): string {
-  return formatBytes(status?.disk_free_bytes ?? 0);
+function findWriteFault(view: ClusterView): Fault | null {
+  const { asked, leader, members, hasQuorum } = view;
+  if (!hasQuorum) return { fault: describeTolerance(view), remedy: quorumRemedy(view) };
+  if (leader === null) {
+    // A node that is current has proved a leader, also one whose status it may not read.
+    const isProven = !asked.stale && members.some((member) => member.role === 'leader' && isClosed(member));
+    return isProven ? null : findLeaderFault(view);
+  }
+  if (leader.stale && !isStuck({ status: leader }))
+    return {
+      fault: `node ${leader.id} leads, but confirms no writes`,
+      remedy: `check the disk and the network of node ${leader.id}, or run metadctl transfer-leader`,
+    };
+  const { state_bytes: used, max_state_bytes: limit } = leader;
+  if (limit && (used ?? 0) >= limit)
+    return {
+      fault: `the state is full: the leader, node ${leader.id}, allows ${formatBytes(limit)}`,
+      remedy: 'delete data, or raise max_state_size on all voters',
+    };
+  if (spareVoters(view, ({ isWorking, status }) => isWorking && !status?.disk_short) >= 0) return null;
+  const full = diagnose([FULL_DISK], view, members.filter(isVoter));
+  return full && { ...full, fault: `too few voters have room: the disk is ${full.fault}` };
+}
+
+function findToleranceFault(view: ClusterView): Fault | null {
+  const { voters, members, hasQuorum, faultTolerance } = view;
+  // A single node is a cluster by choice.
+  if (faultTolerance > 0 || voters.length < 2) return null;
+  const fault = describeTolerance(view);
+  if (!hasQuorum) return { fault, remedy: quorumRemedy(view) };
+  if (view.leader === null && view.asked.current_leader === null) return findLeaderFault(view);
+  const idle = members.filter((member) => member.isVoter && !member.isWorking);
+  const missing = idle.length > 0 ? idle : members.filter((member) => member.isVoter && member.isStale);
+  if (missing.length > 0) return { fault, remedy: bringBack(missing) };
+  if (voters.length === 2) return { fault, remedy: 'add nodes with metadctl member add until three vote' };
+  return { fault, remedy: 'check again in some seconds: a voter has just stopped answering the leader' };
+}
+
+function isVoter(member: Member): boolean {
+  return member.isVoter;
+}
+
+function bringBack(voters: readonly Member[]): string {
+  const down = voters.filter(({ silence }) => silence?.cause === 'down');
+  const others = voters.filter((voter) => !down.includes(voter));
+  return [
+    ...(down.length > 0 ? [`start ${listNodes(down)}`] : []),
+    ...(others.length > 0 ? [`repair ${listNodes(others)}, as check health says in its other tests`] : []),
+  ].join(', and ');
+}
+
+function quorumRemedy({ asked, members }: ClusterView): string {
+  const missing = members.filter((member) => member.isVoter && !member.isWorking);
+  if (missing.every(({ status }) => status !== null)) return bringBack(missing);
+  return (
+    `${bringBack(missing)}. If they run, node ${asked.id} is cut off: repair its network. If their addresses have ` +
+    'changed, run metadctl member move. If a majority is lost for good, restore a backup'
+  );
+}
+
+function findMixedReleases({ members }: ClusterView): Fault | null {
+  const answering = members.filter(({ status }) => status !== null);
+  const releases = [...Map.groupBy(answering, ({ status }) => status?.release)];
+  if (releases.length < 2) return null;
+  const list = releases.map(([release, nodes]) => `${release} (${listNodes(nodes)})`).join(', ');
+  return { fault: `the nodes run different ones: ${list}`, remedy: 'upgrade all nodes to the newest' };
+}
+
+function findStrays({ members }: ClusterView): Fault | null {
+  const strays = new Map(
+    members.flatMap(({ status }) => status?.strays ?? []).map(({ id, host }) => [id, host]),
+  );
+  return joinFaults(
+    [...strays].map(([id, host]) => ({
+      fault: `node ${id} on ${host} belongs to another cluster, and takes nodes of this one for its members`,
+      remedy:
+        `stop node ${id}, if a restore has left it behind with old data. To use it here, start it ${START_EMPTY}, and ` +
+        `run metadctl member add ${id} ADDRESS. If its cluster is still in use, correct the addresses of the members there`,
+    })),
+  );
+}
+
+/** A clock with NTP is far better than this. */
+const LARGE_SKEW_MS = 5_000;
+
+/** The problems that leave the cluster working. */
+export function warningsOf(view: ClusterView): Finding[] {
+  if (findOutsider(view) !== null) return [];
+  const closed = view.leader === null ? null : diagnose(CLOSED, view);
+  const unread = closed && { ...closed, fault: `${closed.fault}. Only the leader vouches for them` };
+  return [
+    ...(unread === null ? [] : [warningOf('current', unread)]),
+    ...view.members.flatMap((member) => warningsAbout(member, view)),
+  ];
+}
+
+function warningOf(test: string, { fault, remedy }: Fault): Finding {
+  return { test, passed: true, warning: true, fault, remedy };
+}
+
+function warningsAbout({ id, status, role }: Member, { asked, members }: ClusterView): Finding[] {
+  if (status === null) return [];
+  const warn = (test: string, fault: string, remedy: string) =>
+    warningOf(test, { fault: `node ${id}: ${fault}`, remedy });
+  const warnings = (status.exposures ?? []).map(({ fault, remedy }) => warn('security', fault, remedy));
+  if (status.dropped_log_lines) {
+    const fault = `${status.dropped_log_lines} lines were dropped since the start`;
+    warnings.push(warn('log', fault, 'check the program that reads its log, such as journald'));
+  }
+  const skewMs = status.clock_skew_ms ?? 0;
+  if (Math.abs(skewMs) > LARGE_SKEW_MS) {
+    const fault = `its clock is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the cluster's time`;
+    warnings.push(
+      warn('clocks', fault, `check NTP on node ${id}. If its clock is right, check it on the voters`),
+    );
+  }
+  // The test `connections` covers the links of the node that was asked.
+  const isWell = (other: Member) => other.id !== asked.id && other.status !== null && other.isConnected;
+  const unlinked = members.filter(
+    (other) => other.id > id && isWell(other) && status.links[other.id] === false,
+  );
+  if (id !== asked.id && role !== 'quarantined' && unlinked.length > 0)
+    warnings.push(
+      warn('links', `it has no link with ${listNodes(unlinked)}`, 'repair the network between them'),
+    );
+  return warnings;
 }

@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream';
 import { parseDialAddress } from '../base/config/address.ts';
 import { type Connection, connect, type Ways } from '../base/tls/connect.ts';
 import { ASK, CHALLENGE, SignedRequest } from './handshake/cluster-token.ts';
-import { printable, readWithout, TOKEN_ADVICE } from './handshake/handshake.ts';
+import { printable, readRefusal, TOKEN_ADVICE } from './handshake/handshake.ts';
 import { dialledProof, type LinkProof } from './handshake/link-proof.ts';
 import { type PeerIdentity, type RefusedPeer, readIdentity } from './handshake/peer-identity.ts';
 import { chooseProtocol, type ProtocolRange } from './wire/protocol.ts';
@@ -179,12 +179,12 @@ function readAnswer(
     finish(isProvenBy(response.headers) ? { type: 'identified', peer } : UNPROVEN);
     return;
   }
-  const without = isProvenBy(response.headers) ? readWithout(response.headers) : null;
+  const cause = readRefusal(isProvenBy(response.headers) ? response.headers : {});
   let text = '';
   const conclude = (): void => {
     const reason = `HTTP ${status}: ${printable(text) || 'no reason given'}`;
     if (status < 400 || status >= 500) finish(failed(reason));
-    else finish({ type: 'refused', reason, without });
+    else finish({ type: 'refused', reason, ...cause });
   };
   response.setEncoding('utf8');
   response.on('data', (chunk: string) => {

@@ -35,6 +35,8 @@ export type PeerEvent =
       readonly direction: LinkDirection;
       readonly remote: string;
       readonly reason: string;
+      /** Set by the end that was dialled, if the two belong to different clusters. */
+      readonly isOtherCluster?: true;
     }
   /** No node answered in time. Reported once per attempt. */
   | { readonly type: 'dialFailed'; readonly node: NodeId; readonly remote: string; readonly reason: string }

@@ -84,8 +84,15 @@ export class PeerListener {
         this.#answer(socket, STATUS[401], { [CHALLENGE]: verdict.challenge });
         return;
       case 'refused': {
-        const { node, status, reason, headers } = verdict;
-        onEvent({ type: 'linkRefused', node, direction: 'accepted', remote, reason });
+        const { node, status, reason, headers, isOtherCluster } = verdict;
+        onEvent({
+          type: 'linkRefused',
+          node,
+          direction: 'accepted',
+          remote,
+          reason,
+          ...(isOtherCluster && { isOtherCluster }),
+        });
         this.#answer(socket, STATUS[status], { ...this.#refusalHeaders(status), ...headers }, reason);
         return;
       }

@@ -330,6 +330,7 @@ class Transport implements TcpTransport {
     } else {
       this.#onEvent({ type: 'linkRefused', node, direction: 'dialled', remote, reason });
       if (judged.without !== null) this.#handlers.notMember(judged.without);
+      if (judged.isOtherCluster) this.#handlers.otherCluster?.(node);
     }
     if (openLinks(peer).length === 0) this.#lost(node);
   }

@@ -37,6 +37,8 @@ export interface PeerHandlers {
   disk(writableBytes: number, from: PeerIdentity): void;
   /** A member has refused this node, because the committed membership at `without` does not contain it. */
   notMember(without: LogId): void;
+  /** A node of another cluster has answered at the address of this member. */
+  otherCluster?(peer: NodeId): void;
   /** A connection broke or could not be opened. The peer may have missed messages. */
   unreachable(peer: NodeId): void;
 }

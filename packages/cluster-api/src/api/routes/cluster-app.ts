@@ -23,8 +23,11 @@ import { faultTolerance, linksOf } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
 import type { DiskReports } from '../../node/disk/disk-watch.ts';
+import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
+import type { Strays } from '../../peers/strays.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
+import { staleAfterMs } from '../worker/staleness.ts';
 import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
@@ -115,6 +118,10 @@ export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'sec
   readonly maxFeatureLevel: number;
   readonly disk: Pick<DiskReserve, 'room'>;
   readonly diskReports: Pick<DiskReports, 'writableBytes'>;
+  readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  readonly strays: Pick<Strays, 'list'>;
+  /** The cluster's time; null if it is not known yet. */
+  readonly now: () => number | null;
 }
 
 /** Creates the app for a running node. */
@@ -164,6 +171,9 @@ type StatusParts = Pick<
   | 'currentConfig'
   | 'state'
   | 'snapshots'
+  | 'syncProbe'
+  | 'strays'
+  | 'now'
 >;
 
 /** The answer to `GET /metrics`. */
@@ -178,6 +188,7 @@ export function metricsOf({
   currentConfig,
   state: reader,
   snapshots: { rewrites },
+  ...parts
 }: StatusParts): BigJson {
   const { log, state, snapshots } = store;
   const status = node.status();
@@ -205,5 +216,29 @@ export function metricsOf({
       hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
       hasPeers: status.membership.membership.nodes.size > 1,
     }),
+    health: healthOf({ ...parts, node, store }, currentConfig()),
   });
+}
+
+function healthOf(
+  {
+    node,
+    store,
+    syncProbe,
+    strays,
+    now,
+  }: Pick<StatusParts, 'node' | 'store' | 'syncProbe' | 'strays' | 'now'>,
+  config: NodeConfig,
+): Record<string, BigJson> {
+  const time = now();
+  return {
+    // The same barriers and the same bound as in `/current`.
+    stale: !node.state.caughtUp || node.proofAgeMs > staleAfterMs(config),
+    sync_fault: syncProbe.fault,
+    state_bytes: store.state.bytes,
+    max_state_bytes: config.limits.maxStateBytes,
+    clock_skew_ms: time === null ? null : Date.now() - time,
+    left_behind: node.isLeftBehind,
+    strays: strays.list(),
+  };
 }

@@ -1,10 +1,12 @@
 import { FIRST_FEATURE_LEVEL } from '@metad/kv-store';
-import { parseJsonBody } from '@metad/metad-api/internal';
+import type { Silence } from '@metad/metad-api/client';
 import { isVoter, type NodeId } from '@metad/raft-core';
+import { reasonOf } from '../../base/process/reason.ts';
 import type { Node } from '../../node/consensus/node.ts';
-import { readStart, sendRequest } from '../../peers/client-request.ts';
+import { HeadersTimeoutError, readStart, sendRequest } from '../../peers/client-request.ts';
 import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts';
 import type { ClusterToken } from '../../peers/handshake/cluster-token.ts';
+import { printable, TOKEN_ADVICE } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { BigJson } from './openraft-json.ts';
 
@@ -13,7 +15,19 @@ const PATIENCE_MS = 1_500;
 /** Longer than the status of a member in a very large cluster. */
 const MAX_STATUS_BYTES = 256 * 1024;
 
-function isRecord(value: BigJson): value is { readonly [name: string]: BigJson } {
+/** Errors of a connection to an address at which nothing runs. */
+const DOWN: ReadonlySet<unknown> = new Set([
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'ENOTFOUND',
+]);
+
+type Status = { readonly [name: string]: BigJson };
+type Answer = { readonly status: Status } | Silence;
+
+function isRecord(value: BigJson | undefined): value is Status {
   return value !== null && typeof value === 'object' && !Array.isArray(value);
 }
 
@@ -47,31 +61,50 @@ export interface MemberStatusesParts {
   readonly security: Pick<LinkSecurity, 'waysTo'>;
 }
 
-/** Asks each connected member for its status. Members that don't answer are missing. `own` is the status of this node. */
+/**
+ * Returns `own`, which is the status of this node, and then that of each member that answers. `silent` in the first says why
+ * the others are missing. Members without a link are asked too: a node in quarantine has none, but can say so.
+ */
 export async function readMemberStatuses(parts: MemberStatusesParts, own: BigJson): Promise<BigJson[]> {
+  if (!isRecord(own)) return [];
   const { node, transport, clusterToken } = parts;
-  const { nodes } = node.status().membership.membership;
-  const linked = [...nodes].filter(([id]) => id !== node.id && transport.linkedPeer(id) !== null);
-  const statuses = await Promise.all(
-    linked.map(async ([id, { addr }]) => {
-      const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
-      return isFirstRelease && clusterToken.value !== null
-        ? inferStatus(id, own, parts)
-        : readStatus(id, addr, parts);
-    }),
-  );
-  return statuses.filter((status) => status !== null);
+  const ask = async (id: NodeId, addr: string): Promise<Answer> => {
+    const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
+    if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, own, parts);
+    const answer = await readStatus(id, addr, parts);
+    return ('status' in answer ? findImpostor(answer.status, id, own) : null) ?? answer;
+  };
+  const others = [...node.status().membership.membership.nodes].filter(([id]) => id !== node.id);
+  const answers = await Promise.all(others.map(async ([id, { addr }]) => [id, await ask(id, addr)] as const));
+  const silent = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, { ...answer }]]));
+  const statuses = answers.flatMap(([, answer]) => ('status' in answer ? [answer.status] : []));
+  return [{ ...own, silent: Object.fromEntries(silent) }, ...statuses];
+}
+
+/** Returns why the node that has answered at the address of a member is not that member, or null. */
+function findImpostor(found: Status, id: NodeId, own: Status): Silence | null {
+  if (found.cluster && own.cluster && found.cluster !== own.cluster) return { cause: 'otherCluster' };
+  if (found.id !== id) return { cause: 'otherNode', detail: printable(String(found.id)) };
+  const recorded = isRecord(own.instances) ? own.instances[id] : null;
+  // A later membership may have recorded its new data directory.
+  const isSame =
+    !recorded || recorded === found.instance || membershipIndexOf(found) > membershipIndexOf(own);
+  return isSame ? null : { cause: 'otherDisk' };
+}
+
+function membershipIndexOf({ membership_config: config }: Status): number {
+  return isRecord(config) && isRecord(config.log_id) ? Number(config.log_id.index) : 0;
 }
 
 /**
  * Release 0.1.0 has no TLS, so asking it would reveal the token. This node knows the member's role, but not its progress. The log
  * of this node stands for that of the leader, which is true only after this node has caught up.
  */
-function inferStatus(id: NodeId, own: BigJson, { node }: MemberStatusesParts): BigJson {
-  if (!node.state.caughtUp || !isRecord(own)) return null;
+function inferStatus(id: NodeId, own: Status, { node }: MemberStatusesParts): Answer {
+  if (!node.state.caughtUp) return { cause: 'noTls' };
   const { leader, membership } = node.status();
   const role = isVoter(membership.membership, id) ? 'Follower' : 'Learner';
-  return {
+  const status = {
     ...Object.fromEntries(
       Object.entries(own).map(([name, value]) => [name, SHARED.has(name) ? value : null]),
     ),
@@ -81,32 +114,39 @@ function inferStatus(id: NodeId, own: BigJson, { node }: MemberStatusesParts): B
     state: leader === id ? 'Leader' : role,
     max_feature_level: FIRST_FEATURE_LEVEL,
   };
+  return { status };
 }
 
 async function readStatus(
   id: NodeId,
   addr: string,
   { clusterToken, security }: MemberStatusesParts,
-): Promise<BigJson> {
+): Promise<Answer> {
   const token = clusterToken.value;
   // Another program may listen there. It gets the token only after it has proved itself.
   const ways = security.waysTo(id).filter((way) => way !== null || token === null);
-  if (ways.length === 0) return null;
+  if (ways.length === 0) return { cause: 'noTls' };
+  const signal = AbortSignal.timeout(2 * PATIENCE_MS);
   try {
     const answer = await sendRequest(new URL(`http://${addr}/metrics`), {
       method: 'GET',
       headers: token === null ? {} : { authorization: `Bearer ${token}` },
       headersTimeoutMs: PATIENCE_MS,
       silenceTimeoutMs: PATIENCE_MS,
-      signal: AbortSignal.timeout(2 * PATIENCE_MS),
+      signal,
       ways,
     });
-    const document = parseJsonBody(await readStart(answer, MAX_STATUS_BYTES));
-    const status = document.type === 'ok' ? okOf(document.value as BigJson) : null;
-    return isRecord(status) ? { ...FIRST_RELEASE, ...status } : null;
-  } catch {
-    // The member fails just now. The links of this node will say so soon.
-    return null;
+    const text = await readStart(answer, MAX_STATUS_BYTES);
+    if (answer.statusCode === 401)
+      return token === null ? { cause: 'noToken' } : { cause: 'failed', detail: TOKEN_ADVICE };
+    const status = answer.statusCode === 200 ? okOf(JSON.parse(text)) : null;
+    return isRecord(status) && isRecord(status.membership_config)
+      ? { status: { ...FIRST_RELEASE, ...status } }
+      : { cause: 'failed', detail: `its address answers HTTP ${answer.statusCode}, and no status` };
+  } catch (error) {
+    if (error instanceof HeadersTimeoutError || signal.aborted) return { cause: 'timeout' };
+    const isDown = error instanceof Error && 'code' in error && DOWN.has(error.code);
+    return isDown ? { cause: 'down' } : { cause: 'failed', detail: printable(reasonOf(error)) };
   }
 }
 

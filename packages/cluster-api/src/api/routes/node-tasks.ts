@@ -17,7 +17,7 @@ export type CallExecutor = Pick<CallRouter, 'execute'>;
 export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly router: CallExecutor;
   readonly metrics: () => BigJson;
-  /** Returns the status of each other member that answers. `own` is the status of this node. */
+  /** Returns `own`, which is the status of this node, and then that of each other member that answers. */
   readonly memberStatuses: (own: BigJson) => Promise<readonly BigJson[]>;
   readonly backups: Pick<Backups, 'open'>;
   /** Rejects with a StoreError when none can be taken. */
@@ -38,10 +38,8 @@ export async function runNodeTask(
   switch (task.type) {
     case 'status':
       return jsonAnswer(deps.metrics());
-    case 'members': {
-      const own = okOf(deps.metrics());
-      return jsonAnswer({ Ok: [own, ...(await deps.memberStatuses(own))] });
-    }
+    case 'members':
+      return jsonAnswer({ Ok: await deps.memberStatuses(okOf(deps.metrics())) });
     case 'call':
       return execute(deps.router, task.call);
     case 'moved': {

@@ -184,6 +184,8 @@ export function metricsAnswer(options: {
   readonly stuckThreads: readonly string[];
   readonly droppedLogLines: number;
   readonly exposures: readonly Exposure[];
+  /** More fields, for `metadctl check health`. */
+  readonly health?: { readonly [name: string]: BigJson };
 }): BigJson {
   const { status, applied, contact, isQuarantined } = options;
   const { membership } = status.membership;
@@ -231,6 +233,7 @@ export function metricsAnswer(options: {
     stuck_threads: options.stuckThreads,
     dropped_log_lines: options.droppedLogLines,
     exposures: options.exposures.map(({ fault, remedy }) => ({ fault, remedy })),
+    ...options.health,
   };
   return { Ok: { ...metrics, heartbeat, replication }, heartbeat, replication };
 }

@@ -273,7 +273,7 @@ export class HttpThread {
 
 function replicaStatus(node: Node): ReplicaStatus {
   const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfRoom, quarantine } = node.state;
-  const removal = isRemoved ? removalMessage(node.id) : null;
+  const removal = isRemoved ? removalMessage(node.id, node.isLeftBehind) : null;
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
   const votes = isVoter(node.status().membership.membership, node.id);

@@ -28,7 +28,7 @@ import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
-import { staleAfterMs, stalenessMetrics } from './staleness.ts';
+import { logStaleness, staleAfterMs, stalenessMetrics } from './staleness.ts';
 
 /** How long open requests may take to end when the node stops. */
 const STOP_GRACE_MS = 5_000;
@@ -279,6 +279,7 @@ function createApps(
     onAudit: auditLog(logger),
     onError,
   });
+  logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   return apps;
 }

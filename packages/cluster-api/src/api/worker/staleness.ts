@@ -1,5 +1,7 @@
+import type { Replica, ReplicaStatus } from '@metad/metad-api';
 import type { MetadApps } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../base/config/node-config.ts';
+import type { Logger } from '../../base/process/logger.ts';
 import { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 
 /** An election takes up to two timeouts, and the last probe before it may be one timeout old. */
@@ -10,6 +12,39 @@ const MIN_STALE_AFTER_MS = 2000;
 
 export function staleAfterMs({ electionTimeoutMs }: NodeConfig): number {
   return Math.max(STALE_AFTER_ELECTION_TIMEOUTS * electionTimeoutMs, MIN_STALE_AFTER_MS);
+}
+
+const LOOK_INTERVAL_MS = 500;
+
+/** Warns when this node becomes stale, and when the cause changes. In the HTTP thread, it also notices a stuck consensus thread. */
+export function logStaleness(
+  staleness: MetadApps['staleness'],
+  {
+    replica,
+    config,
+    logger,
+  }: { readonly replica: Replica; readonly config: NodeConfig; readonly logger: Logger },
+): void {
+  let logged: string | null = null;
+  setInterval(() => {
+    const status = replica.status();
+    // These nodes serve nothing, and have said why.
+    if (status.isStopping || status.quarantine || status.memberHosts?.length === 0) return;
+    const cause = staleness.ageMs > staleAfterMs(config) ? causeOf(status) : null;
+    if (cause === logged) return;
+    logged = cause;
+    if (cause === null) logger.info('this node is current again');
+    else logger.warn(`this node is stale: ${cause}`);
+  }, LOOK_INTERVAL_MS).unref();
+}
+
+function causeOf({ isStuck, removal, lackOfRoom, hasLeader }: ReplicaStatus): string {
+  if (isStuck) return 'its consensus thread is stuck; check its disk, and restart it';
+  if (removal) return removal;
+  if (lackOfRoom) return lackOfRoom;
+  return hasLeader
+    ? 'it has a leader, but does not get or apply its writes in time; check its disk and its network'
+    : 'it has no leader; check its network, and that a majority of the voters runs';
 }
 
 /** In the text format of Prometheus. */

@@ -42,7 +42,7 @@ export function ClusterPage() {
       <Loaded read={read}>
         {(view) =>
           view.members.length > 0 ? (
-            <Overview view={view} />
+            <Overview view={view} isOld={read.error !== undefined} />
           ) : (
             <Empty icon="cluster" title="This node has no cluster yet">
               <p>
@@ -58,10 +58,11 @@ export function ClusterPage() {
   );
 }
 
-function Overview({ view }: { readonly view: ClusterView }) {
+/** `isOld`: the node does not answer any more, so nothing may look well. */
+function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld: boolean }) {
   return (
     <>
-      <Summary view={view} />
+      {!isOld && <Summary view={view} />}
       <div class="columns">
         <div class="stack">
           <Card title="Nodes and links">
@@ -69,7 +70,13 @@ function Overview({ view }: { readonly view: ClusterView }) {
           </Card>
           <Charts node={view.asked.id} />
         </div>
-        <Health view={view} />
+        {isOld ? (
+          <Card title="Health" actions={<Badge tone="bad">unknown</Badge>}>
+            <p class="padded">Node {view.asked.id} does not answer. Open the console of another node.</p>
+          </Card>
+        ) : (
+          <Health view={view} />
+        )}
       </div>
       <Card title="Members" actions={view.isChanging && <Badge tone="warn">the voters are changing</Badge>}>
         <Table
@@ -107,7 +114,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
           'Failures it can stand',
           String(faultTolerance),
           describeTolerance(view),
-          faultTolerance === 0 ? 'warn' : '',
+          !view.hasQuorum ? 'bad' : faultTolerance === 0 ? 'warn' : '',
         ],
     [
       'Members that answer',

@@ -7,13 +7,16 @@ import { count } from '../parts/text.tsx';
 
 const PASSED: Readonly<Record<string, string>> = {
   leader: 'There is a leader',
+  writes: 'The cluster takes writes',
   connections: 'All members are connected',
+  current: 'No member is stale',
   quarantine: 'No member is in quarantine',
   failures: 'Enough voters are running',
   lag: 'No member is far behind',
-  disks: 'No disk is nearly full',
+  disks: 'No disk hangs or is nearly full',
   releases: 'The members run one release',
   threads: 'No thread is stuck',
+  strays: 'No node of another cluster connects',
 };
 
 /** The tests and warnings of `metadctl check health`. */
@@ -21,7 +24,7 @@ export function Health({ view }: { readonly view: ClusterView }) {
   const tests = testCluster(view);
   const failed = tests.filter(({ passed }) => !passed);
   // Nodes with the same settings have the same warnings.
-  const warnings = [...Map.groupBy(view.members.flatMap(warningsOf), ({ remedy }) => remedy).values()];
+  const warnings = [...Map.groupBy(warningsOf(view), ({ remedy }) => remedy).values()];
   return (
     <Card
       title="Health"
@@ -38,7 +41,8 @@ export function Health({ view }: { readonly view: ClusterView }) {
     >
       <ul class="findings">
         {[...failed.map((finding) => [finding]), ...warnings].map(
-          ([first, ...others]) => first && <Problem key={first.remedy} finding={first} others={others} />,
+          ([first, ...others]) =>
+            first && <Problem key={`${first.test} ${first.remedy}`} finding={first} others={others} />,
         )}
         {tests
           .filter(({ passed }) => passed)

@@ -18,7 +18,14 @@ interface Placed {
 export function toneOf(member: Member): Tone {
   const { status, role, lag } = member;
   if (status === null || role === 'quarantined' || isStuck(member)) return 'bad';
-  if (status.disk_short || role === 'candidate' || (lag !== null && !hasCaughtUp(member))) return 'warn';
+  if (
+    member.isStale ||
+    status.sync_fault ||
+    status.disk_short ||
+    role === 'candidate' ||
+    (lag !== null && !hasCaughtUp(member))
+  )
+    return 'warn';
   return role === 'leader' ? 'accent' : 'plain';
 }
 

@@ -11,10 +11,19 @@ const ATTEMPT_TIMEOUT_MS = 4_000;
 
 /** Asks one node for the members. Throws a CommandError when the node has no cluster yet. */
 export async function readCluster(cluster: ManagedCluster, options: CallOptions): Promise<ClusterView> {
-  const { asked, others } = await cluster
-    .members({ timeoutMs: ANSWER_TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS, ...options })
-    .catch(explainNotFound);
-  const view = viewOf(asked, others);
+  const read = async (): Promise<ClusterView> => {
+    const { asked, others } = await cluster
+      .members({ timeoutMs: ANSWER_TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS, ...options })
+      .catch(explainNotFound);
+    return viewOf(asked, others);
+  };
+  const first = await read();
+  // A busy member may miss one answer. One that hangs misses the next one too.
+  const isInDoubt = first.members.some(
+    ({ isConnected, silence }) => isConnected && silence?.cause === 'timeout',
+  );
+  const view = isInDoubt ? await read() : first;
+  const { asked } = view;
   if (view.members.length === 0)
     throw new CommandError(
       `node ${asked.id} has no cluster: ${asked.waits_for ?? 'it waits to be added to one'}`,

@@ -13,7 +13,7 @@ export function checkCommand(options: ProgramOptions): Command {
         const view = await readEndpoints(session);
         const results = [...testCluster(view), findingOf('endpoints', view.split)];
         const failed = results.filter(({ passed }) => !passed);
-        const report = [...results, ...view.members.flatMap(warningsOf)];
+        const report = [...results, ...warningsOf(view)];
         session.show(report, {
           table: () => formatTable(report.flatMap(rowsOf)),
           value: () => failed.map(({ test }) => test).join('\n'),

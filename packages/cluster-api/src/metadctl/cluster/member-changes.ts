@@ -1,10 +1,16 @@
+import { readNodeAddress } from '../../base/config/address.ts';
+import { CLOSED, diagnose, LATE } from '../../operator/ailments.ts';
 import {
   type ClusterView,
   describeTolerance,
   hasCaughtUp,
+  isClosed,
+  isStuck,
   listNodes,
   type Member,
 } from '../../operator/cluster-view.ts';
+import { findOutsider } from '../../operator/health.ts';
+import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../command/progress.ts';
@@ -37,9 +43,9 @@ export class MemberChanges {
     await this.#settled();
     showProgress(`adding node ${id} at ${address}`);
     await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS });
-    await this.#caughtUp(id);
-    if (votes) await this.promote(id);
-    else this.#say(`node ${id} is a learner and has all data`);
+    if (votes) return this.promote(id);
+    const hasAll = await this.#caughtUp(id);
+    this.#say(`node ${id} is a learner${hasAll ? ' and has all data' : ''}`);
   }
 
   async promote(id: number): Promise<void> {
@@ -75,11 +81,11 @@ export class MemberChanges {
 
   /** Puts a new node in place of an old one. A node that has lost its data replaces itself. */
   async replace(old: number, { id, address, votes }: NewMember): Promise<void> {
-    if (old === id) {
-      const member = findMember(await this.#settled(), old);
-      if (member?.isConnected === false) await this.#takeOut(old);
-      return this.add({ id, address, votes });
-    }
+    const member = findMember(await this.#settled(), old);
+    // Two members can't share an id or an address, so the old one must leave first.
+    const isInTheWay = old === id || (member?.status === null && member.address === readNodeAddress(address));
+    if (isInTheWay && member?.isConnected === false) await this.#takeOut(old);
+    if (old === id) return this.add({ id, address, votes });
     await this.add({ id, address, votes: false });
     if (votes) await this.#setVoters((voters) => [...without(voters, old), id]);
     await this.#takeOut(old);
@@ -123,35 +129,47 @@ export class MemberChanges {
     await client.cluster.setVoters(voters, { signal });
   }
 
-  /** Waits until a new member has nearly all log entries. This takes long if there is much data. */
-  async #caughtUp(id: number): Promise<void> {
-    let answeredAt = performance.now();
-    await this.#until((view) => {
+  /**
+   * Waits until a new member has nearly all log entries. This takes long if there is much data. Returns false if the node that
+   * answers can't know. The leader itself waits for the last entries before a node gets a vote.
+   */
+  async #caughtUp(id: number): Promise<boolean> {
+    let progressAt = performance.now();
+    const last = await this.#until((view) => {
       const member = expectMember(view, id);
-      // The leader itself waits for the last entries before a node gets a vote.
-      if (hasCaughtUp(member)) return null;
-      const { isConnected, lag } = member;
-      if (isConnected) answeredAt = performance.now();
-      if (performance.now() - answeredAt < PATIENCE_MS)
+      if (hasCaughtUp(member) || isUnknowable(view)) return null;
+      const { isConnected, lag, status } = member;
+      const isBlocked = isStuck(member) || status?.sync_fault || status?.disk_short;
+      if (isConnected && !isBlocked) progressAt = performance.now();
+      if (performance.now() - progressAt < PATIENCE_MS)
         return `node ${id} receives the data${lag === null ? '' : `; ${lag} log entries are missing`}`;
-      throw new CommandError(
-        `node ${id} can't be reached; start it, and repeat this command`,
-        EXIT.unavailable,
-      );
+      const found = isConnected ? diagnose(LATE, view, [member]) : null;
+      const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
+      throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
     });
+    const closed = isUnknowable(last) ? diagnose(CLOSED, last) : null;
+    if (closed !== null)
+      this.#session.warn(`it is unknown whether node ${id} has all data: ${closed.fault}; ${closed.remedy}`);
+    return closed === null;
   }
 
   /** Waits until there is a leader, and no other change in progress. */
   #settled(): Promise<ClusterView> {
     const startedAt = performance.now();
-    return this.#until(({ asked, leader, isChanging }) => {
-      if (asked.removed)
-        throw new CommandError(
-          `node ${asked.id} was removed from the cluster; name another node with --endpoints`,
-        );
-      if (leader !== null) return isChanging ? 'waiting for the end of another change' : null;
+    return this.#until((view) => {
+      const { asked, leader, isChanging } = view;
+      const outside = findOutsider(view);
+      if (outside !== null) throw new CommandError(`${outside.fault}; name another node with --endpoints`);
+      // A node that is cut off may see the leader's status, but can't send it a change.
+      if (asked.current_leader !== null && (leader !== null || isUnknowable(view)))
+        return isChanging ? 'waiting for the end of another change' : null;
       if (performance.now() - startedAt < PATIENCE_MS) return 'waiting for a leader';
-      throw new CommandError('the cluster has no leader; start a majority of the voters', EXIT.unavailable);
+      throw new CommandError(
+        leader === null
+          ? 'the cluster has no leader; start a majority of the voters'
+          : `node ${asked.id} has no contact with the leader; name node ${leader.id} with --endpoints`,
+        EXIT.unavailable,
+      );
     });
   }
 
@@ -171,6 +189,11 @@ export class MemberChanges {
     hideProgress();
     this.#session.print(text);
   }
+}
+
+/** Whether the node that answers follows a leader whose status it may not read. */
+function isUnknowable({ members }: ClusterView): boolean {
+  return members.some((member) => member.role === 'leader' && isClosed(member));
 }
 
 function findMember({ members }: ClusterView, id: number): Member | undefined {

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { diagnose, type Fault, LATE } from '../../operator/ailments.ts';
 import {
   describeTolerance,
   hasCaughtUp,
@@ -7,6 +8,7 @@ import {
   listNodes,
   type Member,
 } from '../../operator/cluster-view.ts';
+import { findLeaderFault, findOutsider } from '../../operator/health.ts';
 import { formatBytes, printable } from '../../operator/text.ts';
 import { CommandError } from '../command/command-error.ts';
 import {
@@ -17,10 +19,12 @@ import {
 } from '../command/manage-command.ts';
 import { describeSplit } from '../command/one-cluster.ts';
 import { formatDocument, formatTable } from '../command/output.ts';
-import { waitUntil } from '../command/progress.ts';
+import { hideProgress, waitUntil } from '../command/progress.ts';
 import { type EndpointsView, readEndpoints } from './cluster-view.ts';
 
 const WATCH_MS = 2_000;
+/** A shorter wait needs no explanation. */
+const QUIET_MS = 2_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';
 
 /** `status`: the members and their state, as the node that answers sees them. */
@@ -31,7 +35,7 @@ export function statusCommand(options: ProgramOptions): Command {
     .action((flags: { wait?: true; watch?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         const read = () => readEndpoints(session);
-        const awaited = flags.wait ? await waitUntil(read, findMissing, session) : null;
+        const awaited = flags.wait ? await waitUntil(read, explaining(findMissing), session) : null;
         if (flags.watch) return watchStatus(session);
         const view = awaited ?? (await read());
         session.print(formatStatus(view, session));
@@ -41,14 +45,41 @@ export function statusCommand(options: ProgramOptions): Command {
     );
 }
 
+interface Missing {
+  /** One short line. */
+  readonly what: string;
+  readonly why: Fault | null;
+}
+
 /** Returns what `--wait` waits for, or null. */
-function findMissing({ leader, isChanging, members, split }: EndpointsView): string | null {
-  // Separate clusters never merge, so the command fails at once.
-  if (split !== null) return null;
-  if (leader === null) return 'waiting for a leader';
-  if (isChanging) return 'waiting for the end of a change of the voters';
+function findMissing(view: EndpointsView): Missing | null {
+  const { leader, isChanging, members, split } = view;
+  // Separate clusters never merge, and no node comes back by itself, so the command fails at once.
+  if (split !== null || findOutsider(view) !== null) return null;
+  if (leader === null) return { what: 'waiting for a leader', why: findLeaderFault(view) };
+  if (isChanging) return { what: 'waiting for the end of a change of the voters', why: null };
   const late = members.filter((member) => !hasCaughtUp(member) || isStuck(member));
-  return late.length === 0 ? null : `waiting for ${listNodes(late)}`;
+  return late.length === 0
+    ? null
+    : { what: `waiting for ${listNodes(late)}`, why: diagnose(LATE, view, late) };
+}
+
+/** Writes each new reason of a longer wait to standard error. Unlike the progress line, it also reaches the log of a script. */
+function explaining(find: (view: EndpointsView) => Missing | null): (view: EndpointsView) => string | null {
+  const quietUntil = performance.now() + QUIET_MS;
+  let last = '';
+  return (view) => {
+    const missing = find(view);
+    if (missing === null) return null;
+    const { what, why } = missing;
+    const text = printable(why === null ? what : `${what}: ${why.fault}. To repair it, ${why.remedy}`);
+    if (text !== last && performance.now() > quietUntil) {
+      hideProgress();
+      process.stderr.write(`metadctl: ${text}\n`);
+      last = text;
+    }
+    return what;
+  };
 }
 
 async function watchStatus(session: ManageSession): Promise<void> {
@@ -69,17 +100,22 @@ async function watchStatus(session: ManageSession): Promise<void> {
 }
 
 /** Returns why the node that answered can't speak for a working cluster, or null. */
-function findProblem({ asked, leader, split }: EndpointsView): string | null {
+function findProblem(view: EndpointsView): string | null {
+  const { asked, leader, split, hasQuorum } = view;
   if (split !== null) return describeSplit(split);
+  const outside = findOutsider(view);
+  if (asked.left_behind && outside !== null) return `${outside.fault}; ${outside.remedy}`;
   if (asked.removed)
     return (
       `node ${asked.id} was removed from the cluster; for the current status, ask one of the members above ` +
       'with --endpoints'
     );
-  if (leader !== null || asked.current_leader !== null) return null;
+  if (asked.state === 'Shutdown') return `node ${asked.id} is in quarantine; run metadctl check health`;
+  const hasLeader = leader !== null || asked.current_leader !== null;
+  if (hasLeader && hasQuorum) return null;
   return (
-    'the cluster has no leader; start a majority of the voters, and if their addresses have changed, run ' +
-    'metadctl member move'
+    `the cluster has no ${hasLeader ? 'quorum' : 'leader'}; start a majority of the voters, and if their addresses have ` +
+    'changed, run metadctl member move. If they run, metadctl check health says more'
   );
 }
 
@@ -111,7 +147,8 @@ function formatStatus(view: EndpointsView, { output }: Pick<ManageSession, 'outp
 }
 
 /** `erased` is the version of the cluster's last erase. */
-function documentOf({ id, address, role, isVoter, isConnected, status, lag }: Member, erased: number) {
+function documentOf(member: Member, erased: number) {
+  const { id, address, role, isVoter, isConnected, status, lag, isStale } = member;
   return {
     id,
     address,
@@ -121,6 +158,7 @@ function documentOf({ id, address, role, isVoter, isConnected, status, lag }: Me
     version: status?.version ?? null,
     applied: status?.last_applied?.index ?? null,
     lag,
+    stale: status && isStale,
     feature_level: status?.feature_level ?? null,
     max_feature_level: status?.max_feature_level ?? null,
     release: status?.release ?? null,
@@ -133,7 +171,7 @@ function documentOf({ id, address, role, isVoter, isConnected, status, lag }: Me
 }
 
 function rowOf(
-  { id, address, role, isConnected, status, lag }: Member,
+  { id, address, role, isConnected, status, lag, isStale }: Member,
   { asked, erased }: { readonly asked: number; readonly erased: number },
 ): string[] {
   const start = [String(id), address, role];
@@ -153,8 +191,11 @@ function rowOf(
     status.release,
     status.disk_free_bytes === null ? '-' : formatBytes(status.disk_free_bytes),
     [
+      ...(isConnected ? [] : [`node ${asked} is not connected to it`]),
       ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
+      ...(isStale && role !== 'quarantined' ? ['stale'] : []),
+      ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(status.disk_short ? ['disk nearly full'] : []),
       ...((status.cleared_version ?? 0) < erased
         ? [`erase not finished${status.rewrite ? `: ${printable(status.rewrite)}` : ''}`]

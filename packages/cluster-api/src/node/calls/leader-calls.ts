@@ -169,7 +169,7 @@ export class LeaderCalls {
     const barrier = await node.readBarrier();
     if (barrier.type === 'unavailable') return refuse({ type: 'unreachable', message: barrier.message });
     // No `await` may come between this check and the append, or this leader might raise the level in between.
-    const unfit = this.#judgeLevel(id, addr, answer.levels);
+    const unfit = this.#judgeLevel(id, addr, answer.levels) ?? this.#judgeAddress(id, addr);
     if (unfit !== null) return refuse(unfit);
     const change = { type: 'addLearner', node: id, record: answer.found } as const;
     return node.changeMembership(change, membershipPatienceTicks);
@@ -193,6 +193,16 @@ export class LeaderCalls {
     const [refusal] = refusals;
     if (refusal !== undefined && found.size === 0) return refuse(refusal);
     return node.changeMembership({ type: 'moveNodes', addresses: found }, membershipPatienceTicks);
+  }
+
+  /** Refuses a new node at the address of a member, and names the command that does what was meant. */
+  #judgeAddress(id: NodeId, addr: string): CallError | null {
+    const { membership } = this.#options.node.status().membership;
+    const [holder] = [...membership.nodes].find(([, record]) => record.addr === addr) ?? [];
+    if (holder === undefined || membership.nodes.has(id)) return null;
+    const replace = `metadctl member replace ${holder} ${id} ${addr}${isVoter(membership, holder) ? '' : ' --learner'}`;
+    const message = `${addr} is already the address of node ${holder}; to put node ${id} in its place, run ${replace}`;
+    return { type: 'conflict', message };
   }
 
   /**

@@ -8,7 +8,7 @@ import {
   ZERO_LOG_ID,
 } from '@metad/raft-core';
 import type { Logger } from 'pino';
-import { addAgainAdvice } from '../../peers/handshake/repair-advice.ts';
+import { addAdvice, addAgainAdvice } from '../../peers/handshake/repair-advice.ts';
 
 /** The state of a node, as the other parts of its process see it. */
 export interface NodeState {
@@ -75,6 +75,11 @@ export class StateTracker {
     return this.#current;
   }
 
+  /** See {@link Removal.isLeftBehind}. */
+  get isLeftBehind(): boolean {
+    return this.#removal.isLeftBehind;
+  }
+
   /** Calls `listener` after each change. */
   listen(listener: StateListener): void {
     this.#listeners.add(listener);
@@ -110,6 +115,11 @@ export class StateTracker {
   /** See {@link Removal.learn}. */
   learnRemoval(without: LogId): void {
     this.#removal.learn(without);
+  }
+
+  /** See {@link Removal.learnOtherCluster}. */
+  learnOtherCluster(member: NodeId): void {
+    this.#removal.learnOtherCluster(member);
   }
 
   /** See {@link NodeState.waitsFor}. */
@@ -169,7 +179,9 @@ function describeChange(last: NodeState, next: NodeState): string {
 export const REMOVED = 'this node was removed from its cluster: ask another one';
 
 /** The message for the operator of a removed node. */
-export function removalMessage(node: NodeId): string {
+export function removalMessage(node: NodeId, isLeftBehind = false): string {
+  if (isLeftBehind)
+    return `the voters of this node belong to another cluster now, as after a restore: stop this node; to use it there, ${addAdvice(node)}`;
   return (
     'this node was removed from its cluster, or its id was given to another data directory: stop it; or, ' +
     addAgainAdvice(node)
@@ -181,9 +193,23 @@ export function removalMessage(node: NodeId): string {
  * the node, and a new node reads old memberships without itself. So a member must have refused this node, by a
  * committed membership that is not older than the one that this node knows. A leader that sends messages has added the
  * node again. Silence never means a removal: the node may be behind a partition.
+ *
+ * A node that a restore has left behind counts as removed, too. Its data would never be current again.
  */
 export class Removal {
   #without: LogId = ZERO_LOG_ID;
+  /** The members at whose addresses another cluster has answered, since this node last had a leader. */
+  readonly #foreign = new Set<NodeId>();
+  #isLeftBehind = false;
+
+  /** Whether another cluster answers at the addresses of most voters, as of the last `isIn`. */
+  get isLeftBehind(): boolean {
+    return this.#isLeftBehind;
+  }
+
+  learnOtherCluster(member: NodeId): void {
+    this.#foreign.add(member);
+  }
 
   /** A member has refused this node, by the committed membership at `without`, which does not contain it. */
   learn(without: LogId): void {
@@ -191,6 +217,11 @@ export class Removal {
   }
 
   isIn({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
+    if (leader !== null && this.#foreign.size > 0) this.#foreign.clear();
+    const areForeign = (voters: readonly NodeId[]) =>
+      2 * voters.filter((voter) => this.#foreign.has(voter)).length > voters.length;
+    this.#isLeftBehind = this.#foreign.size > 0 && committedMembership.membership.configs.some(areForeign);
+    if (this.#isLeftBehind) return true;
     if (this.#without.index === 0 || leader !== null) return false;
     return compareLogId(this.#without, committedMembership.logId) >= 0;
   }

@@ -78,6 +78,8 @@ export class Node {
     (error) => this.fail(error),
   );
   #tick = 0;
+  /** When the last successful read barrier began. */
+  #provenAt = Number.NEGATIVE_INFINITY;
   #ticker: NodeJS.Timeout | null = null;
 
   constructor(options: NodeOptions) {
@@ -115,6 +117,16 @@ export class Node {
 
   get state(): NodeState {
     return this.#state.current;
+  }
+
+  /** This node has everything that was committed this long ago. */
+  get proofAgeMs(): number {
+    return performance.now() - this.#provenAt;
+  }
+
+  /** See {@link Removal.isLeftBehind}. */
+  get isLeftBehind(): boolean {
+    return this.#state.isLeftBehind;
   }
 
   /** Whether the node has ended, by a request or a fault. */
@@ -276,6 +288,11 @@ export class Node {
     this.#loop.enter(() => this.#state.learnRemoval(without));
   }
 
+  /** A node of another cluster has answered at the address of this member. */
+  reportOtherCluster(peer: NodeId): void {
+    this.#loop.enter(() => this.#state.learnOtherCluster(peer));
+  }
+
   reportUnreachable(peer: NodeId): void {
     this.#loop.enter(() => this.#raft.reportUnreachable(peer));
   }
@@ -334,7 +351,11 @@ export class Node {
   }
 
   #barrier(): Promise<BarrierOutcome> {
+    const begunAt = performance.now();
     const barrier = this.#barriers.request(this.#tick + this.#options.patienceTicks);
+    void barrier.then(({ type }) => {
+      if (type === 'ready') this.#provenAt = Math.max(this.#provenAt, begunAt);
+    });
     this.#loop.schedule();
     return barrier;
   }

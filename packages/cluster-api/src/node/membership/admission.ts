@@ -1,6 +1,6 @@
 import type { NodeIdentity } from '@metad/kv-store';
 import { compareLogId, type LogId, type RaftStatus } from '@metad/raft-core';
-import { isExpectedInstance } from '../../peers/handshake/handshake.ts';
+import { isExpectedInstance, judgeCluster } from '../../peers/handshake/handshake.ts';
 import type { Admission, PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import { addAdvice, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 
@@ -16,6 +16,8 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
     return refuse(
       `two nodes have the id ${self.node}; start the newer one with another --id and its own data directory`,
     );
+  const foreign = judgeCluster(self, peer);
+  if (foreign !== null) return refuse(foreign);
   const { logId, membership } = known.membership;
   // A node that is being removed is still a member until its removal is committed.
   const record = membership.nodes.get(peer.node) ?? known.committedMembership.membership.nodes.get(peer.node);
@@ -23,12 +25,6 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
     return refuse(
       `node ${peer.node} has another data directory than the one that joined this cluster: ${replaceAdvice(peer.node)}`,
       membershipWithout(self, peer, known),
-    );
-  }
-  if (self.cluster !== null && peer.cluster !== null && self.cluster !== peer.cluster) {
-    return refuse(
-      `node ${peer.node} belongs to another cluster; correct the address that it uses for this node, ` +
-        `or, to move it to this cluster, ${addAdvice(peer.node)}`,
     );
   }
   if (record || compareLogId(peer.membership, logId) > 0) return { type: 'admitted' };

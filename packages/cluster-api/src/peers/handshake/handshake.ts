@@ -13,7 +13,7 @@ import {
   readLogIdText,
   readNode,
 } from './peer-identity.ts';
-import { ALL_MOVED, moveAdvice, replaceAdvice } from './repair-advice.ts';
+import { ALL_MOVED, addAdvice, moveAdvice, replaceAdvice } from './repair-advice.ts';
 
 // A peer connection opens with an HTTP/1.1 Upgrade on the cluster port. The dialling node sends the protocols that it
 // supports, its identity, and the node that it expects. The answer contains the chosen protocol and the identity of
@@ -52,6 +52,7 @@ export interface Refusal {
   readonly node: NodeId | null;
   /** More headers of the answer, signed. */
   readonly headers?: Readonly<Record<string, string>>;
+  readonly isOtherCluster?: true;
 }
 
 export function dialHeaders(
@@ -103,6 +104,14 @@ export function judgeUpgrade(options: {
     return refuse(400, `a peer must send its identity in the headers ${NODE}, ${INSTANCE} and ${RUN}`);
   const insecure = options.judgeLink?.(peer.node) ?? null;
   if (insecure !== null) return refuse(401, insecure, peer.node);
+  // This comes first: a restored node has another data directory too, but nothing is wrong with it.
+  const foreign = judgeCluster(self, peer);
+  if (foreign !== null)
+    return {
+      ...refuse(409, foreign, peer.node),
+      headers: sign({ [OTHER_CLUSTER]: '1' }),
+      isOtherCluster: true,
+    };
   const mismatch = judgeExpectation(headers, self) ?? judgeSelf(peer, self);
   if (mismatch !== null) return refuse(409, mismatch, peer.node);
   const admission = options.admit(peer);
@@ -121,11 +130,23 @@ export function judgeAnswer(peer: PeerIdentity, expected: ExpectedPeer): string 
   return isExpectedInstance(peer, { instance: record.instance, membership }) ? null : wrongInstance(node);
 }
 
-/**
- * Reads the log id of a committed membership that does not contain the dialling node, if that is why it was refused.
- */
-export function readWithout(headers: IncomingHttpHeaders): LogId | null {
-  return readLogIdText(headers[WITHOUT]);
+/** Returns the reason for a refusal if the peer belongs to another cluster, or null. The logs of both nodes show it. */
+export function judgeCluster(
+  self: Pick<PeerIdentity, 'node' | 'cluster'>,
+  { node, cluster }: PeerIdentity,
+): string | null {
+  if (self.cluster === null || cluster === null || self.cluster === cluster) return null;
+  return (
+    `node ${node} belongs to another cluster than node ${self.node}. If a restore has replaced the cluster of node ${node}, ` +
+    `stop node ${node}, ${addAdvice(node)}. If its cluster is still in use, node ${self.node} runs at the address of a ` +
+    'member of it: run metadctl check health there'
+  );
+}
+
+/** Reads why the dialling node was refused, from headers that are proven. */
+export function readRefusal(headers: IncomingHttpHeaders): Pick<RefusedPeer, 'without' | 'isOtherCluster'> {
+  const without = readLogIdText(headers[WITHOUT]);
+  return headers[OTHER_CLUSTER] === undefined ? { without } : { without, isOtherCluster: true };
 }
 
 /** Encodes the status line and headers of an HTTP answer. */
@@ -144,6 +165,7 @@ const TO_NODE = 'x-metad-to';
 const TO_INSTANCE = 'x-metad-to-instance';
 const TO_MEMBERSHIP = 'x-metad-to-membership';
 const IDENTIFY = 'x-metad-identify';
+const OTHER_CLUSTER = 'x-metad-other-cluster';
 const WITHOUT = 'x-metad-without';
 export const TOKEN_ADVICE = 'start both nodes with the same cluster_token';
 const unsigned: SignAnswer = (headers) => headers;
@@ -165,8 +187,10 @@ function judgeExpectation(headers: IncomingHttpHeaders, self: PeerIdentity): str
   const instance = headers[TO_INSTANCE];
   if (instance === undefined || instance === self.instance) return null;
   const membership = readLogIdText(headers[TO_MEMBERSHIP]);
-  if (typeof instance !== 'string' || membership === null) return wrongInstance(self.node);
-  return isExpectedInstance(self, { instance, membership }) ? null : wrongInstance(self.node);
+  const isExpected =
+    typeof instance === 'string' && membership !== null && isExpectedInstance(self, { instance, membership });
+  if (isExpected) return null;
+  return `${wrongInstance(self.node)}${self.cluster === null ? '; after a restore of the cluster, only add it' : ''}`;
 }
 
 function judgeSelf(peer: PeerIdentity, self: PeerIdentity): string | null {

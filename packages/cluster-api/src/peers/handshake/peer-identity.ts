@@ -59,6 +59,8 @@ export interface RefusedPeer {
   readonly reason: string;
   /** The log id of a committed membership that does not contain the peer, if that is the reason. Otherwise null. */
   readonly without: LogId | null;
+  /** Set if the two nodes belong to different clusters. */
+  readonly isOtherCluster?: true;
 }
 
 export function identityHeaders(identity: PeerIdentity): Record<string, string> {
