@@ -119,6 +119,7 @@ describe('explain', () => {
         ip: CLIENT,
         host: null,
         network: 'default',
+        refusals: [],
         range: null,
         path: '/self/node',
         rules: 2,

@@ -16,7 +16,7 @@ import {
 } from '@metad/metad-api';
 import { HEALTH, UP } from '@metad/metad-api/internal';
 import { findExposures } from '../../base/config/exposures.ts';
-import type { NodeConfig } from '../../base/config/node-config.ts';
+import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
 import { clientNameOf } from '../../base/tls/server.ts';
 import { faultTolerance, linksOf } from '../../node/consensus/members.ts';
@@ -27,7 +27,6 @@ import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { Strays } from '../../peers/strays.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
-import { staleAfterMs } from '../worker/staleness.ts';
 import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';

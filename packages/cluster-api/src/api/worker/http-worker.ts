@@ -4,7 +4,7 @@ import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
 import { type Claimants, claimantAt, findServingProblem } from '@metad/metad-api';
 import { createMetadApps, type MetadApps } from '@metad/metad-api/internal';
 import { cacheSizes } from '../../base/config/cache-sizes.ts';
-import { metadSettings, type NodeConfig } from '../../base/config/node-config.ts';
+import { metadSettings, type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import type { TlsConfig } from '../../base/config/tls.ts';
 import { entryBytesLimit } from '../../base/config/wire-limits.ts';
 import { auditLog } from '../../base/process/audit-log.ts';
@@ -28,7 +28,7 @@ import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
-import { logStaleness, staleAfterMs, stalenessMetrics } from './staleness.ts';
+import { logStaleness, stalenessMetrics } from './staleness.ts';
 
 /** How long open requests may take to end when the node stops. */
 const STOP_GRACE_MS = 5_000;

@@ -1,18 +1,8 @@
 import type { Replica, ReplicaStatus } from '@metad/metad-api';
 import type { MetadApps } from '@metad/metad-api/internal';
-import type { NodeConfig } from '../../base/config/node-config.ts';
+import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import type { Logger } from '../../base/process/logger.ts';
 import { MetricRegistry } from '../../node/metrics/metric-registry.ts';
-
-/** An election takes up to two timeouts, and the last probe before it may be one timeout old. */
-const STALE_AFTER_ELECTION_TIMEOUTS = 5;
-
-/** Shorter pauses are normal on a busy machine, however fast its elections are. */
-const MIN_STALE_AFTER_MS = 2000;
-
-export function staleAfterMs({ electionTimeoutMs }: NodeConfig): number {
-  return Math.max(STALE_AFTER_ELECTION_TIMEOUTS * electionTimeoutMs, MIN_STALE_AFTER_MS);
-}
 
 const LOOK_INTERVAL_MS = 500;
 

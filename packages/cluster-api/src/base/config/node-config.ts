@@ -159,3 +159,13 @@ export function raftConfig(config: NodeConfig, { instance }: NodeIdentity): Raft
     random: Math.random,
   };
 }
+
+/** An election takes up to two timeouts, and the last probe before it may be one timeout old. */
+const STALE_AFTER_ELECTION_TIMEOUTS = 5;
+
+/** Shorter pauses are normal on a busy machine, however fast its elections are. */
+const MIN_STALE_AFTER_MS = 2000;
+
+export function staleAfterMs({ electionTimeoutMs }: NodeConfig): number {
+  return Math.max(STALE_AFTER_ELECTION_TIMEOUTS * electionTimeoutMs, MIN_STALE_AFTER_MS);
+}

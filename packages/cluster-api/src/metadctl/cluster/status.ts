@@ -194,7 +194,7 @@ function rowOf(
       ...(isConnected ? [] : [`node ${asked} is not connected to it`]),
       ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
-      ...(isStale && role !== 'quarantined' ? ['stale'] : []),
+      ...(isStale && role !== 'quarantined' && !isStuck({ status }) ? ['stale'] : []),
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(status.disk_short ? ['disk nearly full'] : []),
       ...((status.cleared_version ?? 0) < erased
