@@ -167,6 +167,7 @@ describe('a voter and a learner', () => {
     await expect.poll(() => failures(cluster, 1)).toEqual({ strays: expect.stringMatching(remedy) });
     await expect.poll(() => failures(cluster, 2)).toMatchObject({ leader: expect.stringMatching(remedy) });
     await logs(cluster, 2, remedy);
+    await logs(cluster, 2, /"warn".*this node is stale: the voters of this node belong to another cluster/);
     expect(cluster.process(2).log).not.toContain('member remove 1');
     expect((await cluster.manage(2, 'GET', '/ready')).text).toMatch(remedy);
     await expect(cluster.metadata(2, '/', '10.0.0.1')).rejects.toThrow();
