@@ -471,7 +471,7 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     expect(changes.filter(({ author }) => author.startsWith('console'))).toHaveLength(1);
     await tab.go('#/cluster');
     await tab.sees(`can't reach node ${await killed.promise}`);
-    await tab.sees('To repair it, start the missing voters');
+    await tab.sees(`To repair it, start node ${await killed.promise}`);
     await tab.page
       .getByRole('img', { name: /leader/ })
       .and(tab.page.getByRole('img', { name: `node ${await killed.promise}: no answer` }))
@@ -491,7 +491,8 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
   test('says what to do without a quorum, and still shows what a host sees', async () => {
     await cluster.kill9(...cluster.runningIds.filter((id) => cluster.node(id).ports.manage !== proxy.target));
     await tab.go('#/cluster');
-    await tab.sees('To repair it, start a majority of the voters');
+    const dead = cluster.ids.filter((id) => !cluster.runningIds.includes(id)).map((id) => `node ${id}`);
+    await tab.sees(`To repair it, start ${dead.join(', ')}. If they run`);
     await tab.expectAccessible();
     await tab.sees('This node has no quorum');
     await tab.go('#/hosts/db-1');
