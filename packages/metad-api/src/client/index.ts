@@ -15,6 +15,7 @@ export type {
   HistoryEntry,
   HistoryPage,
   RecordChange,
+  Refusal,
   RuleSets,
 } from './documents.ts';
 export type { DryRuns, WritePreview } from './dry-runs.ts';
@@ -33,7 +34,7 @@ export {
   type ManagedRules,
   MetadManageClient,
 } from './manage-client.ts';
-export type { ClusterStatus, ManagedCluster } from './managed-cluster.ts';
+export type { ClusterStatus, ManagedCluster, Silence } from './managed-cluster.ts';
 export type {
   CredentialScopes,
   ManagedCredential,

@@ -16,14 +16,16 @@ import {
 } from '@metad/metad-api';
 import { HEALTH, UP } from '@metad/metad-api/internal';
 import { findExposures } from '../../base/config/exposures.ts';
-import type { NodeConfig } from '../../base/config/node-config.ts';
+import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
 import { clientNameOf } from '../../base/tls/server.ts';
 import { faultTolerance, linksOf } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
 import type { DiskReports } from '../../node/disk/disk-watch.ts';
+import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
+import type { Strays } from '../../peers/strays.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
@@ -118,6 +120,10 @@ export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'sec
   readonly maxFeatureLevel: number;
   readonly disk: Pick<DiskReserve, 'room'>;
   readonly diskReports: Pick<DiskReports, 'writableBytes'>;
+  readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  readonly strays: Pick<Strays, 'list'>;
+  /** The cluster's time; null if it is not known yet. */
+  readonly now: () => number | null;
 }
 
 /** Creates the app for a running node. */
@@ -167,6 +173,9 @@ type StatusParts = Pick<
   | 'currentConfig'
   | 'state'
   | 'snapshots'
+  | 'syncProbe'
+  | 'strays'
+  | 'now'
 >;
 
 /** The answer to `GET /metrics`. */
@@ -181,6 +190,7 @@ export function metricsOf({
   currentConfig,
   state: reader,
   snapshots: { rewrites },
+  ...parts
 }: StatusParts): BigJson {
   const { log, state, snapshots } = store;
   const status = node.status();
@@ -208,5 +218,29 @@ export function metricsOf({
       hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
       hasPeers: status.membership.membership.nodes.size > 1,
     }),
+    health: healthOf({ ...parts, node, store }, currentConfig()),
   });
+}
+
+function healthOf(
+  {
+    node,
+    store,
+    syncProbe,
+    strays,
+    now,
+  }: Pick<StatusParts, 'node' | 'store' | 'syncProbe' | 'strays' | 'now'>,
+  config: NodeConfig,
+): Record<string, BigJson> {
+  const time = now();
+  return {
+    // The same barriers and the same bound as in `/current`.
+    stale: !node.state.caughtUp || node.proofAgeMs > staleAfterMs(config),
+    sync_fault: syncProbe.fault,
+    state_bytes: store.state.bytes,
+    max_state_bytes: config.limits.maxStateBytes,
+    clock_skew_ms: time === null ? null : Date.now() - time,
+    left_behind: node.isLeftBehind,
+    strays: strays.list(),
+  };
 }
