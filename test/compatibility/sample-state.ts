@@ -101,6 +101,9 @@ async function writeHosts(node: Node): Promise<void> {
   await write('PUT', '/v1/hosts/guarded/addresses/10.0.0.4');
   await write('PUT', '/v1/hosts/parked', { addresses: ['10.0.0.5'], rules: [] });
   await write('DELETE', '/v1/hosts/parked/addresses/10.0.0.5');
+  await write('PUT', '/v1/hosts/leased', { addresses: ['10.0.0.8', '10.0.0.8@red'] });
+  await write('PUT', '/v1/rule', { '10.0.0.8@red': [{ path: '/nodes/leased/key', mode: 0 }] });
+  await write('DELETE', '/v1/hosts/leased/addresses/10.0.0.8@red');
   await write('PUT', '/v1/hosts/gone', { addresses: ['10.0.0.6'], cloudInit: { 'user-data': 'gone' } });
   await write('DELETE', '/v1/hosts/gone');
   await write('PUT', '/v1/hosts/erased', {

@@ -37,6 +37,18 @@ export async function look(site: Site): Promise<Sight> {
 const networkOf = (address: string): string => address.split('@')[1] ?? '';
 const ownerOf = ({ hosts }: Sight, address: string) => hosts.find((host) => host.addresses.includes(address));
 
+/** With or without its lease, a host that gets another address leaves the network of the last one. */
+export function expectMoved(last: readonly string[] = [], { hosts }: Sight, name: string): void {
+  const host = hosts.find((one) => one.name === name);
+  const left = last
+    .map(networkOf)
+    .filter((one) => !host?.addresses.some((address) => networkOf(address) === one));
+  expect(
+    left.filter((network) => host?.networks.includes(network)),
+    `stayed: ${name}`,
+  ).toEqual([]);
+}
+
 /** Knows whose each secret is, and what the operators have been told. It judges only by what machines read. */
 export class Secrets {
   readonly #owners = new Map<string, Host>();

@@ -50,6 +50,16 @@ const weighted = (...choices: readonly (readonly [number, fc.Arbitrary<Command[]
   fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })));
 const single = (...words: readonly Word[]) => line(...words).map((command) => [command]);
 
+/** Each run begins with one of these, so that its first commands meet hosts. */
+export const openings: fc.Arbitrary<Command[]> = fc
+  .tuple(address, one('', '--tenant blue'))
+  .map(([further, blue]) => [
+    'host add db 10.0.0.1@red --tenant red --path role=/roles/web --cloud-init FILES',
+    'put /nodes/db/password SECRET',
+    `host add db ${further}`,
+    `host add web 10.0.0.2@blue ${blue} --path role=/roles/web`.replace('  ', ' '),
+  ]);
+
 /** One command, or a few that usually come together. */
 export const commands: fc.Arbitrary<Command[]> = weighted(
   [
@@ -90,6 +100,12 @@ export const commands: fc.Arbitrary<Command[]> = weighted(
         `host release ${name} HAS:${name}`,
         `host bind ${name} ${to}`,
       ]),
+  ],
+  [
+    1,
+    fc
+      .tuple(host, address)
+      .map(([name, to]) => [`host release ${name} HAS:${name}`, `host edit ${name} --address ${to}`]),
   ],
   [2, single('host remove', fc.oneof(host, own), one('', '', '--data'))],
   [

@@ -5,8 +5,8 @@ import { type Difference, differencesIn } from '../../packages/cluster-api/src/o
 import { listening } from '../../packages/metad-api/test/listening.ts';
 import { isLong } from '../effort.ts';
 import { waitFor } from '../wait-for.ts';
-import { GUARDED_VALUE, look, Restrictions, Secrets, type Sight } from './oracles.ts';
-import { ADDRESSES, type Command, commands, GUARDED } from './random-commands.ts';
+import { expectMoved, GUARDED_VALUE, look, Restrictions, Secrets, type Sight } from './oracles.ts';
+import { ADDRESSES, type Command, commands, GUARDED, openings } from './random-commands.ts';
 import { headersOf, Site, warningsIn } from './site.ts';
 
 // Two tenants' operators and a DHCP hook run random commands. After each: its dry run has foretold it, no secret or guarded
@@ -52,6 +52,8 @@ class Model {
   readonly #secrets = new Secrets();
   readonly #restrictions = new Restrictions();
   readonly #paths = new Map<string, string>();
+  /** The last addresses of each host. */
+  readonly #leased = new Map<string, readonly string[]>();
   #sight: Sight = { hosts: [], texts: new Map() };
   #count = 0;
 
@@ -72,6 +74,11 @@ class Model {
     const version = this.#site.version;
     const { code, warnings, changes } = await this.#foretellAndRun(line);
     const sight = await look(this.#site);
+    if (code === 0 && line.includes('--address')) expectMoved(this.#leased.get(name), sight, name);
+    for (const { name, addresses } of sight.hosts)
+      if (addresses.length > 0) this.#leased.set(name, addresses);
+    for (const one of this.#leased.keys())
+      if (!sight.hosts.some((host) => host.name === one)) this.#leased.delete(one);
     this.#sight = sight;
     const host = sight.hosts.find(
       (one) => one.name === (subject.split('/')[2] ?? name) || one.addresses.includes(name),
@@ -107,7 +114,9 @@ class Model {
     const site = this.#site;
     return command
       .replace('SECRET', secret)
-      .replace('FILES', () => site.folderWith('user-data', `#!/bin/sh\n${secret}`))
+      .replace('FILES', () =>
+        site.folderWith('user-data', this.#count % 2 === 0 ? `#!/bin/sh\n${secret}` : secret),
+      )
       .replace(/BACK:(\d)/, (_, count) => String(Math.max(5, site.version - Number(count))))
       .replace(
         /HAS:(\w+)/,
@@ -154,7 +163,10 @@ test.for(SEEDS)(
     await site.must(`put ${GUARDED} ${GUARDED_VALUE}`);
     const [model, expectCurrent] = [new Model(site), await watchAll(site)];
     const story: Command[] = [];
-    const steps = fc.sample(fc.tuple(commands, fc.nat(4)), { seed, numRuns: STEPS, unbiased: true });
+    const steps = [
+      ...fc.sample(fc.tuple(openings, fc.constant(1)), { seed, numRuns: 1, unbiased: true }),
+      ...fc.sample(fc.tuple(commands, fc.nat(4)), { seed, numRuns: STEPS, unbiased: true }),
+    ];
     try {
       for (const [group, dice] of steps) {
         for (const command of group) {

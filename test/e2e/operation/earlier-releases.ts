@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -34,9 +34,10 @@ export function buildRelease(release: Release): string {
     .split(delimiter)
     .filter((entry) => !entry.includes('node_modules'))
     .join(delimiter);
-  const part = `${directory}.part-${process.pid}`;
+  // Below `node_modules`, esbuild would ignore the release's tsconfig files.
+  const part = join(ROOT, 'dist', `metad-${commit}.part-${process.pid}`);
   rmSync(part, { recursive: true, force: true });
-  mkdirSync(part, { recursive: true });
+  for (const folder of [part, dirname(directory)]) mkdirSync(folder, { recursive: true });
   const archive = execFileSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 2 ** 30 });
   execFileSync('tar', ['-x'], { cwd: part, input: archive });
   execFileSync('npm', ['run', 'setup'], { cwd: part, env: { ...process.env, PATH } });

@@ -351,7 +351,6 @@ export class NodeParts {
       diskReports: this.diskWatch.reports,
       syncProbe: this.syncProbe,
       strays: this.#strays,
-      now: () => this.clocks.now(),
       security: this.#options.credentials,
     });
   }

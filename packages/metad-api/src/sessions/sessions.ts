@@ -127,7 +127,7 @@ export class Sessions {
   /** The mode by which `admit` judges this client. */
   modeOf(client: string): Mode {
     this.#refresh();
-    return this.#modeOf(client);
+    return this.#modeOf({ client });
   }
 
   /** Judges a new read, and counts it if it has no valid token. Null: it must be refused. */
@@ -252,7 +252,7 @@ export class Sessions {
     return 0;
   }
 
-  #modeOf({ client, via }: Caller): Mode {
+  #modeOf({ client, via }: Pick<Caller, 'client'> & Partial<Caller>): Mode {
     const { standard, clients } = this.#policy;
     // An unknown instance sees nothing, and can't send a token.
     if (client === null) return via === 'neutron' ? 'off' : standard;
