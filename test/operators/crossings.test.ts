@@ -83,6 +83,25 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
       `host add app ${RED} --tenant blue --take-over`,
       /tenant "red" read the data/,
     ],
+    ['of a range in the network of a tenant', [], 'range set 10.0.0.0/24@red --path peer=/nodes/db', READS],
+    [
+      'of a first tenant with a new machine',
+      [`host add web ${BLUE}`],
+      'host add web 10.0.0.6@blue --tenant blue',
+      /the tenant "blue" read/,
+    ],
+    [
+      'of an address that leaves its host',
+      ['host add web 10.0.0.1 10.0.0.2 --session required'],
+      'host edit 10.0.0.1 --path node=/nodes/other',
+      /10.0.0.1 read without a session token/,
+    ],
+    [
+      'of a host in a range that forbids',
+      [`range set 10.0.0.0/24@blue --path role=/roles/web --forbid ${SECRET}`],
+      `host add web ${BLUE} --path role=/roles/web`,
+      LOST,
+    ],
     ['of a removed rule', [], `host edit db --remove-rule ${SECRET}`, LOST],
     ['of a rule that files omit', [], { hosts: { db: { addresses: [RED], ...allowed } } }, LOST],
     [
@@ -130,6 +149,52 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
     expect(warnings).toContainEqual(expect.stringMatching(warning));
     expect(foreseen).toEqual(expect.arrayContaining(warnings));
   });
+});
+
+describe('addresses without a registered host', () => {
+  const map = (address: string, key = 'node') => ({
+    put: `/v1/mapping/${address}`,
+    value: { [key]: '/nodes/m' },
+  });
+  const unmap = (address: string) => ({ delete: `/v1/mapping/${address}` });
+  const DEFAULT = '10.0.0.5';
+  const LEFT = /values at "\/nodes\/m", which may be those of an earlier host/;
+  const READS = /@blue read data of the host "m"/;
+  const sibling = { put: '/v1/hosts/h', value: { addresses: [RED, RED_2], mapping: { role: '/roles/web' } } };
+  test.for<[string, object[][], RegExp]>([
+    [
+      'a host after a mapping',
+      [[map(DEFAULT)], [unmap(DEFAULT)], [{ put: '/v1/hosts/m', value: { addresses: [BLUE] } }]],
+      LEFT,
+    ],
+    ['a mapping after a mapping', [[map(RED)], [unmap(RED)], [map(BLUE)]], LEFT],
+    ['a move in one write', [[map(DEFAULT)], [unmap(DEFAULT), map(BLUE)]], LEFT],
+    ['a second network', [[map(BLUE)], [map(RED)]], READS],
+    ['two networks in one write', [[map(DEFAULT), map(BLUE)]], READS],
+    ['a reader that was there first', [[map(BLUE, 'peer')], [map(DEFAULT)]], READS],
+    [
+      'a lease that ends with its mapping',
+      [[sibling], [{ post: `/v1/mapping/${RED}`, value: { node: '/nodes/h' } }], [unmap(RED)]],
+      /next address .* "\/roles\/web", which the last one could not/,
+    ],
+  ])('warn of %s, in the preview too', async ([, writes, warning]) => {
+    const port = ManagePort.open(4);
+    await port.must('PUT /v1/data/nodes/m', { password: 'first' });
+    for (const write of writes.slice(0, -1)) await port.must('POST /v1/batch', { do: write });
+    const { warnings } = JSON.parse((await port.must('POST /v1/batch-preview', { do: writes.at(-1) })).text);
+    const { headers } = await port.must('POST /v1/batch', { do: writes.at(-1) });
+    expect(warnings).toContainEqual(expect.stringMatching(warning));
+    expect(JSON.parse(headers.get('x-metad-warning') ?? '[]')).toEqual(warnings);
+  });
+});
+
+test('one tenant in one network may read all its hosts without a warning', async () => {
+  const site = await Site.open();
+  for (const line of [
+    'host add a 10.0.0.1 --tenant shop --allow /nodes',
+    'host add b 10.0.0.2 --tenant shop',
+  ])
+    expect(await warningsOf(site, line), line).toEqual([]);
 });
 
 test('ordinary work in two networks gives no warning', async () => {
@@ -186,10 +251,27 @@ describe('an undo of a deletion', () => {
     await site.must(`host release db ${RED}`, undo);
   });
 
+  test.for([1, 12_000])('of %i values warns at level 3 if its host has moved', async (count) => {
+    const site = await Site.open(3);
+    await site.must('host add db --network red');
+    await site.node.write(
+      'PUT',
+      '/v1/data/nodes/db',
+      Array.from({ length: count }, () => 'x'.repeat(100)),
+    );
+    const version = await site.node.write('DELETE', '/v1/data/nodes/db');
+    await site.node.write('PATCH', '/v1/hosts/db', { networks: ['blue'] });
+    expect(await warningsOf(site, `undo ${version}`)).toEqual([
+      expect.stringContaining('"db" (network blue)'),
+    ]);
+  });
+
   test('keeps its effect at level 3, and warns', async () => {
     const { site, undo } = await afterDeletion(3);
     const output = await site.must('host remove db', 'host add db --network blue', undo);
-    expect(output).toMatch(/warning: this lets the host "db" \(network blue\) read values .* older than it/);
+    expect(output).toMatch(
+      /warning: this lets the host "db" \(network blue\) read values .* older than its last change/,
+    );
   });
 });
 

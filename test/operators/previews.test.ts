@@ -42,6 +42,20 @@ test('at level 3, a takeover suggests no undo', async () => {
   expect(await site.run(`undo ${site.version} --yes`)).toEqual(NEW_OWNER);
 });
 
+test.for([3, 4])(
+  'an address that its key node takes from a host is listed, and its undo is true at level %i',
+  async (level) => {
+    const site = await Site.open(level);
+    const output = await site.must(
+      'host add web 10.0.0.1 10.0.0.2',
+      'host edit 10.0.0.1 --path node=/nodes/other',
+    );
+    expect(output).toMatch(/^- host of 10.0.0.1 +web$/m);
+    const { code } = await site.run(`undo ${site.version} --yes`);
+    expect([code === 0, output.includes('run metadctl undo')]).toEqual([level === 4, level === 4]);
+  },
+);
+
 test('a dry run has the warnings of the cluster', async () => {
   const site = await Site.open();
   await site.must('host add first 10.0.0.1 --instance-id i-1');
@@ -59,6 +73,11 @@ test.for([
   ['a host', () => 'host add web 10.0.0.2@red --session required'],
   ['a network', () => 'network set red --session required'],
   ['a bind', () => 'host bind strict 10.0.0.2@red'],
+  [
+    'a network and its host in one plan',
+    (site: Site) =>
+      `apply --yes ${site.fileWith({ networks: { blue: { neutron: true } }, hosts: { web: { addresses: ['10.0.0.5@blue'], session: 'required' } } })}`,
+  ],
   ['a missing host', () => 'host bind nobody 10.0.0.2@red'],
   ['a large value', () => `put /large ${'x'.repeat(2 * 1024 * 1024)}`],
   [

@@ -170,7 +170,10 @@ test.for(SEEDS)(
     try {
       for (const [group, dice] of steps) {
         for (const command of group) {
-          const isUndone = dice <= (command.includes('--take-over') ? 2 : 0) && group.length === 1 && !command.startsWith('erase');
+          const isUndone =
+            dice <= (command.includes('--take-over') ? 2 : 0) &&
+            group.length === 1 &&
+            !command.startsWith('erase');
           story.push(isUndone ? `${command}; and its undo` : command);
           await (isUndone ? model.undoAtOnce(command) : model.run(command));
           await expectCurrent();

@@ -1,4 +1,4 @@
-import type { HistoryEntry, JsonValue, WritePreview } from '@metad/metad-api/client';
+import type { Change, HistoryEntry, JsonValue, RecordChange, WritePreview } from '@metad/metad-api/client';
 import { type Difference, differencesIn, recordDifferences, reversed } from './differences.ts';
 
 /** The members of a host that the cluster may change on its own account. */
@@ -14,7 +14,9 @@ export function unplanned(
       ? recordDifferences(`host ${path}`, derivedOf(before), derivedOf(after))
       : [],
   );
-  return [...differencesIn(changes), ...derived].filter(({ place }) => !planned.has(place));
+  return [...differencesIn(changes), ...derived, ...departures(changes, records)].filter(
+    ({ place }) => !planned.has(place),
+  );
 }
 
 /**
@@ -27,6 +29,27 @@ export function undoDifferences(
 ): Difference[] | null {
   if (preview !== null) return preview.truncated ? null : differencesIn(preview.changes, preview.records);
   return entry?.changed ? differencesIn(entry.changed, entry.records).map(reversed) : null;
+}
+
+/** The addresses that leave their hosts because their key `node` leads to another one. */
+function departures(changes: readonly Change[], records: readonly RecordChange[]): Difference[] {
+  const ownersIn = (side: 'before' | 'after') =>
+    new Map(
+      records.flatMap((one) =>
+        one.kind === 'host' ? addressesOf(one[side]).map((address) => [address, one.path] as const) : [],
+      ),
+    );
+  const [before, after] = [ownersIn('before'), ownersIn('after')];
+  return changes.flatMap(({ kind, path, after: target }) => {
+    const address = /^\/([^/]+)\/node$/.exec(path)?.[1] ?? '';
+    const from =
+      kind === 'mapping' && target !== null && !after.has(address) ? before.get(address) : undefined;
+    return from === undefined ? [] : [{ place: `host of ${address}`, from, to: null }];
+  });
+}
+
+function addressesOf(host: JsonValue | undefined): readonly string[] {
+  return Object(host).addresses ?? [];
 }
 
 function derivedOf(host: JsonValue): object {

@@ -32,6 +32,11 @@ export function hostNamedBy(target: string): string | null {
   return /^\/nodes\/(?!\.\.?$)([^/]+)$/.exec(target)?.[1] ?? null;
 }
 
+/** The host whose data a grant shows as `/self/node`; null for none. */
+export function hostClaimedBy({ mapping }: Pick<Grant, 'mapping'>): string | null {
+  return hostNamedBy(mapping.find(([key]) => key === '/node')?.[1] ?? '');
+}
+
 /** A new host of the API and of `metadctl apply`. It has no rules, so each later key of its mapping shows. */
 export function unruledGrant(name: string): Grant {
   return { mapping: [['/node', dataPathOf(name)]], rules: null };

@@ -4,9 +4,10 @@ import { type AccessPrior, EarlierAccess } from '../apply/earlier-access.ts';
 import { asideTables } from '../apply/large-edits.ts';
 import { decodeValues, type PriorValue } from '../apply/prior-values.ts';
 import { RegistryView } from '../apply/registry-view.ts';
-import type { HostGrants } from '../commands/host-model.ts';
+import { LEASES_LEVEL } from '../commands/feature-level.ts';
+import { type HostGrants, hostClaimedBy, hostNamedBy } from '../commands/host-model.ts';
 import { rangeBelow, segmentsOf } from '../commands/path.ts';
-import { clientAt, dataPathOf, type Grant, type HostRecord } from '../commands/registry.ts';
+import { clientAt, dataPathOf, type Grant, type HostRecord, networkNameOf } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
 /** Everything that decides what the machines of a host see, and who they are. */
@@ -24,17 +25,17 @@ interface Both<Value> {
 export type AccessChange =
   /** `hasOlderData`: the host is new, and its branch has values from before this version. */
   | ({ readonly type: 'host'; readonly hasOlderData: boolean } & Both<HostAccess | null>)
-  /** An address that now has no registered host. */
-  | ({ readonly type: 'client' } & Both<Grant>)
+  /** An address that now has no registered host. `hasOlderData` is about the branch that its key `node` newly leads to. */
+  | ({ readonly type: 'client'; readonly hasOlderData: boolean } & Both<Grant>)
   | ({ readonly type: 'range' } & Both<Grant | null>)
   | ({ readonly type: 'network' } & Both<string | null>)
-  /** An undo has restored values in the branch of a host that is younger than they are. */
+  /** An undo has restored values of a host that has changed since. Only below `LEASES_LEVEL`, which refuses that. */
   | { readonly type: 'restored'; readonly name: string; readonly after: HostAccess }
   /** The old values were not kept. */
   | { readonly type: 'unknown' };
 
-/** A registered host that a version removed. */
-export type EndedHost = readonly [name: string, host: HostRecord];
+/** A host that a version removed, or an address without one that had this name's data as its key `node`. */
+export type EndedHost = readonly [name: string, host: Pick<HostRecord, 'id' | 'networks' | 'tenant'>];
 
 /** Reads what a version has done, from its old values and the present rows. Must run inside a transaction. */
 export class VersionEffects {
@@ -80,12 +81,19 @@ export class VersionEffects {
   endedHosts(after: number, versions: number): { readonly hosts: EndedHost[]; readonly last: number | null } {
     const last = this.#statements.lastKept.get(after, versions) ?? null;
     const rows = last === null ? [] : this.#statements.ended.all(after, last);
-    return { hosts: rows.map(([name, text]) => [name, JSON.parse(text)]), last };
+    const hosts = rows.flatMap(([kind, name, before]): EndedHost[] => {
+      if (kind === 'host') return [[name, JSON.parse(before)]];
+      const [client, host] = [clientAt(name), hostNamedBy(before)];
+      const isClaim = host !== null && name === `/${client}/node`;
+      return isClaim ? [[host, { id: '', networks: [networkNameOf(client)], tenant: '' }]] : [];
+    });
+    return { hosts, last };
   }
 
   /** Yields undefined where it has worked without a result. `undone` is the version that this one undid. */
   *accessChanges(version: Version, undone: Version | null): Generator<AccessChange | undefined> {
     const listed = this.listed(version);
+    if (undone !== null) yield* this.#restored(listed, version, undone);
     if (listed === null && this.#statements.hasKept.get(version) === undefined) {
       yield { type: 'unknown' };
       return;
@@ -112,29 +120,40 @@ export class VersionEffects {
       if (isOwned) hosts.add(owner);
       yield isOwned
         ? undefined
-        : { type: 'client', name, before: earlier.grant(name), after: present.grant(name) };
+        : this.#ofClient({ name, before: earlier.grant(name), after: present.grant(name) }, version);
     }
     for (const name of hosts) {
       const [before, after] = [accessOf(earlier, name), accessOf(present, name)];
       const hasOlderData = after !== null && after.id !== before?.id && this.#hasOlderData(name, version);
       yield { type: 'host', name, before, after, hasOlderData };
     }
-    if (undone !== null) yield* this.#restored(listed ?? [], { version, undone, present });
   }
 
+  #ofClient(change: Both<Grant>, version: Version): AccessChange {
+    const host = hostClaimedBy(change.after);
+    const isNew = host !== null && host !== hostClaimedBy(change.before);
+    return { type: 'client', ...change, hasOlderData: isNew && this.#hasOlderData(host, version) };
+  }
+
+  /** Without a list of the restored values, each changed host that has data counts. */
   *#restored(
-    priors: readonly PriorValue[],
-    { version, undone, present }: { version: Version; undone: Version; present: EarlierAccess },
+    listed: readonly PriorValue[] | null,
+    version: Version,
+    undone: Version,
   ): Generator<AccessChange | undefined> {
-    const paths = priors.flatMap(([kind, path, , removed]) => (kind === 'data' && !removed ? path : []));
-    for (const [name] of Map.groupBy(paths, hostAbove)) {
-      const born = present.host(name)?.born ?? undone;
-      const after = born > undone && born < version ? accessOf(present, name) : null;
+    if ((this.#statements.level.get() ?? 0) >= LEASES_LEVEL) return;
+    const paths = listed?.flatMap(([kind, path, , removed]) => (kind === 'data' && !removed ? path : []));
+    const names = paths ? new Set(paths.map(hostAbove)) : this.#statements.changedHosts.all(undone);
+    const present = new EarlierAccess(this.#rows, this.#registry);
+    for (const name of names) {
+      const changed = this.#registry.row('host', name)?.version ?? undone;
+      const isRestored = changed > undone && changed < version && this.#hasOlderData(name, version + 1);
+      const after = isRestored ? accessOf(present, name) : null;
       yield after === null ? undefined : { type: 'restored', name, after };
     }
   }
 
-  #hasOlderData(host: string, version: Version): boolean {
+  #hasOlderData(host: string, version: number): boolean {
     const path = dataPathOf(host);
     return this.#statements.older.get({ path, ...rangeBelow(path), version }) === 1;
   }
@@ -172,12 +191,19 @@ function prepareStatements(db: Database.Database) {
         'SELECT max(version) FROM (SELECT version FROM undo WHERE version > ? ORDER BY version LIMIT ?)',
       )
       .pluck(),
+    // The keys of a registered host's addresses go together with a change of its record.
     ended: db
-      .prepare<[after: number, last: number], [name: string, before: string]>(
-        `SELECT name, before FROM undo JOIN main.kept ON kept.version = undo.version AND kind = 'host'
-         WHERE undo.version > ? AND undo.version <= ? AND removed = 1 AND before IS NOT NULL`,
+      .prepare<[after: number, last: number], [kind: string, name: string, before: string]>(
+        `SELECT kind, name, before FROM undo JOIN main.kept ON kept.version = undo.version AND kind IN ('host', 'mapping')
+         WHERE undo.version > ? AND undo.version <= ? AND removed = 1 AND before IS NOT NULL
+           AND (kind = 'host' OR name GLOB '*/node' AND NOT EXISTS (SELECT 1 FROM main.kept AS record
+             WHERE record.version = undo.version AND record.kind = 'host' AND record.name = substr(kept.before, 8)))`,
       )
       .raw(),
+    level: db.prepare<[], number>('SELECT feature_level FROM state').pluck(),
+    changedHosts: db
+      .prepare<[version: number], string>("SELECT name FROM registry WHERE kind = 'host' AND version > ?")
+      .pluck(),
     older: db
       .prepare<{ path: string; from: string; to: string; version: number }, 0 | 1>(
         `SELECT EXISTS (SELECT 1 FROM data WHERE path = :path AND version < :version)

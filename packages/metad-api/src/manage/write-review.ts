@@ -2,7 +2,7 @@ import { isUndo, type Operations, type StateView, type Version } from '@metad/kv
 import { type AccessChange, LEASES_LEVEL } from '@metad/kv-store/internal';
 import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../steps.ts';
 import type { ManageParts } from './common.ts';
-import { handovers } from './crossings/crossings.ts';
+import { hasHandover } from './crossings/own-machines.ts';
 import { warningsOfFiles } from './hosts/file-warnings.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -40,7 +40,7 @@ export async function reviewWrite(
       ...warningsOf(operations),
       ...(await warningsOfFiles(operations)),
     ],
-    isUndoBlocked: handovers(access).length > 0 && feed.read((view) => view.featureLevel()) < LEASES_LEVEL,
+    isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < LEASES_LEVEL,
   };
 }
 

@@ -2,6 +2,7 @@ import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
 import type { WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../../operator/differences.ts';
 import { grantOf, NO_GRANT } from '../../operator/grant.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { planRange } from '../networks/range.ts';
 import { type Definition, withParts } from './definition.ts';
@@ -36,6 +37,7 @@ export async function makePlan(
   session: ManageSession,
 ): Promise<Plan> {
   const { data, hosts, addresses, ranges, networks, isTable } = definition;
+  expectUsableSessions(definition);
   const paths = options.prune.filter((one) => one.startsWith('/'));
   const pruned = new Set(options.prune.filter((one) => !one.startsWith('/')));
   const prunedRecords = isTable ? new Set<string>() : pruned;
@@ -72,6 +74,18 @@ export async function makePlan(
   }));
   const { written, removed } = planNetworks(definition, present, prunedRecords, session);
   return { version: present.version, parts: [...written, ...batches, ...removed] };
+}
+
+/** The settings of a network are a write of their own, so the preview of the hosts can't show this refusal. */
+function expectUsableSessions({ hosts, networks }: Definition): void {
+  for (const [name, { addresses = [], settings }] of hosts) {
+    const network = addresses.map(networkNameOf).find((one) => networks.get(one)?.neutron);
+    if (network !== undefined && settings?.session === 'required')
+      throw new CommandError(
+        `${name} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them`,
+        EXIT.conflict,
+      );
+  }
 }
 
 /** A new host comes with its data, so that it never reads an empty `/self`. */

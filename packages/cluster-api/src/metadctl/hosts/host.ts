@@ -95,7 +95,8 @@ async function dryRun(command: string, operation: BatchOperation, session: Manag
   session.show(
     { version: null, changes, ...(warnings.length > 0 && { warnings }) },
     {
-      table: () => formatDifferences(changes) || 'No change that this credential can read.',
+      table: () =>
+        formatDifferences(changes) || (preview === null ? '' : 'No change that this credential can read.'),
       value: () => '',
     },
   );

@@ -8,8 +8,8 @@ import { problemOf } from './problem.ts';
 /** Previews that run or wait. More are refused. */
 const MAX_OPEN = 64;
 const MAX_OPEN_BYTES = 64 * 1024 * 1024;
-/** A preview holds up this node's entries. After one that took long, they get as much time, up to this limit. */
-const REST_MS = { min: 2, max: 100 };
+/** A preview holds up this node's entries. After one that took long they get as much time, up to a limit: a short one if no other waits. */
+const REST_MS = { min: 2, alone: 100, max: 2000 };
 
 /** Tries writes on this node's state, one at a time. Nothing reaches the log or another node. */
 export class Previews {
@@ -36,7 +36,9 @@ export class Previews {
     this.#openBytes += command.byteLength;
     const started = this.#last.then(() => performance.now());
     const outcome = started.then(() => this.#try(command)).catch(refusalFor);
-    this.#last = Promise.all([started, outcome]).then(([at]) => rest(performance.now() - at));
+    this.#last = Promise.all([started, outcome]).then(([at]) =>
+      rest(Math.min(performance.now() - at, this.#open > 1 ? REST_MS.max : REST_MS.alone)),
+    );
     try {
       return await outcome;
     } finally {
@@ -52,8 +54,8 @@ export class Previews {
   }
 }
 
-async function rest(tookMs: number): Promise<void> {
-  if (tookMs > REST_MS.min) await sleep(Math.min(tookMs, REST_MS.max), undefined, { ref: false });
+async function rest(ms: number): Promise<void> {
+  if (ms > REST_MS.min) await sleep(ms, undefined, { ref: false });
 }
 
 /** The state is unchanged after any error. A fault of the disk shows at the next entry, which stops the node. */

@@ -1,28 +1,34 @@
-import type { StateView } from '@metad/kv-store';
+import { isAtOrBelow, type StateView } from '@metad/kv-store';
 import { type AccessChange, type Grant, type HostAccess, networkNameOf } from '@metad/kv-store/internal';
-import { isSameGrant, NO_GRANT, nextGrant } from '@metad/kv-store/internal/host-model';
+import {
+  dataPathOf,
+  hostClaimedBy,
+  isSameGrant,
+  mappedPaths,
+  NO_GRANT,
+  nextGrant,
+} from '@metad/kv-store/internal/host-model';
 import { NETWORK, readNetwork } from '../../hosts/networks.ts';
 import { quote } from '../../render/quote.ts';
 import { readStandardMode } from '../../sessions/policy.ts';
 import type { AfterWrite } from './after-write.ts';
+import { ANY, accessOf, allowedPaths } from './reach.ts';
 import { findLostRestriction } from './restrictions.ts';
 
 /** Warns of each restriction that a change drops: a forbidding rule, a required session token, or a maximum lag. */
 export function* lostProtection(change: AccessChange, view: StateView, state: AfterWrite): Iterable<string> {
   switch (change.type) {
-    case 'host':
-      if (change.before === null || change.before.id !== change.after?.id) return;
-      yield* ofGrants(change.name, change.before, change.after);
-      return yield* ofSession(change.name, change.before, change.after, view);
-    case 'client': {
+    case 'host': {
       const { name, before, after } = change;
-      if (before.rules === null) return;
-      if (!isSameGrant(after, NO_GRANT)) return yield* lost(name, before, after);
-      const range = state.rangeAround(view, name);
-      return yield* range === null
-        ? []
-        : lost(`${name}, through the range ${range.name},`, before, range.grant);
+      for (const [address, grant] of after?.addresses ?? [])
+        if (state.formerOwner(address) === undefined)
+          yield* ofLeftRange({ address, grant, host: name }, view, state);
+      if (before === null || before.id !== after?.id) return;
+      yield* ofGrants(name, before, after);
+      return yield* ofSession(`the host ${quote(name)}`, before, after, view);
     }
+    case 'client':
+      return yield* ofClient(change, view, state);
     case 'range':
       return yield* ofRange(change, view, state);
     case 'network':
@@ -37,9 +43,49 @@ function lost(reader: string, before: Grant, after: Grant): string[] {
   return path === null ? [] : [`this lets ${reader} read ${quote(path)}, which was forbidden`];
 }
 
+function* ofClient(
+  { name, before, after }: Extract<AccessChange, { type: 'client' }>,
+  view: StateView,
+  state: AfterWrite,
+): Iterable<string> {
+  if (isSameGrant(after, NO_GRANT)) {
+    const range = before.rules === null ? null : state.rangeAround(view, name);
+    return yield* range === null
+      ? []
+      : lost(`${name}, through the range ${range.name},`, before, range.grant);
+  }
+  if (isSameGrant(before, NO_GRANT))
+    return yield* ofLeftRange({ address: name, grant: after, host: hostClaimedBy(after) }, view, state);
+  yield* lost(name, before, after);
+  const owner = state.formerOwner(name);
+  if (owner !== undefined)
+    yield* ofSession(name, owner, { session: null, networks: [networkNameOf(name)] }, view);
+}
+
+/** An address with a grant of its own leaves its range. Only what the range hides inside what it shows counts as lost. */
+function ofLeftRange(
+  { address, grant, host }: { readonly address: string; readonly grant: Grant; readonly host: string | null },
+  view: StateView,
+  state: AfterWrite,
+): string[] {
+  const range = state.rangeAround(view, address);
+  if (!range?.grant.rules) return [];
+  const allowing = range.grant.rules.filter(({ mode }) => mode === 1);
+  const shown = accessOf({ mapping: [], rules: allowing });
+  const holes = range.grant.rules.filter(({ path, mode }) => mode === 0 && shown.allows(path));
+  const isOwn = (path: string) => host !== null && isAtOrBelow(path, dataPathOf(host));
+  const all = grant.rules ?? mappedPaths(grant.mapping).map((path) => ({ path, mode: 1 }) as const);
+  const after = { mapping: [], rules: all.filter(({ path }) => !isOwn(path)) };
+  return lost(
+    `${address}, unlike its range ${range.name},`,
+    { mapping: [], rules: [...allowing, ...holes] },
+    after,
+  );
+}
+
 /** One warning for each network is enough. */
 function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterable<string> {
-  const had = new Map(before.addresses);
+  const [had, has] = [new Map(before.addresses), new Map(after.addresses)];
   const byNetwork = Map.groupBy(after.addresses, ([address]) => networkNameOf(address));
   for (const network of after.networks) {
     const model = nextGrant(before, network);
@@ -47,17 +93,34 @@ function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterabl
       lost(`${address} of the host ${quote(name)}`, had.get(address) ?? model, grant),
     );
     const next = `the next address of the host ${quote(name)} in the network ${network}`;
-    yield* ofAddresses.length > 0 ? ofAddresses.slice(0, 1) : lost(next, model, nextGrant(after, network));
+    const grant = nextGrant(after, network);
+    const hasLeft = before.addresses.some(([one]) => networkNameOf(one) === network && !has.has(one));
+    const ofNext = [...lost(next, model, grant), ...(hasLeft ? ofSiblings(next, before, model, grant) : [])];
+    yield* [...ofAddresses, ...ofNext].slice(0, 1);
   }
 }
 
-function* ofSession(name: string, before: HostAccess, after: HostAccess, view: StateView): Iterable<string> {
+/** The narrowest address has gone without a trace, so the next one gets what only the others had. */
+function ofSiblings(reader: string, before: HostAccess, model: Grant, grant: Grant): string[] {
+  if (isSameGrant(model, grant)) return [];
+  const [old, others] = [accessOf(model), new Set(before.addresses.flatMap(([, one]) => allowedPaths(one)))];
+  const path = allowedPaths(grant).find((one) => others.has(one) && !old.allows(one));
+  if (path === undefined) return [];
+  return [`this lets ${reader} read ${quote(path.replaceAll(ANY, '*'))}, which the last one could not`];
+}
+
+function* ofSession(
+  reader: string,
+  before: HostAccess,
+  after: Pick<HostAccess, 'session' | 'networks'>,
+  view: StateView,
+): Iterable<string> {
   if (before.session === after.session) return;
   const isDropped = after.networks.some((network) => {
     const standard = readNetwork(view, network)?.session ?? readStandardMode(view);
     return (before.session ?? standard) === 'required' && (after.session ?? standard) !== 'required';
   });
-  if (isDropped) yield `this lets the host ${quote(name)} read without a session token, which was required`;
+  if (isDropped) yield `this lets ${reader} read without a session token, which was required`;
 }
 
 /** The addresses of a range that comes or goes have the next wider one on the other side. */

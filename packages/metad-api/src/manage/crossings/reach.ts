@@ -6,7 +6,7 @@ import { Access } from '../../view/access.ts';
 /** A name that no path has. It stands for all names that no rule mentions. */
 export const ANY = '\0';
 
-/** Where a machine is. An empty tenant is unknown. */
+/** Where a machine is. An empty tenant is none. */
 export interface Place {
   readonly network: string;
   readonly tenant: string;
@@ -14,10 +14,9 @@ export interface Place {
 
 export type Owner = Pick<HostAccess, 'networks' | 'tenant'>;
 
+/** A machine without a tenant is foreign to a host that has one. */
 export function isForeign({ network, tenant }: Place, owner: Owner): boolean {
-  return (
-    !owner.networks.includes(network) || (tenant !== '' && owner.tenant !== '' && tenant !== owner.tenant)
-  );
+  return !owner.networks.includes(network) || (owner.tenant !== '' && tenant !== owner.tenant);
 }
 
 export function accessOf({ mapping, rules }: Grant): Access {
