@@ -35,15 +35,19 @@ test.for([
 
 test('exceptions and rules that work get no warning', async () => {
   const port = ManagePort.open();
-  for (const rules of [
+  // Each list has a client of its own, as replacing one would drop its restrictions.
+  for (const [i, rules] of [
     ['-/', '+/a'],
     ['-/nodes/*', '+/nodes/web'],
     ['+/', '+/roles', '+/roles/*', '+/sites/a', '-/roles/*/secret'],
     ['+/roles/web', '-/roles/*/secret', '+/roles/web/secret'],
     ['+/roles/web', '-/roles/*/secret', '-/roles/web/secret'],
     ['+/roles/web', '-/roles/*/secret', '-/roles/web/*'],
-  ])
-    expect(await warningsFor(port, 'PUT /v1/rule', { '::1': rulesOf(...rules) }), `${rules}`).toEqual([]);
+  ].entries())
+    expect(
+      await warningsFor(port, 'PUT /v1/rule', { [`::${i + 1}`]: rulesOf(...rules) }),
+      `${rules}`,
+    ).toEqual([]);
 });
 
 test('the last client of a large write is checked, too', async () => {

@@ -194,7 +194,7 @@ const OPEN_ROUTES: Record<string, number> = {
   '/ready': 200,
   '/current': 200,
   '/.well-known/openid-configuration': 404,
-  '/.well-known/jwks.json': 404,
+  '/.well-known/jwks.json': 200,
 };
 
 test('every route of the manage and the cluster port needs the token', async () => {
