@@ -60,6 +60,15 @@ export class VersionEffects {
     return this.#rows.grant(client);
   }
 
+  /**
+   * Of the next addresses of hosts after `after`, those that may reach another host's data. It looks only at texts, and errs
+   * towards too many. `last` is null after the last address.
+   */
+  wideAddresses(after: string, limit: number): { readonly names: string[]; readonly last: string | null } {
+    const last = this.#statements.lastAddress.get(after, limit) ?? null;
+    return { names: last === null ? [] : this.#statements.wide.all(after, last), last };
+  }
+
   /** The old values in the history; null if it has only names, or nothing. */
   listed(version: Version): readonly PriorValue[] | null {
     const text = this.#statements.changes.get(version);
@@ -200,6 +209,23 @@ function prepareStatements(db: Database.Database) {
              WHERE record.version = undo.version AND record.kind = 'host' AND record.name = substr(kept.before, 8)))`,
       )
       .raw(),
+    lastAddress: db
+      .prepare<[after: string, limit: number], string | null>(
+        "SELECT max(name) FROM (SELECT name FROM registry WHERE kind = 'address' AND name > ? ORDER BY name LIMIT ?)",
+      )
+      .pluck(),
+    // A target may be layers, or a path that is not canonical.
+    wide: db
+      .prepare<[after: string, last: string], string>(
+        `SELECT name FROM (
+           SELECT name, '/nodes/' || (value ->> 'host') AS own FROM registry WHERE kind = 'address' AND name > ? AND name <= ?
+         ) LEFT JOIN rules ON rules.host = name
+         WHERE iif(rules.host IS NOT NULL,
+           instr(replace(rules, '"' || own || '"', ''), '"/nodes') OR instr(rules, '"/*') OR instr(rules, '"/"'),
+           EXISTS (SELECT 1 FROM mapping WHERE path >= '/' || name || '/' AND path < '/' || name || '0' AND value != own
+             AND (instr(value, 'nodes') OR instr(value, '/.') OR instr(value, '/"') OR trim(value, '/') = '')))`,
+      )
+      .pluck(),
     level: db.prepare<[], number>('SELECT feature_level FROM state').pluck(),
     changedHosts: db
       .prepare<[version: number], string>("SELECT name FROM registry WHERE kind = 'host' AND version > ?")

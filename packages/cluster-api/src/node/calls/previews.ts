@@ -9,7 +9,7 @@ import { problemOf } from './problem.ts';
 const MAX_OPEN = 64;
 const MAX_OPEN_BYTES = 64 * 1024 * 1024;
 /** A preview holds up this node's entries. After one that took long they get as much time, up to a limit: a short one if no other waits. */
-const REST_MS = { min: 2, alone: 100, max: 2000 };
+const REST_MS = { min: 2, alone: 10, max: 2000 };
 
 /** Tries writes on this node's state, one at a time. Nothing reaches the log or another node. */
 export class Previews {

@@ -69,9 +69,9 @@ export class WideReaders {
 
   #takeNames(view: StateView): string[] {
     for (const [kind, after] of this.#unread) {
-      const names = view.registry().names(kind, { after, limit: NAMES_PER_STEP });
-      if (names.length < NAMES_PER_STEP) this.#unread.delete(kind);
-      else this.#unread.set(kind, names.at(-1));
+      const { names, last } = pageOf(view, kind, after);
+      if (last === null) this.#unread.delete(kind);
+      else this.#unread.set(kind, last);
       return names;
     }
     const names: string[] = [];
@@ -107,6 +107,13 @@ export class WideReaders {
       if (places?.size === 0) this.#byHost.delete(target);
     }
   }
+}
+
+/** Most addresses of hosts can be ruled out without reading their grants. */
+function pageOf(view: StateView, kind: (typeof KINDS)[number], after: string | undefined) {
+  if (kind === 'address') return view.effects().wideAddresses(after ?? '', 2 * NAMES_PER_STEP);
+  const names = view.registry().names(kind, { after, limit: NAMES_PER_STEP });
+  return { names, last: names[NAMES_PER_STEP - 1] ?? null };
 }
 
 /** The grant of an address or a range, as far as it decides what is readable. */
