@@ -418,11 +418,12 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await client.data.merge('/sites/fra/dns', '10.0.0.4');
     await tab.go('#/history');
     await tab.button(`Undo version ${version}`).click();
-    await tab.button('Undo').click();
-    const overwrite = tab.page.getByLabel('Overwrite later changes');
-    await tab.settle('Undo', () => overwrite.isVisible());
+    await tab.sees('/sites/fra/dns has changed after this version');
+    expect(await tab.button('Undo').isDisabled()).toBe(true);
+    await tab.page.getByLabel('Overwrite later changes').check();
+    // The preview starts from the present value, not from the one that the version wrote.
+    await tab.page.getByRole('dialog').getByText('10.0.0.4').first().waitFor();
     expect(await valueAt('/sites/fra/dns')).toBe('10.0.0.4');
-    await overwrite.check();
     await tab.submit('Undo');
     expect(await valueAt('/sites/fra/dns')).toBe('10.0.0.2');
   });
