@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { decoded, keySetOf, tokenFrom, verified } from '../e2e/identity/verifier.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { send } from '../harness/http.ts';
-import { metadctlHere } from '../harness/metadctl-here.ts';
+import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
@@ -95,7 +95,7 @@ describe('a corrected clock', skipFor('missing' in preload ? preload.missing : n
     await setUpIdentity(ALONE);
     expect(await daysAhead(ALONE)).toBe(1);
     const backup = join(cluster.scratch('backup'), 'backup');
-    expect(await metadctlHere('backup', backup, ...cluster.endpoints(ALONE))).toMatchObject({ code: 0 });
+    expect(await metadctl('backup', backup, ...cluster.endpoints(ALONE))).toMatchObject({ code: 0 });
     await cluster.stop(ALONE);
     clocks.set(ALONE, 0);
     await cluster.start(ALONE);

@@ -4,15 +4,14 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Finding } from '../../packages/cluster-api/src/operator/health.ts';
 import { type Cluster, useCluster } from '../harness/cluster.ts';
-import { metadctlHere } from '../harness/metadctl-here.ts';
-import { METAD, ScriptProcess } from '../harness/script-process.ts';
+import { metadctl } from '../harness/metadctl.ts';
+import { METADCTL, ScriptProcess } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
 
 // What check health says of real nodes. packages/cluster-api/test/health.test.ts has the table of all cases.
 
-const METADCTL = METAD.replace(/metad\.js$/, 'metadctl.js');
 /** A node is stale after five election timeouts. */
 const QUICK = ['--election_timeout', '600ms'];
 
@@ -20,14 +19,14 @@ const preload = compilePreload('failing-disk');
 const WITH_PRELOAD = skipFor('missing' in preload ? preload.missing : null);
 
 async function ok(...args: readonly string[]): Promise<string> {
-  const { code, output } = await metadctlHere(...args);
+  const { code, output } = await metadctl(...args);
   expect(code, output).toBe(0);
   return output;
 }
 
 /** The fault and the remedy of each failed test, as this node sees them. */
 async function failures(cluster: Cluster, id: number): Promise<Record<string, string>> {
-  const { output } = await metadctlHere('check', 'health', '-o', 'json', ...cluster.endpoints(id));
+  const { output } = await metadctl('check', 'health', '-o', 'json', ...cluster.endpoints(id));
   const findings: Finding[] = JSON.parse(output.slice(0, output.lastIndexOf(']') + 1));
   const failed = findings.filter(({ passed }) => !passed);
   return Object.fromEntries(failed.map(({ test, fault, remedy }) => [test, `${fault} => ${remedy}`]));
@@ -108,7 +107,7 @@ describe('three voters and a learner', () => {
       await expect
         .poll(() => failures(cluster, 1))
         .toEqual({ connections: expect.stringContaining(replace) });
-      const refused = await metadctlHere('member', 'add', '5', addr, '--learner', ...cluster.endpoints(1));
+      const refused = await metadctl('member', 'add', '5', addr, '--learner', ...cluster.endpoints(1));
       expect(refused).toEqual({ code: 1, output: expect.stringContaining(replace) });
       expect(await ok(...replace.split(' '), ...cluster.endpoints(1))).toContain(
         'node 5 has replaced node 4',
@@ -125,7 +124,7 @@ describe('three voters and a learner', () => {
     const found = await failures(cluster, 1);
     expect(found.writes).toMatch(/only 1 of 3 voters.* => start node 2, node 3/);
     expect(JSON.stringify(found)).not.toContain('if another voter fails');
-    const status = await metadctlHere('status', ...cluster.endpoints(1));
+    const status = await metadctl('status', ...cluster.endpoints(1));
     expect(status).toEqual({ code: 1, output: expect.not.stringContaining('if another voter fails') });
   });
 });
@@ -195,7 +194,7 @@ describe('with credentials and no cluster token', () => {
     cluster.launch(3, '--standby');
     expect(await ok('member', 'add', '3', addr, ...follower)).toContain('node 3 votes');
     expect(await ok('member', 'remove', '3', ...follower)).toContain('removed node 3');
-    expect((await metadctlHere('check', 'health', ...follower)).output).toMatch(
+    expect((await metadctl('check', 'health', ...follower)).output).toMatch(
       /^FAILED +leader: .*no cluster token\n +To repair it, set cluster_token_file/m,
     );
   });

@@ -1,7 +1,6 @@
-import { fileURLToPath } from 'node:url';
-import { ScriptProcess } from './script-process.ts';
-
-export const METADCTL = fileURLToPath(new URL('../../packages/cluster-api/bin/metadctl.js', import.meta.url));
+import { vi } from 'vitest';
+import { runCommandLine } from '../../packages/cluster-api/src/metadctl/command-line.ts';
+import { METADCTL, ScriptProcess, testEnvironment } from './script-process.ts';
 
 export interface Ran {
   readonly code: number | null;
@@ -14,8 +13,46 @@ export function metadctl(...args: readonly string[]): Promise<Ran> {
   return metadctlWith({}, ...args);
 }
 
-/** Runs a `metadctl` command with more environment variables. */
+let isRunningHere = false;
+
+/**
+ * Runs a `metadctl` command with more environment variables. It runs in this process, which saves its start. Commands would
+ * share the output and the environment there, so one that overlaps another gets a process.
+ */
 export async function metadctlWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<Ran> {
+  if (isRunningHere) return metadctlProcess(env, ...args);
+  let output = '';
+  const write = (text: unknown): boolean => {
+    output += text;
+    return true;
+  };
+  const spies = [process.stdout, process.stderr].map((stream) =>
+    vi.spyOn(stream, 'write').mockImplementation(write),
+  );
+  const ownEnvironment = { ...process.env };
+  replaceEnvironment(testEnvironment(env));
+  isRunningHere = true;
+  try {
+    const code = await runCommandLine(args, {
+      print: (text) => write(`${text}\n`),
+      interruption: () => new AbortController().signal,
+    });
+    return { code, output };
+  } finally {
+    isRunningHere = false;
+    replaceEnvironment(ownEnvironment);
+    for (const spy of spies) spy.mockRestore();
+  }
+}
+
+function replaceEnvironment(env: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(process.env)) if (env[name] === undefined) delete process.env[name];
+  for (const [name, value] of Object.entries(env))
+    if (value !== undefined && process.env[name] !== value) process.env[name] = value;
+}
+
+/** Like `metadctlWith`, but always starts the built program: for editors, and for variables that Node.js reads. */
+export async function metadctlProcess(env: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<Ran> {
   const process = new ScriptProcess(METADCTL, args, env);
   const { code } = await process.exited;
   return { code, output: process.log };

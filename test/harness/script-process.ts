@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 
 /** The `metad` script of this repository. It starts the latest build. */
 export const METAD = fileURLToPath(new URL('../../packages/cluster-api/bin/metad.js', import.meta.url));
+export const METADCTL = fileURLToPath(new URL('../../packages/cluster-api/bin/metadctl.js', import.meta.url));
 const MAX_LOG_CHARS = 1_000_000;
 
 export interface Exit {
@@ -20,7 +21,7 @@ export class ScriptProcess {
   constructor(script: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     const command = script.endsWith('.sh') ? 'bash' : process.execPath;
     this.#child = spawn(command, [script, ...args], {
-      env: { ...withoutSettings(process.env), ...TEST_SETTINGS, ...env },
+      env: testEnvironment(env),
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     running.add(this.#child);
@@ -76,13 +77,12 @@ const TEST_SETTINGS = {
   METADCTL_CONFIG: '/dev/null',
 };
 
-/** The developer's environment must not configure the nodes. */
-function withoutSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return Object.fromEntries(
-    Object.entries(env).filter(
-      ([name]) => !/^(METAD_|METADCTL_|NODE_OPTIONS|NODE_EXTRA_CA_CERTS|VITEST)/.test(name),
-    ),
+/** The environment of a program under test. That of the developer must not configure it. */
+export function testEnvironment(more: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(METAD_|METADCTL_|NODE_OPTIONS|NODE_EXTRA_CA_CERTS|VITEST)/.test(name),
   );
+  return { ...Object.fromEntries(inherited), ...TEST_SETTINGS, ...more };
 }
 
 const running = new Set<ChildProcess>();

@@ -5,12 +5,7 @@ import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { expect, onTestFinished } from 'vitest';
 import { listening } from '../../packages/metad-api/test/listening.ts';
 import { settle, TestNode } from '../../packages/metad-api/test/test-node.ts';
-import { metadctlHere } from '../harness/metadctl-here.ts';
-
-export interface Ran {
-  readonly code: number | null;
-  readonly output: string;
-}
+import { metadctl, type Ran } from '../harness/metadctl.ts';
 
 /** One node with a real store in this process, with `metadctl` for its operators, and guests in the networks red and blue. */
 export class Site {
@@ -36,10 +31,9 @@ export class Site {
     return this.node.replica.version();
   }
 
-  /** The words of `line` have no spaces. Flags may have hyphens. */
+  /** The words of `line` have no spaces. */
   run(line: string): Promise<Ran> {
-    const words = line.split(' ').map((word) => word.replace(/(?<=^--\w+)-/, '_'));
-    return metadctlHere(...words, '--endpoints', this.#endpoint);
+    return metadctl(...line.split(' '), '--endpoints', this.#endpoint);
   }
 
   /** Runs commands that must succeed. Returns the output of the last one. */

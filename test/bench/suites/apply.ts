@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { METADCTL } from '../../harness/metadctl.ts';
+import { METADCTL } from '../../harness/script-process.ts';
 import { median } from '../cells.mjs';
 import { digits, printGoals, printTable } from '../report.mjs';
 import { addressOf, type measureOperator, nameOf, startFleet } from './operator.ts';

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { MetadManageClient } from '@metad/metad-api/client';
-import { METADCTL } from '../../harness/metadctl.ts';
+import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { median } from '../cells.mjs';
 import { startNode, statusOf, untilReady } from '../cluster.mjs';

@@ -6,7 +6,7 @@ import { KEY_FOLDER } from '../../../packages/cluster-api/src/node/signing/own-k
 import { formBehind, PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';
-import { metadctlHere } from '../../harness/metadctl-here.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { askToken, keySetOf, tokenFrom, verified } from './verifier.ts';
 
@@ -23,7 +23,7 @@ afterAll(() => peers.close());
 function ctl(...args: readonly string[]) {
   return waitUntil(
     async () => {
-      const ran = await metadctlHere(...args, ...cluster.endpoints(1));
+      const ran = await metadctl(...args, ...cluster.endpoints(1));
       return ran.code !== 5 && ran;
     },
     `metadctl ${args.join(' ')}`,

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { METADCTL, metadctlOk, type Ran } from '../../harness/metadctl.ts';
-import { METAD, ScriptProcess } from '../../harness/script-process.ts';
+import { metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { METAD, METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 

@@ -10,7 +10,7 @@ import { unknownMembers } from '../../../packages/cluster-api/src/metadctl/fleet
 import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
-import { metadctlHere } from '../../harness/metadctl-here.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 
 // An operator keeps the cluster's content in files.
 
@@ -37,7 +37,7 @@ async function clear(): Promise<void> {
 }
 
 function run(line: string) {
-  return metadctlHere(...line.split(' '), ...cluster.endpoints(1));
+  return metadctl(...line.split(' '), ...cluster.endpoints(1));
 }
 
 function folderOf(files: Readonly<Record<string, string>> = {}): string {

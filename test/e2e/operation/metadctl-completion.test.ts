@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { METADCTL, metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { METADCTL } from '../../harness/script-process.ts';
 
 const cluster = useCluster();
 

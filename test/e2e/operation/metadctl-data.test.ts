@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { METADCTL, metadctlWith, type Ran } from '../../harness/metadctl.ts';
+import { metadctlProcess, metadctlWith, type Ran } from '../../harness/metadctl.ts';
+import { METADCTL } from '../../harness/script-process.ts';
 
 // An operator reads and changes data.
 
@@ -23,12 +24,15 @@ beforeEach(async () => {
 });
 
 function run(...args: readonly string[]): Promise<Ran> {
-  return runWith({}, ...args);
+  return metadctlWith(environment(), ...args);
 }
 
-function runWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<Ran> {
-  const endpoints = `127.0.0.1:${cluster.node(1).ports.manage}`;
-  return metadctlWith({ METADCTL_ENDPOINTS: endpoints, TMPDIR: directory, ...env }, ...args);
+function edit(editor: string, path: string): Promise<Ran> {
+  return metadctlProcess({ ...environment(), EDITOR: editor }, 'edit', path);
+}
+
+function environment(): NodeJS.ProcessEnv {
+  return { METADCTL_ENDPOINTS: `127.0.0.1:${cluster.node(1).ports.manage}`, TMPDIR: directory };
 }
 
 async function data(path = '/nodes'): Promise<unknown> {
@@ -148,13 +152,13 @@ test('list shows names, and find searches names and values', async () => {
 });
 
 test('edit saves the text, unless somebody else changed the content', async () => {
-  expect(await runWith({ EDITOR: 'sed -i s/web/api/' }, 'edit', '/nodes/web-1')).toMatchObject({ code: 0 });
+  expect(await edit('sed -i s/web/api/', '/nodes/web-1')).toMatchObject({ code: 0 });
   expect(await data('/nodes/web-1')).toEqual({ role: 'api', ip: '10.0.0.3' });
-  expect(await runWith({ EDITOR: 'sed -i s/3/4/' }, 'edit', '/nodes/web-1/ip')).toMatchObject({ code: 0 });
+  expect(await edit('sed -i s/3/4/', '/nodes/web-1/ip')).toMatchObject({ code: 0 });
   expect(await data('/nodes/web-1/ip')).toBe('10.0.0.4');
 
   const meanwhile = `${process.execPath} ${METADCTL} put /nodes/web-1/ip 10.0.0.5`;
-  const late = await runWith({ EDITOR: `${meanwhile}; sed -i s/api/app/` }, 'edit', '/nodes/web-1');
+  const late = await edit(`${meanwhile}; sed -i s/api/app/`, '/nodes/web-1');
   expect(late).toMatchObject({ code: 4, output: expect.stringContaining('nothing was written') });
   expect(await data('/nodes/web-1')).toEqual({ role: 'api', ip: '10.0.0.5' });
   const draft = /Your text is in (\S+)\. /.exec(late.output)?.[1] ?? '';
@@ -163,11 +167,11 @@ test('edit saves the text, unless somebody else changed the content', async () =
 
 test('edit keeps a value that the editor did not change, and survives an editor that removes the file', async () => {
   await cluster.client().data.replace('/x', 'ends with CR\r');
-  expect(await runWith({ EDITOR: 'true' }, 'edit', '/x')).toEqual({
+  expect(await edit('true', '/x')).toEqual({
     code: 0,
     output: 'Nothing to change.\n',
   });
-  const { code, output } = await runWith({ EDITOR: 'rm' }, 'edit', '/x');
+  const { code, output } = await edit('rm', '/x');
   expect({ code, output }).toEqual({
     code: 1,
     output: expect.stringMatching(/^metadctl: cannot read .+\n$/),
@@ -183,7 +187,7 @@ test('edit leaves the line breaks of other values, and put says when the tail of
     { author: 'Jürgen 李' },
   );
   expect((await cluster.client().history('/files')).changes[0]?.author).toMatch(/^Jürgen 李 /);
-  await metadctlWith({ EDITOR: 'sed -i s/old/new/' }, 'edit', '/files', ...cluster.endpoints(1));
+  await edit('sed -i s/old/new/', '/files');
   expect(await data.get('/files')).toMatchObject({ value: { zone: 'new', zz: script } });
 
   const file = join(cluster.scratch('tail'), 'keys.yaml');

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import type { Ran } from '../../harness/metadctl.ts';
-import { metadctlHere } from '../../harness/metadctl-here.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 
 // The feature level or a credential can keep metadctl from removing a hidden value. It must then say so.
 
@@ -20,7 +20,7 @@ beforeEach(async () => {
 function run(token: string, line: string): Promise<Ran> {
   const file = join(cluster.scratch('tokens'), 'token');
   writeFileSync(file, token, { mode: 0o600 });
-  return metadctlHere(...line.split(' '), ...cluster.endpoints(1), '--token_file', file);
+  return metadctl(...line.split(' '), ...cluster.endpoints(1), '--token_file', file);
 }
 
 async function teamToken(read: string): Promise<string> {

@@ -8,7 +8,7 @@ import { planChanges } from '../../../packages/cluster-api/src/metadctl/data/dat
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';
 import type { Ran } from '../../harness/metadctl.ts';
-import { metadctlHere } from '../../harness/metadctl-here.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 
 // A value is hidden while there are values below it. Only the plain API makes such values.
 
@@ -22,7 +22,7 @@ beforeEach(async () => {
 });
 
 function run(line: string): Promise<Ran> {
-  return metadctlHere(...line.split(' '), ...cluster.endpoints(1));
+  return metadctl(...line.split(' '), ...cluster.endpoints(1));
 }
 
 async function hide(path: string, below: Record<string, string>): Promise<void> {
@@ -156,7 +156,7 @@ async function earlierNode(): Promise<typeof run> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close().closeAllConnections());
   return (line) =>
-    metadctlHere(...line.split(' '), '--endpoints', `127.0.0.1:${(server.address() as AddressInfo).port}`);
+    metadctl(...line.split(' '), '--endpoints', `127.0.0.1:${(server.address() as AddressInfo).port}`);
 }
 
 test("no hidden value comes back through a node that can't list them", async () => {

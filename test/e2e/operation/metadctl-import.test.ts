@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cargo } from '../../../packages/cluster-api/src/metadctl/imports/cargo.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctlHere } from '../../harness/metadctl-here.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
 
 // An operator moves in from another store. test/system/moving-in.test.ts does it with a real etcd.
@@ -14,7 +14,7 @@ beforeAll(() => cluster.form(1));
 afterAll(() => stores.close());
 
 function run(line: string) {
-  return metadctlHere('import', ...line.split(' '), '--yes', ...cluster.endpoints(1));
+  return metadctl('import', ...line.split(' '), '--yes', ...cluster.endpoints(1));
 }
 
 async function selfOf(ip: string): Promise<unknown> {

@@ -3,8 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { METADCTL } from '../../harness/metadctl.ts';
-import { ScriptProcess } from '../../harness/script-process.ts';
+import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 const cluster = useCluster();

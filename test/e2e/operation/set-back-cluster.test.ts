@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
-import { METADCTL, metadctlOk } from '../../harness/metadctl.ts';
+import { metadctlOk } from '../../harness/metadctl.ts';
+import { METADCTL } from '../../harness/script-process.ts';
 import { commandsIn } from '../../system/document.ts';
 import { sh } from '../../system/shell.ts';
 

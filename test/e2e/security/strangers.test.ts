@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/base/certificates/issue.ts';
 import type { Credentials } from '../../../packages/cluster-api/src/base/certificates/sign.ts';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctlWith } from '../../harness/metadctl.ts';
+import { metadctlProcess } from '../../harness/metadctl.ts';
 import { Stranger } from './stranger.ts';
 
 // Anybody can take over the address of a dead member. metadctl asks all members, but tells strangers no token.
@@ -50,7 +50,7 @@ afterAll(() => stranger?.close());
 
 /** Runs metadctl as on a machine that trusts the company for everything. */
 function metadctl(command: string, ...words: string[]) {
-  return metadctlWith({ NODE_EXTRA_CA_CERTS: files.ca }, command, '--token_file', files.token, ...words);
+  return metadctlProcess({ NODE_EXTRA_CA_CERTS: files.ca }, command, '--token_file', files.token, ...words);
 }
 
 test('status', async () => {
