@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader: nothing can be written"
           action: Start a majority of the voters. If they are lost for good, continue from the last survivor.
-          page: docs/operations/lost-majority.md
+          page: docs/operations/incidents.md#a-lost-majority
 
       - alert: MetadNoFaultTolerance
         # A cluster of one node can't lose any, by choice.
@@ -45,7 +45,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds no leader, although others have one"
           action: "/ready on this node says why. Check its network, and whether it is still a member."
-          page: docs/operations/new-addresses.md
+          page: docs/operations/add-a-node.md#new-addresses
 
       - alert: MetadNodeStale
         # Stale for most of the time. A node without a leader has one of the alerts above.
@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: "The data of {{ $labels.instance }} differ from those of the other nodes"
           action: Start it with an empty data directory, and run metadctl member replace.
-          page: docs/operations/lost-disk.md#a-quarantined-node
+          page: docs/operations/incidents.md#a-quarantined-node
 
       - alert: MetadDiskFull
         expr: metad_disk_short == 1
@@ -86,7 +86,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} has no room for writes"
           action: Remove other files, enlarge the disk, or delete data.
-          page: docs/operations/full-disk.md
+          page: docs/operations/incidents.md#a-full-disk
 
       - alert: MetadDiskNearlyFull
         # A node that catches up needs room for two more copies of the state, and the log may grow to 512 MiB.
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B left"
           action: Remove other files, or enlarge the disk.
-          page: docs/operations/full-disk.md
+          page: docs/operations/incidents.md#a-full-disk
 
       - alert: MetadStateNearlyFull
         expr: max by (job) (metad_state_bytes / (metad_state_limit_bytes > 0)) > 0.8

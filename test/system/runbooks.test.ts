@@ -99,7 +99,8 @@ describe('the runbooks', () => {
   test('Certificates', () => follow('certificates.md'));
 
   test('Hosts, credentials and a full disk', async () => {
-    for (const page of ['hosts.md', 'credentials.md', 'full-disk.md']) await follow(page);
+    for (const page of ['hosts.md', 'credentials.md']) await follow(page);
+    await follow('incidents.md', '## A full disk');
   });
 
   test('Back up and restore', () => follow('backup-and-restore.md'));
@@ -128,12 +129,12 @@ describe('the runbooks', () => {
     await onNode('sed -i /election_timeout/d /etc/metad/metad.yaml');
   });
 
-  test('A lost disk', () => follow('lost-disk.md'));
+  test('A lost disk', () => follow('incidents.md', '## A lost disk'));
 
   test('A lost majority', async () => {
     for (const address of ['10.0.0.2', '10.0.0.3'])
       await operate(`ssh root@${address} 'systemctl stop metad && rm -r /var/lib/metad/*'`);
-    await follow('lost-majority.md');
+    await follow('incidents.md', '## A lost majority');
     await follow('backup-and-restore.md', '## Restore');
   });
 
@@ -144,7 +145,7 @@ describe('the runbooks', () => {
 
   test('Add or replace a node', () => follow('add-a-node.md'));
 
-  test('Incidents', () => follow('incidents.md'));
+  test('Incidents', () => follow('incidents.md', '## Find the cause'));
 
   test('the data outlives the package', async () => {
     expect(await operate(`ssh root@10.0.0.3 'apt purge -y metad && ls /var/lib/metad'`)).toContain('log.db');

@@ -6,7 +6,7 @@ import { findLoss, WriteStream } from '../../harness/write-stream.ts';
 import { LONG_ONLY } from '../../skips.ts';
 
 // A learner and then the leader lose their disks while clients write. They are replaced as
-// docs/operations/lost-disk.md describes. join.test.ts covers a lost disk without load.
+// docs/operations/incidents.md describes. join.test.ts covers a lost disk without load.
 
 const LEARNER = 4;
 /**

@@ -39,7 +39,7 @@ export function lostCommitMessage(node: NodeId, reason: string): string {
 }
 
 const MAJORITY_ADVICE =
-  'If the other nodes are no majority, see "A lost majority" (docs/operations/lost-majority.md)';
+  'If the other nodes are no majority, see "A lost majority" (docs/operations/incidents.md)';
 
 /** Prevents every later start with this data directory. The file is on disk when this returns. */
 export function writeQuarantine(dataDir: string, message: string): void {
