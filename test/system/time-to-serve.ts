@@ -1,7 +1,7 @@
 /** A command that ends when the node on this machine can answer. */
 export const UNTIL_READY = 'until curl -sf -o /dev/null http://127.0.0.1:9611/ready; do sleep 0.05; done';
 
-/** Prints how long `install` takes, for the table in docs/operations/install.md. */
+/** Prints how long `install` takes. */
 export async function printTimeToServe(name: string, install: () => Promise<unknown>): Promise<void> {
   const start = performance.now();
   await install();
