@@ -15,6 +15,23 @@ import { build as buildPage } from 'vite';
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
 /**
+ * The entries of a group share files. In one group for all, each thread of a node would load more than 50 modules, which
+ * takes an eighth of a start.
+ */
+const GROUPS = {
+  metad: { metad: here('src/main.ts') },
+  http: { 'http-worker': here('src/api/worker/http-worker.ts') },
+  metadctl: { metadctl: here('src/metadctl/main.ts') },
+  workers: {
+    'log-worker': here('src/base/process/log-worker.ts'),
+    'config-reader': here('src/daemon/reload/config-reader.ts'),
+    'checkpoint-worker': here('../kv-store/src/state/checkpoint-worker.ts'),
+    'apply-worker': here('../kv-store/src/state/apply-worker.ts'),
+    'snapshot-worker': here('../kv-store/src/snapshots/snapshot-worker.ts'),
+  },
+};
+
+/**
  * An ES import of a built-in module reads all its exports, and some of them load other modules: `node:http` and `node:util`
  * load fetch, which takes 50 ms in each thread. This plugin reads only the exports that the programs use.
  */
@@ -57,7 +74,10 @@ const refuseNode = {
 
 /** Writes the programs and the console. Returns the file of each module in them. */
 export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
-  const outputs = await Promise.all([bundlePrograms(dir, sourcemap), bundleConsole(join(dir, 'console'))]);
+  const outputs = await Promise.all([
+    ...Object.entries(GROUPS).map(([group, input]) => bundleGroup(group, input, { dir, sourcemap })),
+    bundleConsole(join(dir, 'console')),
+  ]);
   return outputs.flatMap(({ output }) =>
     output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])),
   );
@@ -89,23 +109,14 @@ function bundleConsole(outDir) {
   });
 }
 
-function bundlePrograms(dir, sourcemap) {
+function bundleGroup(group, input, { dir, sourcemap }) {
   return build({
     plugins: [readWhatIsUsed, leaveOut],
-    input: {
-      metad: here('src/main.ts'),
-      metadctl: here('src/metadctl/main.ts'),
-      'http-worker': here('src/api/worker/http-worker.ts'),
-      'log-worker': here('src/base/process/log-worker.ts'),
-      'config-reader': here('src/daemon/reload/config-reader.ts'),
-      'checkpoint-worker': here('../kv-store/src/state/checkpoint-worker.ts'),
-      'apply-worker': here('../kv-store/src/state/apply-worker.ts'),
-      'snapshot-worker': here('../kv-store/src/snapshots/snapshot-worker.ts'),
-    },
+    input,
     platform: 'node',
     // This native addon looks for its binary next to its own files.
     external: ['better-sqlite3'],
-    output: { dir, format: 'esm', sourcemap, chunkFileNames: '[name].js' },
+    output: { dir, format: 'esm', sourcemap, chunkFileNames: `${group}.[name].js` },
   });
 }
 

@@ -4,6 +4,8 @@ import { fileURLToPath } from 'node:url';
 /** The `metad` script of this repository. It starts the latest build. */
 export const METAD = fileURLToPath(new URL('../../packages/cluster-api/bin/metad.js', import.meta.url));
 export const METADCTL = fileURLToPath(new URL('../../packages/cluster-api/bin/metadctl.js', import.meta.url));
+/** A larger young generation saves a tenth of the processor time of a start. */
+const NODE = [process.execPath, '--min-semi-space-size=16'] as const;
 const MAX_LOG_CHARS = 1_000_000;
 
 export interface Exit {
@@ -19,8 +21,8 @@ export class ScriptProcess {
   readonly #child: ChildProcess;
 
   constructor(script: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
-    const command = script.endsWith('.sh') ? 'bash' : process.execPath;
-    this.#child = spawn(command, [script, ...args], {
+    const [command, ...flags] = script.endsWith('.sh') ? ['bash'] : NODE;
+    this.#child = spawn(command, [...flags, script, ...args], {
       env: testEnvironment(env),
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -109,7 +109,7 @@ describe('the runbooks', () => {
     await operate(`
       dpkg-deb --raw-extract metad_*.deb new
       sed -i 's/^Version: .*/Version: 99.0.0/' new/DEBIAN/control
-      sed -i 's/PACKAGE_VERSION = .*/PACKAGE_VERSION = "99.0.0";/' new/usr/lib/metad/lib/metad/dist/program.js
+      sed -i 's/PACKAGE_VERSION = .*/PACKAGE_VERSION = "99.0.0";/' new/usr/lib/metad/lib/metad/dist/*.js
       echo '# a new comment' >> new/usr/share/metad/metad.yaml
       rm metad_*.deb
       dpkg-deb -Znone --build new metad_99.0.0_amd64.deb
