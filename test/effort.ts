@@ -1,8 +1,27 @@
-/**
- * Set by `npm run test:long` before a release, for more seeds and more rounds. `npm test` runs the same kinds
- * of tests with fewer repetitions.
- */
+/** Set by `npm run test:long`: every test runs, with more seeds and more rounds. */
 export const isLong = process.env.TEST_LONG !== undefined;
+
+/** Set by `npm run test:short-pass`: the long tests of `SHORT_PASS` run, with few seeds and rounds. */
+export const isShortPass = process.env.TEST_SHORT_PASS !== undefined;
+
+/** The kinds of tests that `npm test` lacks. `.ci/run` fails if a file that has only long tests is missing here. */
+export const SHORT_PASS = {
+  files: [
+    'test/bench/bench.test.ts',
+    'test/conformance/one-node.test.ts',
+    'test/e2e/membership/replace-under-load.test.ts',
+    'test/e2e/operation/{earlier-releases,metadctl-page,operators-week}.test.ts',
+    'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',
+    'test/faults/{identity,kill-loop,waits}.test.ts',
+  ],
+  /** They assert that no election happens, so each gets the machine for itself. */
+  alone: ['test/e2e/api/undo.test.ts', 'test/e2e/failures/read-flood.test.ts'],
+  /** Not run, because `earlier-releases` is of the same kind. */
+  represented: ['test/e2e/operation/earlier-hosts.test.ts'],
+};
+
+/** The number of faults in the kill loop and in the wait checker. `npm run faults` sets it. */
+export const FAULT_ROUNDS = Number(process.env.FAULTS_ROUNDS ?? (isShortPass ? 6 : 0));
 
 /** The pause between the requests of a background client. It leaves processor time for the nodes and other tests. */
 export const CLIENT_PAUSE_MS = isLong || process.env.FAULTS_ROUNDS !== undefined ? 30 : 75;

@@ -221,6 +221,7 @@ describe('the top level', skipFor(existsSync(join(ROOT, '.git')) ? null : 'not a
     const expected = [
       ...[
         '.ci',
+        '.github',
         '.gitignore',
         'CHANGELOG.md',
         'CONTRIBUTING.md',

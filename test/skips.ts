@@ -1,5 +1,5 @@
 import type { TestOptions } from 'vitest';
-import { isLong } from './effort.ts';
+import { isLong, isShortPass } from './effort.ts';
 
 declare module 'vitest' {
   interface TaskMeta {
@@ -20,5 +20,5 @@ export function skipFor(reason: string | null): TestOptions {
   return reason === null ? {} : { skip: true, meta: { skipReason: reason } };
 }
 
-export const LONG_ONLY = skipFor(isLong ? null : LONG_RUN);
+export const LONG_ONLY = skipFor(isLong || isShortPass ? null : LONG_RUN);
 export const LINUX_ONLY = skipFor(process.platform === 'linux' ? null : 'this system is not Linux');

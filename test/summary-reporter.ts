@@ -1,18 +1,32 @@
-import { basename } from 'node:path';
+import { basename, matchesGlob } from 'node:path';
 import type { Reporter, TestCase, TestModule, TestSuite, Vitest } from 'vitest/node';
+import { SHORT_PASS } from './effort.ts';
 import { LONG_RUN } from './skips.ts';
 
 const MAX_NAMED_FILES = 3;
+const SLOWEST_FILES = 5;
 
 /**
- * Ends a run with one line for each reason to skip tests, and then `N passed, N failed`. With `TEST_STRICT`, a
- * skipped test fails the run unless it is a long test.
+ * Ends a run with its slowest files, one line for each reason to skip tests, and then `N passed, N failed`. With
+ * `TEST_STRICT`, a skipped test fails the run unless it is a long test, and so does a file that CI would never run.
  */
 export default class SummaryReporter implements Reporter {
   #isFiltered = false;
+  #filesLeft = 0;
 
   onInit({ config }: Vitest): void {
     this.#isFiltered = config.testNamePattern !== undefined;
+  }
+
+  onTestRunStart(files: readonly unknown[]): void {
+    this.#filesLeft = files.length;
+  }
+
+  /** The cursor returns to the start of the line, so that other output replaces the count. */
+  onTestModuleEnd(): void {
+    this.#filesLeft -= 1;
+    const count = this.#filesLeft > 0 ? `${this.#filesLeft} files left` : '';
+    if (process.stdout.isTTY) process.stdout.write(`\u001b[K${count}\r`);
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
@@ -20,15 +34,19 @@ export default class SummaryReporter implements Reporter {
     const suites = modules.flatMap((module) => [module, ...module.children.allSuites()]);
     const { passed = [], failed = [], skipped = [] } = Object.groupBy(tests, (test) => test.result().state);
     let failures = failed.length + unhandledErrors.length + suites.filter(hasErrors).length;
-    const lines: string[] = [];
+    const lines = slowestOf(modules);
+    const refuse = (why: string): void => {
+      if (!process.env.TEST_STRICT) return;
+      lines.push(`  This fails the run: with TEST_STRICT, ${why}.`);
+      failures += 1;
+      process.exitCode = 1;
+    };
     for (const [reason, group] of Map.groupBy(skipped, (test) => this.#reasonOf(test))) {
       lines.push(`Skipped ${group.length} in ${filesOf(group)}: ${reason}`);
-      if (process.env.TEST_STRICT && reason !== LONG_RUN) {
-        lines.push('  This fails the run: with TEST_STRICT, only long tests may be skipped.');
-        failures += 1;
-        process.exitCode = 1;
-      }
+      if (reason !== LONG_RUN) refuse('only long tests may be skipped');
     }
+    for (const { relativeModuleId } of modules.filter(isNeverRun))
+      refuse(`${relativeModuleId} needs a test that is not long, or a place in SHORT_PASS of test/effort.ts`);
     const rest = skipped.length > 0 ? `, ${skipped.length} skipped` : '';
     lines.push(`${passed.length} passed, ${failures} failed${rest}`);
     process.stdout.write(`\n${lines.join('\n')}\n`);
@@ -41,6 +59,27 @@ export default class SummaryReporter implements Reporter {
     if (hasFailedHook(test.parent)) return 'a hook failed';
     return this.#isFiltered ? 'the name does not match -t' : 'no reason given; use skipFor of test/skips.ts';
   }
+}
+
+/** The time of a file includes its hooks, and its waits for a processor. */
+function slowestOf(modules: readonly TestModule[]): string[] {
+  if (modules.length <= SLOWEST_FILES) return [];
+  const times = modules.map((module) => ({
+    name: module.relativeModuleId,
+    ms: module.diagnostic().duration,
+  }));
+  const slowest = times.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_FILES);
+  return [
+    'Slowest files:',
+    ...slowest.map(({ name, ms }) => `${(ms / 1000).toFixed(0).padStart(5)} s  ${name}`),
+  ];
+}
+
+function isNeverRun({ children, relativeModuleId }: TestModule): boolean {
+  const tests = [...children.allTests()];
+  const isAllLong = tests.length > 0 && tests.every((test) => test.meta().skipReason === LONG_RUN);
+  const patterns = Object.values(SHORT_PASS).flat();
+  return isAllLong && !patterns.some((pattern) => matchesGlob(relativeModuleId, pattern));
 }
 
 function hasErrors(suite: TestSuite | TestModule): boolean {

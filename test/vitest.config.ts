@@ -1,7 +1,8 @@
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { isShortPass, SHORT_PASS } from './effort.ts';
 
 const MEMORY = '/dev/shm';
 const MIN_MEMORY_BYTES = 4 * 1024 ** 3;
@@ -41,6 +42,46 @@ const SHARED_PROCESS = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
 };
 
+/** They run in the order of their names, so that short files fill the gaps at the end. */
+const PROJECTS: TestProjectInlineConfiguration[] = [
+  { extends: true, test: { name: 'own process', include: OWN_PROCESS } },
+  {
+    extends: true,
+    test: {
+      ...SHARED_PROCESS,
+      name: 'processes',
+      include: ['test/**/*.test.ts', ...SLOW],
+      exclude: ['test/system/**', ...SHORT_PASS.alone],
+    },
+  },
+  {
+    extends: true,
+    test: {
+      ...SHARED_PROCESS,
+      name: 'quick',
+      include: ['packages/*/test/**/*.test.ts'],
+      exclude: [...OWN_PROCESS, ...SLOW],
+    },
+  },
+];
+
+const SHORT_PASS_PROJECT: TestProjectInlineConfiguration = {
+  extends: true,
+  test: { ...SHARED_PROCESS, name: 'short pass', include: SHORT_PASS.files },
+};
+
+/** Runs after the others, one file at a time. */
+const ALONE: TestProjectInlineConfiguration = {
+  extends: true,
+  test: {
+    ...SHARED_PROCESS,
+    name: 'alone',
+    include: SHORT_PASS.alone,
+    maxWorkers: 1,
+    sequence: { groupOrder: 1 },
+  },
+};
+
 export default defineConfig({
   root: new URL('..', import.meta.url).pathname,
   test: {
@@ -59,28 +100,8 @@ export default defineConfig({
     pool: 'forks',
     // May exceed the number of processors, because many tests wait for an election or a start.
     maxWorkers: 4,
-    reporters: ['default', './test/summary-reporter.ts'],
-    // The projects run in the order of their names, so that short files fill the gaps at the end.
-    projects: [
-      { extends: true, test: { name: 'own process', include: OWN_PROCESS } },
-      {
-        extends: true,
-        test: {
-          ...SHARED_PROCESS,
-          name: 'processes',
-          include: ['test/**/*.test.ts', ...SLOW],
-          exclude: ['test/system/**'],
-        },
-      },
-      {
-        extends: true,
-        test: {
-          ...SHARED_PROCESS,
-          name: 'quick',
-          include: ['packages/*/test/**/*.test.ts'],
-          exclude: [...OWN_PROCESS, ...SLOW],
-        },
-      },
-    ],
+    // `minimal` prints only failures, each with what its test has logged.
+    reporters: ['minimal', './test/summary-reporter.ts'],
+    projects: [...(isShortPass ? [SHORT_PASS_PROJECT] : PROJECTS), ALONE],
   },
 });

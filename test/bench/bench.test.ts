@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { CHROMIUM } from '../console/chromium.ts';
+import { isShortPass } from '../effort.ts';
 import { LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
@@ -32,7 +33,9 @@ const TABLES = {
   overwrites: ['overwrites; MB', 'the most of each'],
 };
 
-test.each(Object.entries(TABLES))(
+const SUITES = Object.entries(TABLES).filter(([suite]) => !isShortPass || ['write', 'waits'].includes(suite));
+
+test.each(SUITES)(
   '%s prints its tables, and nothing fails',
   { ...LONG_ONLY, timeout: LIMIT_MS },
   async (suite, names) => {

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { FAULT_ROUNDS as rounds } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { DISK_FAULTS, NODE_FAULTS } from './causes/faults.ts';
@@ -8,9 +9,8 @@ import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts'
 import { WallClocks } from './causes/wall-clocks.ts';
 import { KillLoop, SHORT_LOG } from './kill-loop.ts';
 
-// Runs only by `npm run faults`. The other files here and in test/e2e test each kind of fault alone.
+// Runs in the short pass, and by `npm run faults`. The other files here and in test/e2e test each kind of fault alone.
 
-const rounds = Number(process.env.FAULTS_ROUNDS ?? 0);
 const seed = Number(process.env.FAULTS_SEED ?? 1);
 const ROUND_LIMIT_MS = 120_000;
 

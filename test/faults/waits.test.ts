@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { FAULT_ROUNDS as rounds } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import type { Fault } from './causes/faults.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { WaitLoop } from './waits/wait-loop.ts';
 
-// Runs only by `npm run faults -- --waits`. test/e2e/api/client.test.ts tests single waits.
+// Runs in the short pass, and by `npm run faults -- --waits`. test/e2e/api/client.test.ts tests single waits.
 
-const rounds = Number(process.env.FAULTS_ROUNDS ?? 0);
 const seed = Number(process.env.FAULTS_SEED ?? 1);
 const CLIENTS = 80;
 const FAULTS: readonly Fault[] = [

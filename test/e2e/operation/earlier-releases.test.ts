@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { isLong } from '../../effort.ts';
+import { isLong, isShortPass } from '../../effort.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
@@ -16,8 +16,12 @@ import { buildRelease, RELEASES, type Release, whyNoReleases } from './earlier-r
 
 // Clusters of earlier releases are upgraded under load, one node at a time, and go back on the way.
 
-const WITH_RELEASES = { ...skipFor(isLong ? whyNoReleases() : LONG_RUN), timeout: 5 * 60_000 };
-const releases = Object.keys(RELEASES) as Release[];
+const ALL = Object.keys(RELEASES) as Release[];
+/** The short pass takes only the last release. */
+const releases = isShortPass ? ALL.slice(-1) : ALL;
+const timeout = 5 * 60_000;
+const WITH_RELEASES = { ...skipFor(isLong ? whyNoReleases() : LONG_RUN), timeout };
+const ROLLING = { ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN), timeout };
 let cluster: Cluster;
 
 beforeAll(() => {
@@ -100,7 +104,7 @@ async function rowsOf(id: number): Promise<string[]> {
 
 test.for(releases)(
   'a cluster of release %s is upgraded, and can go back until the last node',
-  WITH_RELEASES,
+  ROLLING,
   async (release) => {
     const old = buildRelease(release);
     const { level } = RELEASES[release];
