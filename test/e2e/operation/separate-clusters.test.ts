@@ -2,7 +2,7 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { metadctlOk, metadctlWith } from '../../harness/metadctl.ts';
 
 const cluster = useCluster();
 let endpoints: readonly string[];
@@ -19,19 +19,28 @@ beforeAll(async () => {
   endpoints = ['--endpoints', [1, 2, 3].map((id) => cluster.endpoints(id)[1]).join(',')];
 });
 
-// On a busy machine a node may answer too late to be compared.
+/** With the default, a node on a busy machine may answer too late to be compared. */
+const PATIENT = { METADCTL_PROBE_MS: '20000' };
+
 test.each(['status', 'status --wait', 'check health', 'put /new VERSION', 'member snapshot'])(
   '%s fails for endpoints of different clusters',
-  { retry: 2 },
   async (command) => {
     const version = await cluster.version(1);
-    expect(await metadctl(...command.replace('VERSION', String(version)).split(' '), ...endpoints)).toEqual({
+    const words = command.replace('VERSION', String(version)).split(' ');
+    expect(await metadctlWith(PATIENT, ...words, ...endpoints)).toEqual({
       code: 1,
       output: expect.stringMatching(/2 different clusters.*--standby.*member add/s),
     });
     expect(await cluster.version(1)).toBe(version);
   },
 );
+
+test('an invalid time for the comparison is refused', async () => {
+  expect(await metadctlWith({ METADCTL_PROBE_MS: '2s' }, 'put', '/new', 'x', ...endpoints)).toEqual({
+    code: 2,
+    output: expect.stringContaining('METADCTL_PROBE_MS: expected milliseconds'),
+  });
+});
 
 test('reads still work, and a silent endpoint does not prevent a write', async () => {
   expect(await metadctlOk('get', '/kept', ...endpoints)).toBe('yes\n');

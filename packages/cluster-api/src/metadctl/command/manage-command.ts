@@ -8,13 +8,7 @@ import { reasonOf } from '../../base/process/reason.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
-import {
-  type EndpointClient,
-  expectOneCluster,
-  findSplit,
-  type Split,
-  STATUS_PROBE_MS,
-} from './one-cluster.ts';
+import { type EndpointClient, expectOneCluster, findSplit, probeTimes, type Split } from './one-cluster.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 
 export interface ProgramOptions {
@@ -110,6 +104,7 @@ export async function withClient<T>(
 ): Promise<T> {
   const flags: ManageFlags = command.opts();
   const options = connectionOf(withContext(flags, command));
+  const { writeMs, statusMs } = probeTimes();
   // Loading it takes 30 ms, which only the commands that need it should pay for.
   const { MetadManageClient: Client, MetadError: ClientError } = await import('@metad/metad-api/client');
   const clients: MetadManageClient[] = [];
@@ -124,7 +119,7 @@ export async function withClient<T>(
   const probes = openEach(ONE_ATTEMPT);
   let check: Promise<void> | undefined;
   const beforeWrite = (): Promise<void> => {
-    check ??= expectOneCluster(probes, signal);
+    check ??= expectOneCluster(probes, { signal, timeoutMs: writeMs });
     return check;
   };
   try {
@@ -139,7 +134,7 @@ export async function withClient<T>(
     return await act({
       client: open({ beforeWrite }),
       eachNode: () => openEach({ beforeWrite }),
-      findSplit: () => findSplit(probes, { signal, timeoutMs: STATUS_PROBE_MS }),
+      findSplit: () => findSplit(probes, { signal, timeoutMs: statusMs }),
       signal,
       output,
       print,

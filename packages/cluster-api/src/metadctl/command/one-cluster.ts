@@ -1,10 +1,34 @@
 import type { MetadManageClient } from '@metad/metad-api/client';
-import { CommandError } from './command-error.ts';
+import { CommandError, EXIT } from './command-error.ts';
 
 /** A silent endpoint delays a write by this time. A refused connection does not delay it. */
 const WRITE_PROBE_MS = 500;
 /** `status` and `check health` look for problems, so they wait longer. */
-export const STATUS_PROBE_MS = 1_500;
+const STATUS_PROBE_MS = 1_500;
+/** A client makes only one attempt within this time. */
+const MAX_PROBE_MS = 20_000;
+
+export interface ProbeTimes {
+  readonly writeMs: number;
+  readonly statusMs: number;
+}
+
+/** `METADCTL_PROBE_MS` replaces both times, for endpoints that are slow or far away. Throws a CommandError if it is invalid. */
+export function probeTimes(): ProbeTimes {
+  const given = process.env.METADCTL_PROBE_MS;
+  if (!given) return { writeMs: WRITE_PROBE_MS, statusMs: STATUS_PROBE_MS };
+  const ms = Number(given);
+  if (/^\d+$/.test(given) && ms >= 1 && ms <= MAX_PROBE_MS) return { writeMs: ms, statusMs: ms };
+  throw new CommandError(
+    `METADCTL_PROBE_MS: expected milliseconds from 1 to ${MAX_PROBE_MS}, not ${JSON.stringify(given)}`,
+    EXIT.usage,
+  );
+}
+
+interface ProbeOptions {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
 
 export interface EndpointClient {
   readonly endpoint: string;
@@ -24,7 +48,7 @@ const REMEDY =
 /** Compares the cluster ids of all endpoints. An endpoint without an answer or without a cluster does not count. */
 export async function findSplit(
   nodes: readonly EndpointClient[],
-  options: { readonly signal: AbortSignal; readonly timeoutMs: number },
+  options: ProbeOptions,
 ): Promise<Split | null> {
   if (nodes.length < 2) return null;
   const answers = await Promise.allSettled(
@@ -48,7 +72,10 @@ export function describeSplit({ fault, remedy }: Split): string {
 }
 
 /** Throws a CommandError if a write would reach only one of several clusters. */
-export async function expectOneCluster(nodes: readonly EndpointClient[], signal: AbortSignal): Promise<void> {
-  const split = await findSplit(nodes, { signal, timeoutMs: WRITE_PROBE_MS });
+export async function expectOneCluster(
+  nodes: readonly EndpointClient[],
+  options: ProbeOptions,
+): Promise<void> {
+  const split = await findSplit(nodes, options);
   if (split !== null) throw new CommandError(`nothing was changed: ${describeSplit(split)}`);
 }
