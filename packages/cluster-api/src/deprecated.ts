@@ -2,22 +2,14 @@
 // metadctl/program.ts import this file.
 
 import type { IncomingMessage } from 'node:http';
-import { createRequire } from 'node:module';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
 import { formatAddress, isLoopback, type ListenAddress, parseDialAddress } from './base/config/address.ts';
 import { configurationPage } from './base/config/configuration-page.ts';
-import {
-  type ConfigOutcome as CurrentOutcome,
-  loadConfig as loadCurrent,
-} from './base/config/load-config.ts';
-import type { NodeConfig as CurrentConfig } from './base/config/node-config.ts';
 import { readTokenFile } from './base/config/secrets.ts';
-import { createLogger as createCurrentLogger, type Logger, type LogOutput } from './base/process/logger.ts';
 import { reasonOf } from './base/process/reason.ts';
 import { SharedKeyError, type Ways } from './base/tls/connect.ts';
 import { sharedKeyOf } from './base/tls/shared-key.ts';
-import { Daemon as CurrentDaemon, type DaemonOptions as CurrentOptions } from './daemon/daemon.ts';
 import { backUp } from './metadctl/backups/backup.ts';
 import { CommandError, EXIT } from './metadctl/command/command-error.ts';
 import { ContextFile } from './metadctl/command/context-file.ts';
@@ -30,79 +22,6 @@ import { readStart, sendRequest } from './peers/client-request.ts';
 export function settingsMarkdown(): string {
   const tables = configurationPage().matchAll(/^## (.+)\n\n(\| Flag .+\n(?:\|.+\n)+)/gm);
   return [...tables].map(([, section, table]) => `**${section}**\n\n${table}`).join('\n');
-}
-
-export interface NodeConfig extends CurrentConfig {
-  /** @deprecated Use `clusterTokens`. */
-  readonly clusterToken?: string | null;
-  /** @deprecated Use `manageTokens`. */
-  readonly manageToken?: string | null;
-}
-
-export type ConfigOutcome =
-  | Exclude<CurrentOutcome, { type: 'config' }>
-  | (Extract<CurrentOutcome, { type: 'config' }> & { readonly config: NodeConfig });
-
-/** Reads the flags, the METAD_ variables and the configuration file. Reports all errors together. */
-export function loadConfig(...args: Parameters<typeof loadCurrent>): ConfigOutcome {
-  const outcome = loadCurrent(...args);
-  if (outcome.type !== 'config') return outcome;
-  // Not enumerable: in a copy with other `manageTokens`, they would bring the replaced token back.
-  Object.defineProperties(outcome.config, {
-    clusterToken: firstOf('clusterTokens'),
-    manageToken: firstOf('manageTokens'),
-  });
-  return outcome;
-}
-
-function firstOf<Name extends string>(name: Name): PropertyDescriptor & ThisType<Record<Name, string[]>> {
-  return {
-    get() {
-      return this[name][0] ?? null;
-    },
-    set(token: string | null) {
-      this[name] = token === null ? [] : [token];
-    },
-  };
-}
-
-export interface DaemonOptions
-  extends Omit<CurrentOptions, 'signal'>,
-    Partial<Pick<CurrentOptions, 'signal'>> {
-  readonly config: NodeConfig;
-}
-
-/** A running node: starts its parts and its ports in order, and stops them in order. */
-export type Daemon = CurrentDaemon;
-// The constructor is private, so a subclass can't replace `start`.
-export const Daemon = /* @__PURE__ */ new Proxy(CurrentDaemon, {
-  get: (target, name) => (name === 'start' ? startDaemon : Reflect.get(target, name)),
-}) as { start: typeof startDaemon } & typeof CurrentDaemon;
-
-function startDaemon(options: DaemonOptions): Promise<Daemon> {
-  const { clusterToken, manageToken, ...config } = { ...options.config };
-  if (clusterToken !== undefined) config.clusterTokens = clusterToken === null ? [] : [clusterToken];
-  if (manageToken !== undefined) config.manageTokens = manageToken === null ? [] : [manageToken];
-  return CurrentDaemon.start({ signal: new AbortController().signal, ...options, config });
-}
-
-interface PrettyOutput extends Pick<LogOutput, 'stream'> {
-  /** @deprecated Use `format`. */
-  readonly pretty: boolean;
-}
-
-/** Creates the logger of a thread. It writes text to a terminal, and JSON elsewhere. */
-export function createLogger(
-  config: Parameters<typeof createCurrentLogger>[0],
-  output?: LogOutput | PrettyOutput,
-): Logger {
-  if (output === undefined || 'format' in output) return createCurrentLogger(config, output);
-  const { prettyFactory }: typeof import('pino-pretty') = createRequire(import.meta.url)('pino-pretty');
-  const style = { colorize: true, translateTime: 'SYS:HH:MM:ss.l', ignore: 'node', singleLine: true };
-  return createCurrentLogger(config, {
-    stream: output.stream,
-    format: output.pretty ? prettyFactory(style) : null,
-  });
 }
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';

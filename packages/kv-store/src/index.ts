@@ -21,6 +21,7 @@ export {
   CommandFormatError,
   commandForLevel,
   decodeCommand,
+  encodeCommand,
   FIRST_COMMANDS,
   isIdempotencyKey,
   stampWrite,
@@ -28,7 +29,7 @@ export {
 export { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL, MAX_FEATURE_LEVEL } from './commands/feature-level.ts';
 export { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, segmentsOf } from './commands/path.ts';
 export { type Version, version } from './commands/version.ts';
-export { awaitedLater, encodeCommand, stampTime, VERSION_STEP, versionAfterRestore } from './deprecated.ts';
+export { awaitedLater, stampTime, VERSION_STEP, versionAfterRestore } from './deprecated.ts';
 export type { FileRoom } from './files/database-size.ts';
 export { isFull, namingFile, StoreError, type StoreErrorCode, unlessFull } from './files/store-error.ts';
 export { markHandled, startWorker } from './files/worker.ts';

@@ -9,42 +9,25 @@ import { type ApiRequest, type ClaimantOf, operatorOf, type ResponseWriter } fro
 import { Budget, claimantAt } from './http/budget.ts';
 import { REQUEST_ID_HEADER, VERSION_HEADER } from './http/headers.ts';
 import { continueOnRead, nodeBody as currentNodeBody, sendContinue } from './http/node-request.ts';
-import { type Checked, ok, type Problem, refuse, STATUS_OF } from './http/problem.ts';
+import { type Checked, ok, refuse, STATUS_OF } from './http/problem.ts';
+import { type StatusChecked, type StatusProblem, withStatus } from './http/problem-status.ts';
 import * as body from './http/read-body.ts';
+import type { ManageApp } from './manage/manage-app.ts';
 import { UP } from './manage/node-routes.ts';
-import * as apps from './metad-apps.ts';
+import type { Claimants } from './metadata/claimants.ts';
 import { createPortApp } from './middleware/port-app.ts';
 import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routes/context.ts';
 import { declarationsOf } from './routes/endpoints.ts';
 import { createGuard } from './routes/guard.ts';
 import { checkDocument, invalidParameter } from './routes/invalid.ts';
-import { parseJsonBody as parseCurrent } from './routes/json-body.ts';
+import { parseJson } from './routes/json-body.ts';
 import { nodeListener, spellingOf, urlOf } from './routes/node-listener.ts';
 import { respond } from './routes/respond.ts';
 import { jsonBody, namesIn, needs, queryOf, response } from './routes/schemas.ts';
 import { webBody as currentWebBody } from './routes/web-exchange.ts';
-import * as settings from './settings.ts';
 
 /** @deprecated Use `Reason`. */
 export type RefusalReason = 'noLeader' | 'overloaded' | 'tooLarge' | 'stateFull' | 'stopping';
-
-interface StatusProblem extends Problem {
-  /** @deprecated Use `STATUS_OF[problem.reason]`. */
-  readonly status: number;
-}
-
-type StatusChecked<T> =
-  { readonly type: 'ok'; readonly value: T } | { readonly type: 'problem'; readonly problem: StatusProblem };
-
-function withStatus<T>(checked: Checked<T>): StatusChecked<T> {
-  if (checked.type === 'ok') return checked;
-  return { type: 'problem', problem: { ...checked.problem, status: STATUS_OF[checked.problem.reason] } };
-}
-
-/** Parses the JSON of a request. Refuses text that is invalid or nested too deeply. */
-export function parseJsonBody(...args: Parameters<typeof parseCurrent>) {
-  return withStatus(parseCurrent(...args));
-}
 
 /** @deprecated Use `createGuard`. */
 export function createPortGuard(
@@ -134,22 +117,6 @@ function currentBody(source: BodySource): body.BodySource {
   };
 }
 
-export interface MetadSettings extends settings.MetadSettings {
-  /** @deprecated Use `manageTokens`. */
-  readonly manageToken?: string | null;
-}
-
-export const DEFAULT_METAD_SETTINGS: MetadSettings = {
-  ...settings.DEFAULT_METAD_SETTINGS,
-  manageToken: null,
-};
-
-export interface MetadDependencies extends apps.MetadDependencies {
-  readonly settings: MetadSettings;
-  /** @deprecated Add routes to `manage.app`. */
-  readonly routes?: readonly Route[];
-}
-
 interface OldRequest extends Pick<ApiRequest, 'method' | 'target' | 'peerAddress' | 'header' | 'onGone'> {
   readonly body: BodySource;
 }
@@ -157,29 +124,30 @@ interface OldRequest extends Pick<ApiRequest, 'method' | 'target' | 'peerAddress
 /** @deprecated Use `manage.app.fetch`. */
 type OldManageHandler = (request: OldRequest, writer: Pick<ResponseWriter, 'answer'>) => void;
 
-export interface MetadApps extends apps.MetadApps {
+interface CurrentMembers {
+  readonly metadata: (request: ApiRequest, writer: ResponseWriter) => void;
+  readonly manage: ManageApp;
+  readonly claimants: Claimants;
+}
+
+/** The members of `MetadApps` that have a deprecated form. */
+export interface CompatibleMembers {
+  /** Answers a request to the metadata API, independent of `node:http`. */
   readonly metadata: (request: ApiRequest | OldRequest, writer: ResponseWriter) => void;
-  readonly manage: apps.MetadApps['manage'] & RouteApp & OldManageHandler;
+  readonly manage: ManageApp & RouteApp & OldManageHandler;
   /** @deprecated Use `manage.listener`. */
   readonly manageListener: RequestListener;
 }
 
-/**
- * Builds the metadata API and the manage API of one node. It opens no port: the caller serves the listeners. Throws a
- * RangeError for an invalid setting.
- */
-export function createMetadApps(dependencies: MetadDependencies): MetadApps {
-  const { manageToken, ...given } = { ...DEFAULT_METAD_SETTINGS, ...dependencies.settings };
-  const manageTokens = given.manageTokens.concat(manageToken ?? []);
-  const current = apps.createMetadApps({ ...dependencies, settings: { ...given, manageTokens } });
-  const handle = addRoutes(current.manage.app, dependencies.routes ?? []);
+/** Adds the deprecated forms, and the `routes` of `MetadDependencies`. */
+export function compatibleMembers(current: CurrentMembers, routes: readonly Route[] = []): CompatibleMembers {
+  const handle = addRoutes(current.manage.app, routes);
   const manage: OldManageHandler = (old, writer) => {
     const { request, answer, done } = currentExchange(old, writer, operatorOf);
     const stream = () => Promise.reject(new Error('a streamed answer needs manage.handle'));
     handle(request, { answer, stream, abort: done });
   };
   return {
-    ...current,
     manage: Object.assign(manage, current.manage, { handle }),
     manageListener: current.manage.listener,
     metadata(asked, writer) {
@@ -304,7 +272,7 @@ export function route<
     const reading = request.text === undefined ? body.readBody(request.http, bodies) : ok(request.text);
     return Promise.resolve(reading).then((text) => {
       if (text.type === 'problem') return text.problem;
-      const json = parseCurrent(isBodyOptional && text.value.trim() === '' ? 'null' : text.value);
+      const json = parseJson(isBodyOptional && text.value.trim() === '' ? 'null' : text.value);
       const document = json.type === 'ok' ? checkDocument(json.value, schema) : json;
       return document.type === 'ok' ? call(document.value) : document.problem;
     });

@@ -12,20 +12,14 @@ export { storedCredentials } from './credentials/stored-credentials.ts';
 export {
   type BodySource,
   BodyText,
-  createMetadApps,
   createPortGuard,
   createRouteApp,
   createTokenCheck,
-  DEFAULT_METAD_SETTINGS,
   endWith,
   healthRoute,
   inviteBody,
   inviteOnRead,
-  type MetadApps,
-  type MetadDependencies,
-  type MetadSettings,
   nodeBody,
-  parseJsonBody,
   type RefusalReason,
   type Route,
   type RouteApp,
@@ -56,7 +50,7 @@ export {
 export { describePathExcess, findPathExcess, type PathLimits } from './http/target.ts';
 export { Transfers, type TransfersInUse } from './http/transfers.ts';
 export type { MetricsPage } from './manage/node-routes.ts';
-export type { BudgetsInUse } from './metad-apps.ts';
+export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';
 export type { Claimants } from './metadata/claimants.ts';
 export { createPortApp } from './middleware/port-app.ts';
 export { findServingProblem } from './read/freshness.ts';
@@ -64,8 +58,10 @@ export type { BarrierOutcome, PreviewOutcome, ProposeOutcome, Replica, ReplicaSt
 export type { Content, PortApp, PortOptions, ProblemForm, Result } from './routes/context.ts';
 export { createGuard, type GuardOptions } from './routes/guard.ts';
 export { checkDocument } from './routes/invalid.ts';
+export { parseJsonBody } from './routes/json-body.ts';
 export { nodeListener } from './routes/node-listener.ts';
 export { respond } from './routes/respond.ts';
 export { CONSISTENCY, needs } from './routes/schemas.ts';
 export type { ReadsWithoutToken } from './sessions/sessions.ts';
+export { DEFAULT_METAD_SETTINGS, type MetadSettings } from './settings.ts';
 export type { Clock } from './wait/deadlines.ts';

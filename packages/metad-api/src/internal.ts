@@ -19,13 +19,12 @@ export { spacedBarriers } from './identity/spaced-barriers.ts';
 export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from './identity/token-claims.ts';
 export { HEALTH, UP } from './manage/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write.ts';
-// The main entry wraps these in deprecated.ts, which would make each thread and metadctl load the whole package.
-export { createMetadApps, type MetadApps } from './metad-apps.ts';
 export { clusterTimeOf } from './replica.ts';
 export type { RequestVariables } from './routes/context.ts';
 export { withdrawalBetween } from './routes/guard.ts';
-export { parseJsonBody } from './routes/json-body.ts';
+export { parseJson } from './routes/json-body.ts';
 export { FEW_VALUES } from './routes/json-shape.ts';
 export { jsonBody, queryOf, response } from './routes/schemas.ts';
 export { restoredSessionSettings } from './sessions/policy.ts';
+// From the sources, the main entry would make metadctl load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './settings.ts';

@@ -1,15 +1,15 @@
 import type { RequestListener } from 'node:http';
+import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
 import { Networks } from './hosts/networks.ts';
 import { createOwners } from './hosts/owners.ts';
-import type { ApiRequest, ResponseWriter } from './http/api-request.ts';
 import { Budget, type BudgetUse } from './http/budget.ts';
 import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
 import { Crossings } from './manage/crossings/crossings.ts';
-import { createManageApp, type ManageApp } from './manage/manage-app.ts';
+import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/node-routes.ts';
 import { type Claimants, createClaimants } from './metadata/claimants.ts';
 import { EventStreams } from './metadata/event-stream.ts';
@@ -26,23 +26,20 @@ import { clusterTimeOf, type Replica } from './replica.ts';
 import type { GuardOptions } from './routes/guard.ts';
 import { OpenPasses } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
-import type { MetadSettings } from './settings.ts';
+import { completeSettings, type MetadSettings } from './settings.ts';
 import { ClientProfiles } from './view/client-profiles.ts';
 import { CatchUp } from './wait/catch-up.ts';
 import { ChangeFeed } from './wait/change-feed.ts';
 import { type Clock, SYSTEM_CLOCK } from './wait/deadlines.ts';
 import { Waiters } from './wait/waiters.ts';
 
-export interface MetadApps {
-  /** Answers a request to the metadata API, independent of `node:http`. */
-  readonly metadata: (request: ApiRequest, writer: ResponseWriter) => void;
+export interface MetadApps extends CompatibleMembers {
   /** The metadata API for a `node:http` server. */
   readonly metadataListener: RequestListener;
   /** Like `metadataListener`, for a server whose clients are all in this network. It trusts no proxy. */
   networkListener(network: string): RequestListener;
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
-  readonly manage: ManageApp;
   readonly claimants: Claimants;
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
@@ -91,6 +88,8 @@ export interface MetadDependencies {
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
   readonly random?: () => number;
+  /** @deprecated Add routes to `manage.app`. */
+  readonly routes?: readonly Route[];
 }
 
 /** Each read may need the owner of its client, and each connection its rank. These are far smaller than a profile. */
@@ -104,7 +103,8 @@ const DELIVERY_TIMEOUT_MS = 500;
  * RangeError for an invalid setting.
  */
 export function createMetadApps(dependencies: MetadDependencies): MetadApps {
-  const { replica, settings, clock = SYSTEM_CLOCK, random = Math.random } = dependencies;
+  const { replica, clock = SYSTEM_CLOCK, random = Math.random } = dependencies;
+  const settings = completeSettings(dependencies.settings);
   const observer = new Observer(dependencies);
   const feed = new ChangeFeed(replica, settings);
   const profiles = followProfiles(feed, settings);
@@ -112,7 +112,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const networks = new Networks(feed);
   const maxRecords = RECORDS_PER_PROFILE * settings.maxCachedClients;
   const owners = createOwners(feed, maxRecords);
-  const callers = new Callers({ ...dependencies, feed, networks });
+  const callers = new Callers({ ...dependencies, settings, feed, networks });
   const claimants = createClaimants({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
   const catchUp = new CatchUp({
@@ -185,7 +185,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   });
   const held = () => waits.used + catchUp.count + deliveries.count;
   return {
-    metadata: (request, writer) => metadata.handle(request, writer),
+    ...compatibleMembers(
+      { metadata: (request, writer) => metadata.handle(request, writer), manage, claimants },
+      dependencies.routes,
+    ),
     metadataListener: listenerOf(metadata, claimants),
     networkListener(network) {
       callers.addListener(network);
@@ -195,7 +198,6 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       callers.setNeutronSecrets(secrets);
       passes.doubtAll();
     },
-    manage,
     claimants,
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),

@@ -34,6 +34,8 @@ export interface MetadSettings {
   readonly catchUpTimeoutMs: number;
   /** The manage API accepts each of these tokens as `Authorization: Bearer …`. Empty: it needs none. */
   readonly manageTokens: readonly string[];
+  /** @deprecated Use `manageTokens`. */
+  readonly manageToken?: string | null;
   /** Host names under which the manage port may be called, in lower case. Addresses and `localhost` are always allowed. */
   readonly allowedHosts: readonly string[];
   /** Maximum memory for cached answers. */
@@ -63,9 +65,16 @@ export const DEFAULT_METAD_SETTINGS: MetadSettings = {
   waitJitterSeconds: 0,
   catchUpTimeoutMs: 5000,
   manageTokens: [],
+  manageToken: null,
   allowedHosts: [],
   maxAnswerCacheBytes: 64 * 1024 * 1024,
   maxCachedClients: 32_768,
   maxWindowChanges: 8192,
   maxWindowBytes: 8 * 1024 * 1024,
 };
+
+/** Fills in the defaults, and adds the deprecated `manageToken` to `manageTokens`. */
+export function completeSettings(given: MetadSettings): MetadSettings {
+  const { manageToken, ...settings } = { ...DEFAULT_METAD_SETTINGS, ...given };
+  return { ...settings, manageTokens: settings.manageTokens.concat(manageToken ?? []) };
+}

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { flatten } from '../src/manage/commands/data-tree.ts';
 import { WriteSize } from '../src/manage/commands/write-size.ts';
-import { type JsonValue, parseJsonBody } from '../src/routes/json-body.ts';
+import { type JsonValue, parseJson } from '../src/routes/json-body.ts';
 import { finish } from '../src/steps.ts';
 
 const LIMITS = { maxPathDepth: 64, maxPathBytes: 2048, maxValueBytes: 1024, maxLeaves: 1000 };
@@ -12,7 +12,7 @@ function flattenAll(base: string, document: JsonValue) {
 }
 
 function flattenText(text: string, base = '/c'): unknown {
-  const parsed = parseJsonBody(text);
+  const parsed = parseJson(text);
   if (parsed.type === 'problem') return parsed.problem;
   const leaves = flattenAll(base, parsed.value);
   return leaves.type === 'ok' ? Object.fromEntries(leaves.value) : leaves.problem;

@@ -4,7 +4,7 @@ import { dataTree } from '../src/manage/commands/data-tree.ts';
 import { mappingTree } from '../src/manage/commands/mapping-tree.ts';
 import { setRules } from '../src/manage/commands/rule-commands.ts';
 import { WriteSize } from '../src/manage/commands/write-size.ts';
-import { parseJsonBody, SentNumber } from '../src/routes/json-body.ts';
+import { parseJson, SentNumber } from '../src/routes/json-body.ts';
 import { shapeLimits } from '../src/routes/json-shape.ts';
 import { parseInSteps } from '../src/routes/large-json.ts';
 import { DEFAULT_METAD_SETTINGS as SETTINGS } from '../src/settings.ts';
@@ -12,7 +12,7 @@ import { finish, MAX_STEP_CHARACTERS, StepMeter } from '../src/steps.ts';
 
 const parseLarge = (text: string) =>
   finish(parseInSteps(' '.repeat(MAX_STEP_CHARACTERS + 1) + text, shapeLimits({})));
-const shown = (parsed: ReturnType<typeof parseJsonBody>) =>
+const shown = (parsed: ReturnType<typeof parseJson>) =>
   parsed.type === 'ok' ? JSON.stringify(parsed.value) : parsed.problem.reason;
 
 test('a large body is read like a small one, valid or not', () => {
@@ -45,7 +45,7 @@ test('a large body is read like a small one, valid or not', () => {
     '',
   ];
   fc.assert(
-    fc.property(texts, (text) => void expect(shown(parseLarge(text))).toBe(shown(parseJsonBody(text)))),
+    fc.property(texts, (text) => void expect(shown(parseLarge(text))).toBe(shown(parseJson(text)))),
     { seed: 1, numRuns: 1500, examples: examples.map((text): [string] => [text]) },
   );
 });

@@ -15,6 +15,8 @@ export function bootstrapLog(
 ): {
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
+  /** @deprecated Use `entries`. */
+  readonly entry: Entry;
 } {
   const [first] = [...voters(membership)].sort((a, b) => a - b);
   assert(first !== undefined, 'a new cluster needs at least one voter');
@@ -23,8 +25,17 @@ export function bootstrapLog(
     { type: 'membership', membership },
     ...commands.map((data) => ({ type: 'command', data }) as const),
   ];
+  const entries = payloads.map((payload, i) => ({
+    term,
+    leader: first,
+    index: (i + 1) as LogIndex,
+    payload,
+  }));
+  const [entry] = entries;
+  assert(entry !== undefined, 'the first entry holds the membership');
   return {
     hardState: { term, votedFor: first, committed: payloads.length as LogIndex },
-    entries: payloads.map((payload, i) => ({ term, leader: first, index: (i + 1) as LogIndex, payload })),
+    entries,
+    entry,
   };
 }

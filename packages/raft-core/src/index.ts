@@ -1,6 +1,6 @@
 export { AssertionError, assert, unreachable } from './assert.ts';
+export { bootstrapLog } from './bootstrap.ts';
 export { DEFAULT_RAFT_LIMITS, type RaftConfig } from './config.ts';
-export { bootstrapLog } from './deprecated.ts';
 export {
   type DiskMark,
   hasForgotten,

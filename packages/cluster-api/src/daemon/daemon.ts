@@ -6,6 +6,7 @@ import type { Reloaded } from '../api/worker/messages.ts';
 import { localAddress } from '../base/config/address.ts';
 import { cacheSizes } from '../base/config/cache-sizes.ts';
 import type { NodeConfig } from '../base/config/node-config.ts';
+import { withTokenLists } from '../base/config/single-tokens.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { HeldRoom } from '../node/disk/held-room.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
@@ -28,7 +29,7 @@ export interface DaemonOptions {
   /** The node cannot continue: the process must end with this reason. */
   readonly onFault: (error: unknown) => void;
   /** Aborts a start that waits for free space on the disk. */
-  readonly signal: AbortSignal;
+  readonly signal?: AbortSignal;
 }
 
 /** The settings that a running node applies anew. */
@@ -42,7 +43,8 @@ export class Daemon {
   readonly #ports: NodePorts;
 
   /** Rejects when any part of the node can't start; then everything is closed again. */
-  static async start(options: DaemonOptions): Promise<Daemon> {
+  static async start(given: DaemonOptions): Promise<Daemon> {
+    const options = { signal: new AbortController().signal, ...given, config: withTokenLists(given.config) };
     const { config, onFault } = options;
     refuseQuarantined(config.dataDir);
     const credentials = new ClusterCredentials(config);

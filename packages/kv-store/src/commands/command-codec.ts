@@ -72,8 +72,12 @@ function fieldsOffset(format: number): number {
 }
 
 /** Throws a CommandFormatError if `decodeCommand` would refuse the bytes. */
-export function encodeCommand(command: Command): Uint8Array {
-  if (command.type === 'write') return encodeWrite(command);
+export function encodeCommand(command: Command): Uint8Array;
+/** @deprecated Make writes with `writeOf`. `level` has no effect: use `commandForLevel`. */
+export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>, level?: number): Uint8Array;
+export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>): Uint8Array {
+  if (command.type === 'write')
+    return encodeWrite('undoBytes' in command ? command : { ...command, undoBytes: null });
   const fields = contentFields(command);
   // A command that no node can read must not get into the log.
   readContent(fields);

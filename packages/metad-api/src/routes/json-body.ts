@@ -1,4 +1,5 @@
 import { type Checked, invalidJson, ok, refuse } from '../http/problem.ts';
+import { type StatusChecked, withStatus } from '../http/problem-status.ts';
 import { finish } from '../steps.ts';
 import { findShapeExcess } from './json-shape.ts';
 
@@ -26,9 +27,14 @@ export interface JsonObject {
 export type JsonValue = JsonScalar | readonly JsonValue[] | JsonObject;
 
 /** Parses a body as JSON. If a key occurs twice, the last value counts. */
-export function parseJsonBody(text: string): Checked<JsonValue> {
+export function parseJson(text: string): Checked<JsonValue> {
   const excess = finish(findShapeExcess(text, ANY_SIZE));
   return excess === null ? parseAtOnce(text) : refuse(excess);
+}
+
+/** `parseJson` as the package exports it: a problem also has the deprecated `status`. */
+export function parseJsonBody(text: string): StatusChecked<JsonValue> {
+  return withStatus(parseJson(text));
 }
 
 const ANY_SIZE = { maxValues: Infinity, maxBranches: Infinity, maxMembers: Infinity };

@@ -3,7 +3,7 @@ import { MAX_STEP_CHARACTERS, StepMeter, type Steps } from '../steps.ts';
 import { type JsonScalar, type JsonValue, parseAtOnce, SentNumber } from './json-body.ts';
 import { endOfString, findShapeExcess, type ShapeLimits } from './json-shape.ts';
 
-/** Parses like `parseJsonBody`, but in steps. With megabytes of short keys, `JSON.parse` would delay all other requests. */
+/** Parses like `parseJson`, but in steps. With megabytes of short keys, `JSON.parse` would delay all other requests. */
 export function* parseInSteps(text: string, limits: ShapeLimits): Steps<Checked<JsonValue>> {
   const excess = yield* findShapeExcess(text, limits);
   if (excess !== null) return refuse(excess);

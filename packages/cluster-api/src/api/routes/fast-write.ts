@@ -14,7 +14,7 @@ import {
   INTERNAL_ERROR,
   NodeExchange,
   operatorOf,
-  parseJsonBody,
+  parseJson,
   readBody,
   withdrawalBetween,
 } from '@metad/metad-api/internal';
@@ -34,7 +34,7 @@ export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvD
     let result: Answer | Problem = INTERNAL_ERROR;
     try {
       const text = await readBody(http, bodies);
-      const json = text.type === 'ok' ? parseJsonBody(text.value) : text;
+      const json = text.type === 'ok' ? parseJson(text.value) : text;
       const body = json.type === 'ok' ? checkDocument(json.value, WRITE) : json;
       const request = { http, identity, exchange, findWithdrawal };
       result =

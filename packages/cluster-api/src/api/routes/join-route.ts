@@ -7,7 +7,7 @@ import {
   type Result,
   respond,
 } from '@metad/metad-api';
-import { parseJsonBody } from '@metad/metad-api/internal';
+import { parseJson } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { JOIN, JOINED } from '../../node/membership/join-loop.ts';
 import {
@@ -95,7 +95,7 @@ function unauthorized(message: string): Problem {
 }
 
 async function addLearner(joining: string, router: CallExecutor): Promise<Result> {
-  const json = parseJsonBody(joining);
+  const json = parseJson(joining);
   const learner = json.type === 'ok' ? checkDocument(json.value, LEARNER) : json;
   if (learner.type === 'problem') return learner.problem;
   const [node, addr] = learner.value;

@@ -1,4 +1,4 @@
-import type { MetadApps } from '@metad/metad-api/internal';
+import type { MetadApps } from '@metad/metad-api';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
 /** Tells whether `cache_size` is enough for the fleet. */

@@ -1,8 +1,13 @@
 import type { RequestListener } from 'node:http';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
-import { type Claimants, claimantAt, findServingProblem } from '@metad/metad-api';
-import { createMetadApps, type MetadApps } from '@metad/metad-api/internal';
+import {
+  type Claimants,
+  claimantAt,
+  createMetadApps,
+  findServingProblem,
+  type MetadApps,
+} from '@metad/metad-api';
 import { cacheSizes } from '../../base/config/cache-sizes.ts';
 import { metadSettings, type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import type { TlsConfig } from '../../base/config/tls.ts';

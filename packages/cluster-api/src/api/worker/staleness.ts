@@ -1,5 +1,4 @@
-import type { Replica, ReplicaStatus } from '@metad/metad-api';
-import type { MetadApps } from '@metad/metad-api/internal';
+import type { MetadApps, Replica, ReplicaStatus } from '@metad/metad-api';
 import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import type { Logger } from '../../base/process/logger.ts';
 import { MetricRegistry } from '../../node/metrics/metric-registry.ts';

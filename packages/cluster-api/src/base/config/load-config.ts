@@ -6,6 +6,7 @@ import type { NodeConfig } from './node-config.ts';
 import { checkOriginal } from './original.ts';
 import { checkTogether, type Trust } from './rules.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
+import { addSingleTokens } from './single-tokens.ts';
 import { didYouMean, type Given, type Source } from './source.ts';
 
 export type ConfigOutcome =
@@ -60,7 +61,7 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
       ...refusal(errors, warnings),
       trust: { clusterTokens, manageTokens, neutronSecrets, ca: tls.ca },
     };
-  return { type: 'config', config: checked.config, warnings, isCheck: flags.check };
+  return { type: 'config', config: addSingleTokens(checked.config), warnings, isCheck: flags.check };
 }
 
 function fileSource(flags: Flags, env: NodeJS.ProcessEnv): Source[] {

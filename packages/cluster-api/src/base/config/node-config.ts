@@ -52,6 +52,10 @@ export interface NodeConfig {
   readonly clusterTokens: readonly string[];
   /** All are accepted. Empty: no token is needed. */
   readonly manageTokens: readonly string[];
+  /** @deprecated Use `clusterTokens`. */
+  readonly clusterToken?: string | null;
+  /** @deprecated Use `manageTokens`. */
+  readonly manageToken?: string | null;
   /** All are accepted. Empty or absent: no signed instance id is. */
   readonly neutronSecrets?: readonly string[] | undefined;
   readonly tls: TlsConfig;

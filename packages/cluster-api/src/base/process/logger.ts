@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module';
 import { isatty } from 'node:tty';
 import { type DestinationStream, type Level, type Logger, pino, stdTimeFunctions } from 'pino';
 import { logStream } from './log-output.ts';
@@ -12,6 +13,12 @@ export interface LogOutput {
   readonly stream: DestinationStream;
 }
 
+interface PrettyOutput extends Pick<LogOutput, 'stream'> {
+  /** @deprecated Use `format`. */
+  readonly pretty: boolean;
+}
+
+const STYLE = { colorize: true, translateTime: 'SYS:HH:MM:ss.l', ignore: 'node', singleLine: true };
 const STDOUT = 1;
 /** The library is loaded only for a terminal, because that makes a start slower. */
 const TERMINAL_FORMAT = isatty(STDOUT) ? await coloured() : null;
@@ -34,8 +41,9 @@ const REDACTED_PATHS = [...SECRETS, ...SECRETS.map((name) => `*.${name}`), '*.he
  */
 export function createLogger(
   config: { readonly id: number; readonly logLevel: Level },
-  output: LogOutput = { format: TERMINAL_FORMAT, stream: logStream() },
+  output: LogOutput | PrettyOutput = { format: TERMINAL_FORMAT, stream: logStream() },
 ): Logger {
+  const format = 'format' in output ? output.format : formatOf(output);
   return pino(
     {
       level: config.logLevel,
@@ -44,14 +52,21 @@ export function createLogger(
       formatters: { level: (label) => ({ level: label }) },
       redact: { paths: REDACTED_PATHS, censor: '[redacted]' },
     },
-    output.format === null ? output.stream : formatted(output.format, output.stream),
+    format === null ? output.stream : formatted(format, output.stream),
   );
 }
 
 /** The format for a terminal. */
 export async function coloured(): Promise<LineFormat> {
   const { prettyFactory } = await import('pino-pretty');
-  return prettyFactory({ colorize: true, translateTime: 'SYS:HH:MM:ss.l', ignore: 'node', singleLine: true });
+  return prettyFactory(STYLE);
+}
+
+/** Like `coloured`, for a caller that can't wait. The bundled programs never get here. */
+function formatOf({ pretty }: PrettyOutput): LineFormat | null {
+  if (!pretty) return null;
+  const { prettyFactory }: typeof import('pino-pretty') = createRequire(import.meta.url)('pino-pretty');
+  return prettyFactory(STYLE);
 }
 
 /** Formats synchronously. The stream of pino-pretty formats later, and would lose the last lines at exit. */
