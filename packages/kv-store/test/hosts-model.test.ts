@@ -1,16 +1,17 @@
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { assert, expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import { STATE_LIMITS } from '../src/apply/command-applier.ts';
 import { type ContentCommand, type Operations, writeOf } from '../src/commands/command.ts';
 import { commandForLevel, decodeCommand, encodeCommand } from '../src/commands/command-codec.ts';
-import { clientAt, type HostRecord } from '../src/commands/registry.ts';
+import type { Binding, HostRecord } from '../src/commands/registry.ts';
 import { version } from '../src/commands/version.ts';
 import { buildSnapshot } from '../src/snapshots/build-snapshot.ts';
 import { StateMachine } from '../src/state/state-machine.ts';
 import { applyCommands, temporaryDirectory } from './fixtures.ts';
+import { findViolations, hostsIn, type Rows, rowsOf } from './registry-invariants.ts';
 
 /** Most changes are large, and have too many names. */
 const TIGHT = { ...STATE_LIMITS, large: { rows: 1, bytes: 1e9, names: 2 } };
@@ -41,6 +42,8 @@ const putHost = fc.record({
   rules: maybe(fc.option(rules)),
   files: maybe(fc.subarray([['user-data', 'AA=='] as const])),
   instanceId: maybe(name),
+  networks: maybe(fc.subarray(['default', 'red'])),
+  identity: maybe(fc.constantFrom({ audiences: ['vault'], claims: [] }, null)),
   session: maybe(fc.constantFrom('required', null)),
 });
 const operation: fc.Arbitrary<ContentCommand> = fc.oneof(
@@ -53,6 +56,12 @@ const operation: fc.Arbitrary<ContentCommand> = fc.oneof(
   fc.record({ type: is('delete'), tree: is('mapping'), paths: fc.tuple(path) }),
   fc.record({ type: is('setRules'), rules: fc.tuple(fc.tuple(address, rules)) }),
   fc.record({ type: is('deleteRules'), hosts: fc.tuple(address) }),
+  fc.record({
+    type: is('setNextGrant'),
+    name,
+    network: fc.constantFrom('default', 'red'),
+    grant: fc.record({ mapping: fc.array(key, { maxLength: 1 }), rules: fc.option(rules) }),
+  }),
 );
 /** A number undoes the version that many before the newest. */
 const step = fc.oneof(
@@ -61,51 +70,15 @@ const step = fc.oneof(
   fc.nat(5),
 );
 
-function rowsOf(db: Database.Database) {
-  const all = (sql: string) => db.prepare<[], [string, string]>(sql).raw().all();
-  return {
-    grants: all("SELECT path, value FROM mapping UNION ALL SELECT '/' || host, rules FROM rules ORDER BY 1"),
-    records: new Map(all("SELECT kind || ' ' || name, value FROM registry ORDER BY 1")),
-  };
-}
-type Rows = ReturnType<typeof rowsOf>;
-
-function hostsIn({ records }: Rows): [string, HostRecord][] {
-  return [...records].flatMap(([row, value]) =>
-    row.startsWith('host ') ? [[row.slice(5), JSON.parse(value)]] : [],
-  );
-}
-
-/** Each address has one owner, and no row outlives its host. */
-function checkIndexes(rows: Rows) {
-  const unnamed = new Set(rows.grants.map(([at]) => clientAt(at)));
-  const expected = hostsIn(rows).flatMap(
-    ([host, { id, instanceId, networks, addresses, parked, next = [] }]) => {
-      expect(networks).toEqual(expect.arrayContaining(next.map(([network]) => network)));
-      expect(parked === null).toBe(addresses.length > 0);
-      const empty = addresses.filter((client) => !unnamed.has(client));
-      for (const client of addresses) {
-        unnamed.delete(client);
-        expect(JSON.parse(rows.records.get(`address ${client}`) ?? '{}').host).toBe(host);
-      }
-      return [
-        `host ${host}`,
-        `id ${id}/${host}`,
-        `instance ${instanceId}/${host}`,
-        ...empty.map((client) => `empty ${client}`),
-        ...networks.map((network) => `member ${network}/${host}`),
-        ...addresses.map((client) => `address ${client}`),
-        ...[`file ${host}/user-data`, `session ${host}`].filter((row) => rows.records.has(row)),
-      ];
-    },
-  );
-  expect([...rows.records.keys()].sort()).toEqual(
-    [...expected, ...[...unnamed].map((one) => `unnamed ${one}`)].sort(),
-  );
+/** A guest's report, which the state accepts if the address has an owner. */
+function reportFrom({ records }: Rows, client: string): ContentCommand {
+  const { host, tenure = 'none' }: Partial<Binding> = JSON.parse(records.get(`address ${client}`) ?? '{}');
+  const { instanceId = 'none' }: Partial<HostRecord> = JSON.parse(records.get(`host ${host}`) ?? '{}');
+  return { type: 'addReport', address: client, tenure, instanceId, part: 'boot', value: '' };
 }
 
 test.for([3, 4])(
-  'at level %i, indexes follow the hosts, an undo restores them, and a node with a snapshot gets the same rows',
+  'at level %i, every command keeps the invariants, an undo restores the hosts, and a node with a snapshot gets the same rows',
   (level) => {
     const property = fc.property(
       fc.array(step, { minLength: 30, maxLength: 40 }),
@@ -118,21 +91,35 @@ test.for([3, 4])(
         const db = new Database(file, { readonly: true });
         applyCommands(state, { type: 'setFeatureLevel', level });
         const past = [rowsOf(db)];
+        const report = (client: string) => {
+          const before = past[state.version] ?? rowsOf(db);
+          const write = { ...writeOf([reportFrom(before, client)]), time: 1 };
+          const [result] = applyCommands(state, write).results;
+          assert(result !== undefined && result !== null);
+          const after = rowsOf(db);
+          expect(findViolations({ level, before, operations: write.operations, result, after })).toEqual([]);
+          past[state.version] = after;
+          return write;
+        };
         const writes = steps.map((one, i) => {
           if (i === 15) buildSnapshot({ stateFile: file, to, cluster: '0'.repeat(32) });
           const undone = version(Math.max(1, state.version - Number(typeof one === 'number' && one)));
           const operations: Operations =
             typeof one === 'number'
               ? [{ type: 'undo', version: undone, overwrites: true, exposes: true }]
-              : one;
-          const write = { ...writeOf(operations), time: 1 };
+              : one.filter(({ type }) => level >= 4 || type !== 'setNextGrant');
+          const write = { ...writeOf(operations), time: 1, isByAdmin: true } as const;
+          const before = past[state.version] ?? rowsOf(db);
           const { result } = state.previewHere(write);
           expect(rowsOf(db)).toEqual(past[state.version]);
           expect(applyCommands(state, write).results).toEqual([result]);
           // Right after a version, nothing stands in the way of its undo.
           if (one === 0 && level >= 4) expect(result).not.toHaveProperty('conflict');
           const rows = rowsOf(db);
-          checkIndexes(rows);
+          expect(
+            findViolations({ level, before, operations, result, after: rows }),
+            JSON.stringify(operations),
+          ).toEqual([]);
           const [same, restored] = [past[state.version], past[undone - 1]];
           if (same !== undefined) expect(rows).toEqual(same);
           else if (one === 0 && restored !== undefined) {
@@ -146,10 +133,10 @@ test.for([3, 4])(
             );
           }
           past[state.version] = rows;
-          return write;
+          return [write, report(CLIENTS[i % CLIENTS.length] ?? '')];
         });
         const other = StateMachine.open(to, limits);
-        applyCommands(other, ...writes.slice(15));
+        applyCommands(other, ...writes.slice(15).flat());
         const copy = new Database(to, { readonly: true });
         expect(rowsOf(copy)).toEqual(rowsOf(db));
         for (const open of [copy, db, other, state]) open.close();
