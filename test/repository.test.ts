@@ -94,7 +94,7 @@ describe('raft-core', () => {
   test('depends on nothing at run time', () => {
     const manifest = JSON.parse(readFileSync(join(ROOT, 'packages/raft-core/package.json'), 'utf8'));
     expect(manifest.dependencies ?? {}).toEqual({});
-    const outside = files.flatMap((file) => importsOf(file).filter((name) => !/^\.\.?\//.test(name)));
+    const outside = files.flatMap((file) => importsOf(file).filter((name) => !name.startsWith('./')));
     expect(outside).toEqual([]);
   });
 
@@ -103,7 +103,7 @@ describe('raft-core', () => {
       /\bDate\b|\bMath\.random\b|\bperformance\b|\bset(?:Timeout|Interval|Immediate)\b|\bqueueMicrotask\b/g;
     expect(hits(files, impure)).toEqual([]);
     expect(hits(files, /\basync\b|\bawait\b|\bPromise\b/g)).toEqual([]);
-    expect(hits(files, /\b(?:process|Buffer|console|globalThis)\./g)).toEqual([]);
+    expect(hits(files, /\b(?:process|globalThis)\b|\b(?:Buffer|console)\./g)).toEqual([]);
   });
 });
 
@@ -165,6 +165,15 @@ describe('the packages', () => {
     expect(upwards).toEqual([]);
   });
 
+  test.for(CHAIN)('%s exports only deprecated names from deprecated.ts', (name) => {
+    const textOf = (file: string) =>
+      all.find(({ path }) => path === `packages/${name}/src/${file}`)?.text ?? '';
+    const [, list = ''] = /\{([^}]*)\} from '\.\/deprecated\.ts'/.exec(textOf('index.ts')) ?? [];
+    const isMarked = (one: string): boolean =>
+      new RegExp(String.raw`@deprecated.*\nexport (?:async )?\w+ ${one}\b`).test(textOf('deprecated.ts'));
+    expect((list.match(/\b(?!type\b)\w+/g) ?? []).filter((one) => !isMarked(one))).toEqual([]);
+  });
+
   test.for(CHAIN)('%s has a DESIGN.md', (name) => {
     expect(existsSync(join(ROOT, 'packages', name, 'DESIGN.md'))).toBe(true);
   });
@@ -213,6 +222,18 @@ describe('the sources', () => {
 
   test('contain no tests', () => {
     expect(all.filter(({ path }) => /\.(test|spec)\./.test(path)).map(({ path }) => path)).toEqual([]);
+  });
+});
+
+describe('the tests', () => {
+  test('are never retried', () => {
+    const paths = globSync(['test/**/*.{ts,tsx,mjs}', 'packages/*/test/**/*.{ts,tsx,mjs}'], { cwd: ROOT });
+    expect(paths).toContain('test/vitest.config.ts');
+    const files = paths.map((path) => {
+      const text = readFileSync(join(ROOT, path), 'utf8');
+      return { path, text, code: stripped(text) };
+    });
+    expect(hits(files, /[{,]\s*retry\s*[:,}]/g)).toEqual([]);
   });
 });
 
