@@ -70,28 +70,30 @@ test('a dry run has the warnings of the cluster', async () => {
 });
 
 test.for([
-  ['a host', () => 'host add web 10.0.0.2@red --session required'],
-  ['a network', () => 'network set red --session required'],
-  ['a bind', () => 'host bind strict 10.0.0.2@red'],
+  ['a host', () => 'host add web 10.0.0.2@red --session required', 4],
+  ['a network', () => 'network set red --session required', 4],
+  ['a bind', () => 'host bind strict 10.0.0.2@red', 4],
   [
     'a network and its host in one plan',
     (site: Site) =>
       `apply --yes ${site.fileWith({ networks: { blue: { neutron: true } }, hosts: { web: { addresses: ['10.0.0.5@blue'], session: 'required' } } })}`,
+    4,
   ],
-  ['a missing host', () => 'host bind nobody 10.0.0.2@red'],
-  ['a large value', () => `put /large ${'x'.repeat(2 * 1024 * 1024)}`],
+  ['a missing host', () => 'host bind nobody 10.0.0.2@red', 3],
+  ['a large value', () => `put /large ${'x'.repeat(2 * 1024 * 1024)}`, 1],
   [
     'a plan',
     (site: Site) =>
       `apply --yes ${site.fileWith({ hosts: { web: { addresses: [RED], session: 'required' } } })}`,
+    4,
   ],
-] as const)('a dry run has the refusal of %s', async ([, lineOf]) => {
+] as const)('a dry run has the refusal of %s', async ([, lineOf, code]) => {
   const site = await Site.open();
   await site.must('network set red --neutron true', 'host add strict 10.0.0.1 --session required');
   const [line, version] = [lineOf(site), site.version];
   const foreseen = await site.run(`${line} --dry-run`);
   const real = await site.run(line);
-  expect(real.code).not.toBe(0);
+  expect(real.code).toBe(code);
   expect(foreseen).toEqual(real);
   expect(site.version).toBe(version);
 });

@@ -64,6 +64,7 @@ test('a backup is written in a worker thread, and can be aborted', async () => {
   expect([4, 5]).toContain(manifest.version);
   expect(verifyBackup(to)).toEqual(manifest);
   expect(dump(to)).toMatchObject({ version: manifest.version });
+  expect(dump(to).shown.some(([path]) => path === '/later')).toBe(manifest.version === 5);
   store.close();
 });
 

@@ -93,7 +93,9 @@ test('a worker thread takes the same snapshot during writes', async () => {
   expect(store.snapshots.isBuilding).toBe(true);
   writeCommands(store, put('/later', '1'));
   const manifest = await building;
+  // It has the entries that are applied when the thread starts to read. The first entry makes no version.
   expect([31, 32]).toContain(manifest.meta.last.index);
+  expect(manifest.version).toBe(manifest.meta.last.index - 1);
   expect(store.snapshots.newest?.last).toEqual(manifest.meta.last);
   const reader = await store.snapshots.openNewest();
   expect(reader?.manifest).toEqual(manifest);

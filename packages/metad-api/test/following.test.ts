@@ -238,6 +238,10 @@ const call = fc
     ),
   );
 
+/** The path, the status and the reason of each refusal that these calls can get. */
+const REFUSAL =
+  /^\/v1\/undo (?:409 .*(?:undo|after this version)|410 .*no longer kept)|\/addresses\/\S+ 404 .*no host is called| 409 .*Neutron's proxy/;
+
 /** Several writes, and what happens to the node and the followers meanwhile. A number undoes a recent version. */
 const round = fc.record({
   writes: fc.array(fc.oneof({ weight: 5, arbitrary: call }, fc.nat(2)), { minLength: 1, maxLength: 3 }),
@@ -265,8 +269,10 @@ test('followers of each kind agree with a plain read after any calls', {
             '/v1/undo',
             { version: node.replica.version() - back, overwrite: true, expose: true },
           ];
-          const { status } = await node.manage(...(typeof write === 'number' ? undo(write) : write));
-          expect(status).toBeLessThan(500);
+          const sent = typeof write === 'number' ? undo(write) : write;
+          const reply = await node.manage(...sent);
+          if (reply.status !== 200)
+            expect(`${sent[1]} ${reply.status} ${await reply.text()}`).toMatch(REFUSAL);
         }
         if (state === 'restarts') scene.restart();
         if (state === 'installs a snapshot') node.replica.installSnapshot();

@@ -119,6 +119,23 @@ function batchOf(calls: readonly Call[]): Call {
   return { line: 'POST /v1/batch', body: { do: items }, names };
 }
 
+// These answers depend on the history, or on earlier items. Each status must come with its reason.
+const FORCED_UNDO = /^(?:200 |409 .*(?:never takes an address|got other addresses)|410 .*no longer kept)/;
+const UNDO = new RegExp(`${FORCED_UNDO.source}|^412 .*after this version`);
+const BATCH = /^(?:200 |404 .*no host is called|409 .*take it over)/;
+
+/** The status of a single call. */
+function statusOf({ line, host, claims = [] }: Call, before: State): number {
+  const [, patched, bound] = /^PATCH \/v1\/hosts\/(\w+)|^PUT \/v1\/hosts\/(\w+)\/addresses/.exec(line) ?? [];
+  const needed = patched ?? bound;
+  if (needed !== undefined && !before.hosts.some(({ name }) => name === needed)) return 404;
+  const isTaken = (one: string): boolean => {
+    const owner = ownerOf(before, one);
+    return owner === undefined ? !isDeepStrictEqual(before.grants[one], NONE) : owner.name !== host;
+  };
+  return claims.some(isTaken) ? 409 : 200;
+}
+
 const SEEDS = Array.from({ length: isLong ? 10 : 1 }, (_, i) => i + 1);
 
 test.for(SEEDS)('both APIs agree after any calls (seed %i)', { timeout: 120_000 }, async (seed) => {
@@ -135,7 +152,9 @@ test.for(SEEDS)('both APIs agree after any calls (seed %i)', { timeout: 120_000 
         ? port.ask('POST /v1/undo', { version: undone, overwrite: step.overwrite })
         : port.ask(step.line, step.body));
       const after = await readState(port);
-      if (status !== 200) expect([404, 409, 410, 412], text).toContain(status);
+      if ('back' in step) expect(`${status} ${text}`).toMatch(step.overwrite ? FORCED_UNDO : UNDO);
+      else if (step.line === 'POST /v1/batch') expect(`${status} ${text}`).toMatch(BATCH);
+      else expect(status, text).toBe(statusOf(step, before));
       if (status !== 200 || version === newest) expect([version, after]).toEqual([newest, before]);
       else if ('back' in step) checkUndo(states.slice(undone - 1), after, step.overwrite);
       else checkCall(step, before, after);

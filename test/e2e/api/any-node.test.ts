@@ -126,6 +126,6 @@ test('a node that hung answers linearizable reads with current data, even those 
 test('a wait for a version that does not exist ends', async () => {
   const future = String((await cluster.version(1)) + 1_000_000);
   const answer = await cluster.metadata(1, '/other', client, { 'X-Metad-Version': future });
-  expect([200, 503]).toContain(answer.status);
+  expect(answer.status).toBe(503);
   expect(versionOf(answer)).toBeLessThan(Number(future));
 });

@@ -182,15 +182,15 @@ test.for([
 describe('the metadata API', () => {
   test.for(['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS'])('refuses %s', async (method) => {
     const reply = await sendText(cluster.node(1).ports.metadata, method, '/tree', '{}');
-    expect([404, 405]).toContain(reply.status);
+    expect([reply.status, reply.headers.allow]).toEqual([405, 'GET, HEAD']);
   });
 
   test('refuses a broken escape, an over-long path and over-long headers', async () => {
     const get = (path: string, headers: Record<string, string> = {}) =>
       cluster.metadata(1, path, client, headers);
     expect((await get('/%zz')).status).toBe(400);
-    expect([400, 404, 414]).toContain((await get(`/${longPath}`)).status);
-    expect([400, 404, 414]).toContain((await get(`/${deepPath}`)).status);
+    expect((await get(`/${longPath}`)).status).toBe(414);
+    expect((await get(`/${deepPath}`)).status).toBe(400);
     expect((await get(`/${'n'.repeat(20_000)}`)).status).toBe(431);
     expect((await get('/', { 'X-Long': 'x'.repeat(20_000) })).status).toBe(431);
   });
@@ -198,9 +198,12 @@ describe('the metadata API', () => {
   test('ignores or refuses invalid parameters and headers', async () => {
     const get = (path: string, headers: Record<string, string> = {}) =>
       cluster.metadata(1, path, client, headers);
-    expect([200, 400]).toContain((await get('/tree?prev_version=-1&timeout=abc&min_version=x')).status);
+    expect((await get('/tree?prev_version=-1')).status).toBe(200);
+    expect((await get('/tree?timeout=abc')).status).toBe(200);
+    expect((await get('/tree?min_version=x')).status).toBe(400);
+    expect((await get('/tree?prev_version=-1&timeout=abc&min_version=x')).status).toBe(400);
     expect((await get('/tree?consistency=maybe')).status).toBe(400);
-    expect([200, 400]).toContain((await get('/tree', { 'X-Metad-Version': 'garbage' })).status);
+    expect((await get('/tree', { 'X-Metad-Version': 'garbage' })).status).toBe(200);
     expect((await get('/tree', { Accept: ';;;,,,q=' })).status).toBe(200);
     expect((await cluster.metadata(1, '/tree', 'no address')).status).toBe(404);
   });
@@ -210,8 +213,10 @@ describe('every port', () => {
   const ports = ['metadata', 'manage', 'cluster'] as const;
 
   test.for(ports)('%s closes a connection that does not speak HTTP', async (port) => {
+    // The first byte starts neither a request nor a TLS handshake.
+    const noise = Buffer.concat([Buffer.of(1), randomBytes(4095)]);
     for (const id of cluster.ids) {
-      expect(await sendRaw(cluster.node(id).ports[port], randomBytes(4096))).toMatch(/^$|^HTTP\/1\.1 400/);
+      expect(await sendRaw(cluster.node(id).ports[port], noise)).toMatch(/^HTTP\/1\.1 400 /);
     }
   });
 
@@ -227,10 +232,10 @@ describe('every port', () => {
   });
 
   test.for(ports)('%s does not upgrade to an unknown protocol', async (port) => {
-    const upgrade = 'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: bogus\r\n\r\n';
-    // A server may also ignore the upgrade header, answer the request and keep the connection.
+    const upgrade = 'GET / HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: bogus\r\n\r\n';
+    // The server ignores the upgrade header, answers the request and keeps the connection.
     const reply = await sendRawAndEnd(cluster.node(1).ports[port], upgrade);
-    expect(reply).toMatch(/^HTTP\/1\.1 [24]\d\d /);
+    expect(reply.split(' ', 2)).toEqual(['HTTP/1.1', '404']);
     expect(reply).not.toContain('101 Switching');
   });
 

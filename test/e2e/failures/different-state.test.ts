@@ -82,7 +82,7 @@ test('a follower with different state quarantines itself until it is rebuilt', a
   const { code } = await cluster.stop(odd);
   expect(code).toBe(0);
   const again = cluster.launch(odd);
-  expect((await again.exited).code).toBeGreaterThan(0);
+  expect((await again.exited).code).toBe(1);
   const refusal = /the data directory .* is quarantined, because .*rebuild it: remove it/;
   expect(again.log).toMatch(refusal);
   expect(await metadctlFailure('verify', cluster.node(odd).dataDir)).toMatch(refusal);

@@ -79,7 +79,7 @@ test('a follower that was set back by one write is quarantined, and the write is
 
   await cluster.stop(victim);
   const again = cluster.launch(victim);
-  expect((await again.exited).code, 'a quarantined node does not start again').toBeGreaterThan(0);
+  expect((await again.exited).code, 'a quarantined node does not start again').toBe(1);
   expect(again.log).toMatch(SET_BACK);
 
   await rebuild(victim);

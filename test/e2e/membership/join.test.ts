@@ -15,10 +15,10 @@ async function membership(through = 1): Promise<unknown> {
 }
 
 /** Asks node 1 to add a node that it must refuse. Returns the reason. */
-async function refusal(id: number, addr: string): Promise<string> {
+async function refusal(id: number, addr: string, status = 409): Promise<string> {
   const before = await membership();
   const reply = await cluster.post(1, '/add-learner', [id, addr]);
-  expect(reply.status).toBeGreaterThanOrEqual(400);
+  expect(reply.status, reply.text).toBe(status);
   expect(json(reply)).toEqual({ Err: { APIError: expect.anything() } });
   expect(await membership(), 'the membership is unchanged').toEqual(before);
   return reply.text;
@@ -123,7 +123,7 @@ describe('adding is refused', () => {
 
   test('an address where nothing listens', async () => {
     const [port = 0] = await cluster.ports(1);
-    expect(await refusal(9, `127.0.0.1:${port}`)).toContain(`127.0.0.1:${port}`);
+    expect(await refusal(9, `127.0.0.1:${port}`, 503)).toContain(`127.0.0.1:${port}`);
   });
 
   test('starting with the data directory of another node id', async () => {
@@ -131,7 +131,7 @@ describe('adding is refused', () => {
     const args = cluster.args(4).map((word, index, words) => (words[index - 1] === '--id' ? '7' : word));
     const process = spawnMetad(args);
     const { code } = await process.exited;
-    expect(code, process.log).toBeGreaterThan(0);
+    expect(code, process.log).toBe(1);
     expect(process.log).toMatch(/\b4\b/);
     expect(process.log).toContain(cluster.node(4).dataDir);
     await cluster.start(4);

@@ -111,7 +111,7 @@ test.each(['backup', 'verify'])(
   async (command) => {
     const { code, output } = await shell(`script -qec 'metadctl ${command} -' /dev/null`);
     expect(output).toContain('is a terminal');
-    expect(code).not.toBe(0);
+    expect(code).toBe(command === 'backup' ? 2 : 1);
   },
 );
 

@@ -8,6 +8,8 @@ import { waitUntil } from '../../harness/wait-until.ts';
 const LIMIT_BYTES = 1024 * 1024;
 const VALUE = 'x'.repeat(32 * 1024);
 const cluster = useCluster();
+/** Of a deletion from the full state. */
+let finalVersion: number;
 
 beforeAll(() => cluster.form(3, '--max_state_size', '1MiB'));
 
@@ -61,9 +63,7 @@ test('a node can be added, and leadership can be transferred, with a full state'
 test('a deletion from a full state cannot be undone, and the answer says so', async () => {
   const deleted = await cluster.manage(2, 'DELETE', '/v1/data/bulk/2');
   expect([deleted.status, deleted.headers['x-metad-undo']]).toEqual([200, 'none']);
-  const version = Number(deleted.headers['x-metad-version']);
-  // The deletion may have made enough room for the undo. It is then refused only because nothing was kept.
-  expect([410, 507]).toContain((await cluster.manage(1, 'POST', '/v1/undo', { version })).status);
+  finalVersion = Number(deleted.headers['x-metad-version']);
 });
 
 test('writes are accepted again after deletions', async () => {
@@ -73,5 +73,7 @@ test('writes are accepted again after deletions', async () => {
   expect((await put(2, '/one/more', 'small')).status).toBe(200);
   await cluster.converged();
   for (const id of cluster.runningIds) expect(await stateBytes(id)).toBeLessThan(LIMIT_BYTES);
+  // Now there is room for an undo, but nothing was kept.
+  expect((await cluster.manage(1, 'POST', '/v1/undo', { version: finalVersion })).status).toBe(410);
   expect(json(await cluster.manage(3, 'GET', '/v1/data'))).toEqual({ one: { more: 'small' } });
 });

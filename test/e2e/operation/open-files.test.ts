@@ -9,6 +9,9 @@ import { waitUntil } from '../../harness/wait-until.ts';
 const cluster = useCluster();
 const client = '192.0.2.7';
 const OPEN_FILES = 1024;
+/** A client meets the limit of its waits or that of all connections, whichever is full when it arrives. */
+const REFUSAL =
+  /^(?=.*Retry-After: 1)HTTP\/1\.1 (?:429 .*too many waiting requests|503 .*too many connections)/s;
 const sockets: Socket[] = [];
 
 beforeAll(async () => {
@@ -53,7 +56,7 @@ test('clients cannot use up the files that a node needs for its disk, operators 
       .on('error', () => undefined)
       .on('close', () => {
         told[answer === '' ? 'cut' : 'refused'] += 1;
-        if (answer !== '') expect(answer).toMatch(/^HTTP\/1\.1 (?:429|503) .*Retry-After: 1/s);
+        if (answer !== '') expect(answer).toMatch(REFUSAL);
       });
     socket.write(
       `GET /a?wait=true&timeout=600 HTTP/1.1\r\nHost: x\r\nConnection: close\r\nX-Forwarded-For: ${client}\r\n\r\n`,

@@ -17,17 +17,13 @@ beforeAll(async () => {
   await cluster.add(2);
 });
 
-async function expectRefusal(
-  args: readonly string[],
-  env: NodeJS.ProcessEnv,
-  ...reasons: RegExp[]
-): Promise<void> {
-  const process = spawnMetad(args, env);
+async function expectRefusal(args: readonly string[], exitCode: number, ...reasons: RegExp[]): Promise<void> {
+  const process = spawnMetad(args, {});
   const { code, signal } = await waitUntil(() => process.exit, `metad ${args.join(' ')} to end`).finally(() =>
     process.signal('SIGKILL'),
   );
   expect(signal, process.log).toBeNull();
-  expect(code, process.log).toBeGreaterThan(0);
+  expect(code, process.log).toBe(exitCode);
   for (const reason of reasons) expect(process.log).toMatch(reason);
   expect(process.log, 'no stack trace').not.toMatch(/^\s+at .*:\d+:\d+\)?$/m);
 }
@@ -43,15 +39,15 @@ describe('bad configuration', () => {
     ],
     ['a file that is missing', ['--config', '/nonexistent/metad.yaml'], [/\/nonexistent\/metad\.yaml/]],
   ] as const)('%s', async ([, words, reasons]) => {
-    await expectRefusal([...cluster.args(2), ...words].filter(firstWins(words)), {}, ...reasons);
+    await expectRefusal([...cluster.args(2), ...words].filter(firstWins(words)), 2, ...reasons);
   });
 
   test('an unknown key and a wrong value in the file are both named', async () => {
     const file = join(cluster.scratch('config'), 'metad.yaml');
     writeFileSync(file, 'lissten: ":80"\nlog_level: loud\n');
-    await expectRefusal([...cluster.args(2), '--config', file], {}, /lissten/, /log_level/, /loud/);
+    await expectRefusal([...cluster.args(2), '--config', file], 2, /lissten/, /log_level/, /loud/);
     writeFileSync(file, 'listen: [":80"\n');
-    await expectRefusal([...cluster.args(2), '--config', file], {}, /metad\.yaml/);
+    await expectRefusal([...cluster.args(2), '--config', file], 2, /metad\.yaml/);
   });
 });
 
@@ -72,7 +68,7 @@ describe('a conflict:', () => {
       .args(2)
       .map((word, index, all) => (all[index - 1] === '--data_dir' ? dataDir : word));
     const sameId = args.map((word, index, all) => (all[index - 1] === '--id' ? '1' : word));
-    await expectRefusal(sameId, {}, new RegExp(dataDir), /in use|another process|locked|already/i);
+    await expectRefusal(sameId, 1, new RegExp(dataDir), /in use|another process|locked|already/i);
     await cluster.write(1, 'still', 'served');
     await cluster.stop(1);
     await cluster.start(1);
@@ -89,7 +85,7 @@ describe('a conflict:', () => {
     const other = net.createServer();
     await new Promise<void>((resolve) => other.listen(port, '127.0.0.1', resolve));
     try {
-      await expectRefusal(cluster.args(2), {}, new RegExp(`\\b${port}\\b`), /in use|taken|EADDRINUSE/i);
+      await expectRefusal(cluster.args(2), 1, new RegExp(`\\b${port}\\b`), /in use|taken|EADDRINUSE/i);
       expect(existsSync(cluster.node(2).dataDir), 'no data directory was created').toBe(false);
     } finally {
       await new Promise((resolve) => other.close(resolve));
@@ -109,7 +105,7 @@ describe('a conflict:', () => {
       const args = cluster
         .args(2)
         .map((word, index, all) => (all[index - 1] === '--data_dir' ? dataDir : word));
-      await expectRefusal(args, {}, new RegExp(`cannot create the data directory ${dataDir}: ${reason}`));
+      await expectRefusal(args, 1, new RegExp(`cannot create the data directory ${dataDir}: ${reason}`));
     }
   });
 });
@@ -139,7 +135,8 @@ test.for(['127.0.0.1', '0.0.0.0'])(
           () => send({ port: address.port, path: '/health' }),
           `the ${name} port`,
         );
-        expect(reply.status, name).toBeLessThan(500);
+        // The metadata port has no such path.
+        expect(reply.status, name).toBe(name === 'metadata' ? 404 : 200);
       }
       const { port } = loggedAddress(process.log, 'cluster');
       const { Ok } = json(await send({ port, path: '/metrics' })) as ClusterMetrics;

@@ -195,7 +195,9 @@ test('certificates and authorities are replaced under load, and no request fails
 
   const { ports } = cluster.node(2);
   for (const port of [ports.manage, ports.cluster, ports.metadata])
-    expect((await ask({ port, path: '/health', ca: pem(second) })).status).toBeLessThan(500);
+    expect((await ask({ port, path: '/health', ca: pem(second) })).status).toBe(
+      port === ports.metadata ? 404 : 200,
+    );
   // New links work with the new files alone.
   await cluster.stop(3);
   await cluster.start(3);

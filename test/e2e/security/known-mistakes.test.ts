@@ -84,14 +84,12 @@ describe('joining', () => {
   test("with a voter's id, address or both removes no voter", async () => {
     const before = await membership();
     const [unused = 0] = await cluster.ports(1);
-    for (const [id, addr] of [
-      [2, `127.0.0.1:${unused}`],
-      [9, cluster.node(2).addr],
-      [2, cluster.node(3).addr],
+    for (const [id, addr, status] of [
+      [2, `127.0.0.1:${unused}`, 503],
+      [9, cluster.node(2).addr, 409],
+      [2, cluster.node(3).addr, 409],
     ] as const)
-      expect((await ask(1, 'cluster', 'POST', '/add-learner', [id, addr])).status).toBeGreaterThanOrEqual(
-        400,
-      );
+      expect((await ask(1, 'cluster', 'POST', '/add-learner', [id, addr])).status).toBe(status);
     await ask(1, 'cluster', 'POST', '/add-learner', [2, cluster.node(2).addr]);
     expect(await membership()).toEqual(before);
   });
@@ -259,12 +257,13 @@ describe('bodies', () => {
   const many = (item: (index: number) => string): string =>
     Array.from({ length: 150_000 }, (_, i) => item(i)).join();
   test.for([
-    ['brackets', '['.repeat(8 * MIB - 10)],
-    ['keys', `{${many((i) => `"${i}":1`)}}`],
-    ['equal keys', `{${many(() => '"a":1.0')}}`],
-    ['numbers', `[${many(() => '1e1')}]`],
-    ['escapes', `{"a":"${'\\u0000'.repeat(1_300_000)}"}`],
-  ] as const)('with a great many %s are answered, and stop no node', async ([, body]) => {
+    ['brackets', '['.repeat(8 * MIB - 10), [400, 400, 400, 400, 400]],
+    ['keys', `{${many((i) => `"${i}":1`)}}`, [413, 400, 400, 413, 413]],
+    ['equal keys', `{${many(() => '"a":1.0')}}`, [200, 400, 400, 413, 413]],
+    ['numbers', `[${many(() => '1e1')}]`, [413, 400, 400, 413, 413]],
+    ['escapes', `{"a":"${'\\u0000'.repeat(1_300_000)}"}`, [413, 400, 400, 400, 400]],
+  ] as const)('with a great many %s are answered, and stop no node', async ([, body, statuses]) => {
+    const expected = statuses.values();
     for (const [port, method, path] of [
       ['manage', 'PUT', '/v1/data/complex'],
       ['manage', 'POST', '/v1/batch'],
@@ -273,7 +272,7 @@ describe('bodies', () => {
       ['cluster', 'POST', '/add-learner'],
     ] as const) {
       const { status, text } = await ask(1, port, method, path, body);
-      expect([200, 400, 413], text.slice(0, 300)).toContain(status);
+      expect(status, `${path}: ${text.slice(0, 300)}`).toBe(expected.next().value);
     }
     await written('DELETE', '/v1/data/complex');
   });
@@ -300,36 +299,42 @@ describe('bodies', () => {
   });
 });
 
-test.for([
-  { do: [] },
-  { do: [null] },
-  { do: [{}] },
-  { do: [{ put: '/v1/batch', value: { do: [] } }] },
-  { do: [{ put: '/v1/data/../mapping', value: 'x' }] },
-  { do: [{ put: '/v1/data', value: 'x' }] },
-  { do: [{ put: '/v1/data/%zz', value: 'x' }] },
-  { do: [{ delete: '/v1/data/odd', subs: ['', '/', '..'] }] },
-  { do: [{ delete: '/v1/rule', hosts: ['', 'no address'] }] },
-  { do: [{ put: '/v1/data/odd/\ud800', value: '\ud800' }] },
-  { do: [{ delete: '/v1/data/odd', subs: ['\ud800'] }] },
-  { do: [{ delete: '/v1/rule', hosts: ['\ud800'] }] },
-  {
-    if: [{ path: '/\ud800', equals: '\ud800' }],
-    do: [{ put: '/v1/mapping/10.0.0.1/\ud800', value: '/\ud800' }],
-  },
-  { do: Array.from({ length: 1001 }, () => ({ delete: '/v1/data/odd' })) },
-  { if: [{ path: '/odd', version: Number.MAX_SAFE_INTEGER }], do: [{ delete: '/v1/data/odd' }] },
-  { if: [{ path: '/odd', version: 1e300 }], do: [{ delete: '/v1/data/odd' }] },
-  {
-    do: [
-      { put: '/v1/data/odd', value: 'leaf' },
-      { put: '/v1/data/odd/below', value: { '': {} } },
-      { delete: '/v1/data/odd' },
-    ],
-  },
-])('an odd batch stops no node: %#', async (batch) => {
+test.for<[number, object]>([
+  [400, { do: [] }],
+  [400, { do: [null] }],
+  [400, { do: [{}] }],
+  [400, { do: [{ put: '/v1/batch', value: { do: [] } }] }],
+  [400, { do: [{ put: '/v1/data/../mapping', value: 'x' }] }],
+  [400, { do: [{ put: '/v1/data', value: 'x' }] }],
+  [400, { do: [{ put: '/v1/data/%zz', value: 'x' }] }],
+  [400, { do: [{ delete: '/v1/data/odd', subs: ['', '/', '..'] }] }],
+  [200, { do: [{ delete: '/v1/rule', hosts: ['', 'no address'] }] }],
+  [200, { do: [{ put: '/v1/data/odd/\ud800', value: '\ud800' }] }],
+  [200, { do: [{ delete: '/v1/data/odd', subs: ['\ud800'] }] }],
+  [200, { do: [{ delete: '/v1/rule', hosts: ['\ud800'] }] }],
+  [
+    412,
+    {
+      if: [{ path: '/\ud800', equals: '\ud800' }],
+      do: [{ put: '/v1/mapping/10.0.0.1/\ud800', value: '/\ud800' }],
+    },
+  ],
+  [400, { do: Array.from({ length: 1001 }, () => ({ delete: '/v1/data/odd' })) }],
+  [412, { if: [{ path: '/odd', version: Number.MAX_SAFE_INTEGER }], do: [{ delete: '/v1/data/odd' }] }],
+  [400, { if: [{ path: '/odd', version: 1e300 }], do: [{ delete: '/v1/data/odd' }] }],
+  [
+    200,
+    {
+      do: [
+        { put: '/v1/data/odd', value: 'leaf' },
+        { put: '/v1/data/odd/below', value: { '': {} } },
+        { delete: '/v1/data/odd' },
+      ],
+    },
+  ],
+])('an odd batch stops no node: %#', async ([expected, batch]) => {
   const { status, text } = await ask(2, 'manage', 'POST', '/v1/batch', batch);
-  expect([200, 400, 412, 413], text).toContain(status);
+  expect(status, text).toBe(expected);
   await written('PUT', '/v1/data/after', 1);
 });
 

@@ -166,7 +166,7 @@ describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
       async () => (await cluster.manage(1, 'PUT', '/v1/data/secret', 'x')).status === 200,
       'a write',
     );
-    expect((await cluster.manage(3, 'PUT', '/v1/data/other', 'x')).status).not.toBe(200);
+    expect((await cluster.manage(3, 'PUT', '/v1/data/other', 'x')).status).toBe(503);
     expect(await cluster.version(3)).toBeLessThan(await cluster.version(1));
     for (const direction of ['dialled', 'accepted'])
       expect(logOf(1)).toContain(`"peer":3,"type":"linkDistrusted","direction":"${direction}"`);
