@@ -21,6 +21,8 @@ import { dialAsStranger } from './dial.ts';
 import { whenReloaded } from './reload.ts';
 
 const DAYS = 30;
+/** Only the long test needs peers. */
+const IDS = LONG_ONLY.skip ? [1] : [1, 2, 3];
 const cluster = useCluster();
 const first = await issueAuthority({ name: 'first', days: 2 * DAYS });
 const second = await issueAuthority({ name: 'second', days: 2 * DAYS });
@@ -31,11 +33,11 @@ let directory: string;
 beforeAll(async () => {
   directory = cluster.scratch('certificates');
   await writeFile(join(directory, 'ca.crt'), pem(first));
-  for (const id of [1, 2, 3]) {
+  for (const id of IDS) {
     await install(id, await issueNode(first, { id: nodeId(id), addresses: [], days: DAYS }));
     await cluster.add(id, ...flagsOf(id));
   }
-  await cluster.form(3, '--tls_metadata', 'both');
+  await cluster.form(IDS.length, '--tls_metadata', 'both');
 });
 
 function flagsOf(id: number): string[] {

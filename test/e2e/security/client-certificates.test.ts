@@ -130,7 +130,7 @@ test.for([
     (await ask('cluster', 'nobody', { ...own, path: '/metrics' })).status,
   ];
   expect(await statuses()).toEqual([200, 200]);
-  await expect.poll(statuses, { timeout: 15_000 }).toEqual([401, 401]);
+  await expect.poll(statuses, { timeout: 15_000, interval: 500 }).toEqual([401, 401]);
   agent.destroy();
 });
 
@@ -162,7 +162,7 @@ test('metadctl shows a certificate instead of a token', async () => {
     [1, ['status', ...endpoint, '--cert', opsCert, '--key', key], 'is not the private key of'],
     [
       2,
-      ['status', '--cert', opsCert, '--key', opsKey],
+      ['status', ...cluster.endpoints(1), '--cert', opsCert, '--key', opsKey],
       'a certificate needs TLS; write --endpoints https://',
     ],
   ] as const) {

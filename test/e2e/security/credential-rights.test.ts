@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import http from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -8,29 +7,11 @@ import { useCluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { FLAGS, OWN, tokenRequests } from './token-requests.ts';
 
-const OWN = '0f8fad5bd9cb469fa16570867728950e';
-const FLAGS = ['--manage_token', OWN, '--cluster_token', OWN];
 const cluster = useCluster();
+const { requestOf, ask, open, statusOf, revoke, make, putKeyed } = tokenRequests(cluster);
 
-/** `line` is "METHOD PATH". Paths outside /v1 belong to the cluster port. */
-function requestOf(token: string, line: string, headers: object, id: number) {
-  const [method = '', path = ''] = line.split(' ');
-  const port = cluster.node(id).ports[path.startsWith('/v1') ? 'manage' : 'cluster'];
-  return {
-    port,
-    method,
-    path,
-    headers: { Accept: 'application/json', Authorization: `Bearer ${token}`, ...headers },
-  };
-}
-
-const ask = (token: string, line: string, body?: unknown, headers = {}, id = 1) =>
-  send({ ...requestOf(token, line, headers, id), body: JSON.stringify(body) });
-const open = (token: string, line: string, headers = {}, id = 1) =>
-  http.request({ ...requestOf(token, line, headers, id), host: '127.0.0.1', agent: false });
-const statusOf = async (...request: Parameters<typeof ask>) => (await ask(...request)).status;
-const revoke = (name: string) => ask(OWN, `DELETE /v1/credentials/${name}`);
 const values = (count: number, value: string) => Array.from({ length: count }, () => value);
 
 /** Sends a large write until its outcome is known. Returns its version. */
@@ -43,55 +24,21 @@ function written(token: string, line: string, body: unknown, key = crypto.random
   }, line);
 }
 
-async function make(name: string, scopes: object) {
-  const { token } = json(await ask(OWN, `PUT /v1/credentials/${name}`, { scopes })) as { token: string };
-  for (const id of cluster.ids) await ask(OWN, 'GET /v1/credentials', undefined, {}, id);
-  return token;
-}
+beforeAll(() => cluster.form(1, ...FLAGS, '--max_feature_level', '2'));
 
-beforeAll(() => cluster.form(3, ...FLAGS, '--max_feature_level', '2'));
-
-test('each credential has its own idempotency keys, and a retry across the upgrade is applied once', async () => {
+test('a retry across the upgrade to idempotency keys for each credential is applied once', async () => {
   const [ann, bob] = [await make('ann', { write: true }), await make('bob', { write: true })];
-  const put = async (token: string, key: string, value: string, line = 'PUT /v1/data/keyed') => {
-    const body = line.startsWith('PUT') ? value : { Put: { key: 'keyed', value } };
-    const { status, headers } = await ask(token, line, body, { 'Idempotency-Key': key });
-    return headers['idempotency-replayed'] ? 'replayed' : status;
-  };
-  expect([await put(ann, 'old', 'a'), await put(bob, 'old', 'b')]).toEqual([200, 422]);
-  await cluster.kill9(...cluster.ids);
-  await Promise.all(cluster.ids.map((id) => cluster.start(id, ...FLAGS)));
+  expect([await putKeyed(ann, 'old', 'a'), await putKeyed(bob, 'old', 'b')]).toEqual([200, 422]);
+  await cluster.kill9(1);
+  await cluster.start(1, ...FLAGS);
   await waitUntil(async () => {
     const { Ok } = json(await ask(OWN, 'GET /metrics')) as { Ok: Record<string, number> };
     return Ok.feature_level === Ok.max_feature_level;
   }, 'the highest feature level');
-  expect([await put(ann, 'old', 'a'), await put(bob, 'old', 'b')]).toEqual(['replayed', 200]);
-  for (const line of ['PUT /v1/data/keyed', 'POST /write']) {
-    const key = line.slice(0, 3);
-    for (const token of [OWN, ann, bob]) {
-      expect(await put(token, key, key, line)).toBe(200);
-      expect(await put(token, key, key, line)).toBe('replayed');
-      expect(await put(token, key, 'other', line)).toBe(422);
-    }
-  }
+  expect([await putKeyed(ann, 'old', 'a'), await putKeyed(bob, 'old', 'b')]).toEqual(['replayed', 200]);
 });
 
 describe('a revocation', () => {
-  test.for([
-    ['PUT /v1/credentials/heir', { scopes: { admin: true } }, 2],
-    ['PUT /v1/data/late', 'x', 3],
-    ['POST /write', { Put: { key: 'late', value: 'x' } }, 2],
-    ['POST /read', 'keyed', 3],
-    ['POST /transfer-leader', null, 1],
-  ] as const)('refuses %s whose body comes after it', async ([line, body, id]) => {
-    const request = open(await make('thief', { admin: true }), line, { Expect: '100-continue' }, id);
-    await once(request, 'continue');
-    const revoked = await revoke('thief');
-    const [response] = await once(request.end(JSON.stringify(body)), 'response');
-    expect(response.resume().statusCode).toBe(401);
-    expect(versionOf(await ask(OWN, 'GET /v1/credentials'))).toBe(versionOf(revoked));
-  });
-
   test.for([true, false])('ends an open wait (with a change: %s)', async (changes) => {
     await ask(OWN, 'PUT /v1/data/watched', 'old');
     const token = await make('thief', { read: true });
@@ -140,13 +87,15 @@ describe('a credential for some paths', () => {
     expect(await statusOf(OWN, 'GET /v1/data/ci/blind')).toBe(404);
   });
 
+  // In this order, because long values slow down later writes of many values.
   test.for([
-    ['long values', values(2, 'x'.repeat(600_000))],
     ['many values', values(11_000, 'x')],
+    ['long values', values(2, 'x'.repeat(600_000))],
   ] as const)(
     'finds and undoes its deletion of %s, but no deletion that reaches further',
     async ([, content]) => {
       const ci = await make('ci', { read: paths, write: paths });
+      await written(OWN, 'POST /v1/data/ci', { a: '1' });
       const remove = async (...targets: string[]) => {
         await written(OWN, 'PUT /v1/data', { ci: 'hidden', 'ci/big': content, 'ci-b': '1', web: '1' });
         await written(OWN, 'PUT /v1/rule', { '10.0.0.1': [] });

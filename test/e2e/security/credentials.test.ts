@@ -1,18 +1,20 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { json, type Reply, send } from '../../harness/http.ts';
+import { json, type Reply, send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { FLAGS, OWN, tokenRequests } from './token-requests.ts';
 
 // Credentials on real nodes. The table in the documentation comes from the declarations of the routes, and each line of it is
 // tried here.
 
 const PAGE = fileURLToPath(new URL('../../../docs/operations/credentials.md', import.meta.url));
-const OWN = '0f8fad5bd9cb469fa16570867728950e';
 const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membership', 'admin'];
 
 const cluster = useCluster();
+const requests = tokenRequests(cluster);
 
 type Port = 'manage' | 'cluster';
 
@@ -80,7 +82,7 @@ async function operationsOf(port: Port): Promise<Operation[]> {
   );
 }
 
-beforeAll(() => cluster.form(3, '--manage_token', OWN, '--cluster_token', OWN));
+beforeAll(() => cluster.form(3, ...FLAGS));
 
 function tableOf(title: string, operations: readonly Operation[]): string {
   const rows = new Map<string, string[]>();
@@ -150,6 +152,39 @@ test('a credential counts on every node, until it is revoked on one', async () =
     .filter((line) => line.includes('"audit"'));
   expect(entries.join()).toContain('/v1/credentials/everywhere');
   expect(entries.join()).not.toContain('metad_');
+});
+
+test('each credential has its own idempotency keys', async () => {
+  const { make, putKeyed } = requests;
+  const tokens = [OWN, await make('ann', { write: true }), await make('bob', { write: true })];
+  for (const line of ['PUT /v1/data/keyed', 'POST /write']) {
+    const key = line.slice(0, 3);
+    for (const token of tokens) {
+      expect(await putKeyed(token, key, key, line, 1)).toBe(200);
+      expect(await putKeyed(token, key, key, line, 2)).toBe('replayed');
+      expect(await putKeyed(token, key, 'other', line, 3)).toBe(422);
+    }
+  }
+});
+
+test.for([
+  ['PUT /v1/credentials/heir', { scopes: { admin: true } }, 2],
+  ['PUT /v1/data/late', 'x', 3],
+  ['POST /write', { Put: { key: 'late', value: 'x' } }, 2],
+  ['POST /read', 'keyed', 3],
+  ['POST /transfer-leader', null, 1],
+] as const)('a revocation refuses %s whose body comes after it', async ([line, body, id]) => {
+  const request = requests.open(
+    await requests.make('thief', { admin: true }),
+    line,
+    { Expect: '100-continue' },
+    id,
+  );
+  await once(request, 'continue');
+  const revoked = await requests.revoke('thief');
+  const [response] = await once(request.end(JSON.stringify(body)), 'response');
+  expect(response.resume().statusCode).toBe(401);
+  expect(versionOf(await ask('/v1/credentials'))).toBe(versionOf(revoked));
 });
 
 test('the typed client makes, lists and revokes credentials', async () => {

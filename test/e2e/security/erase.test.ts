@@ -1,5 +1,7 @@
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { CLIENT_PAUSE_MS } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
@@ -36,7 +38,10 @@ test('after an erase, no data directory and no new backup has the secret', async
   let written = 0;
   let isErasing = true;
   const writing = (async () => {
-    while (isErasing) await manage.data.merge('/count', { [written]: String(++written) });
+    while (isErasing) {
+      await manage.data.merge('/count', { [written]: String(++written) });
+      await sleep(CLIENT_PAUSE_MS);
+    }
   })();
   const erased = await metadctl('erase', '--host', 'web', '--yes', ...cluster.endpoints(1));
   isErasing = false;

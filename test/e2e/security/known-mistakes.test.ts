@@ -21,17 +21,10 @@ const PORTS = ['metadata', 'manage', 'cluster'] as const;
 const cluster = useCluster();
 
 beforeAll(async () => {
-  await cluster.form(
-    3,
-    '--cluster_token',
-    TOKEN,
-    '--manage_token',
-    TOKEN,
-    '--log_level',
-    'debug',
-    '--header_timeout',
-    '3s',
-  );
+  for (const id of [1, 2]) await cluster.add(id);
+  // Not for node 1: under its floods, a short limit would end valid requests.
+  await cluster.add(3, '--header_timeout', '3s');
+  await cluster.form(3, '--cluster_token', TOKEN, '--manage_token', TOKEN, '--log_level', 'debug');
   await written('PUT', '/v1/data', { a: { b: { secret: 'hidden' }, c: 'shown' } });
   await written('PUT', '/v1/mapping', { [CLIENT]: { all: '/', b: '/a/b' } });
   const rules = [
@@ -335,7 +328,7 @@ test.for([
 
 describe('connections', () => {
   test('that begin a TLS handshake and go no further are closed', async () => {
-    const { cluster: port } = cluster.node(1).ports;
+    const { cluster: port } = cluster.node(3).ports;
     const hello = Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]);
     const silent = net.connect({ host: '127.0.0.1', port });
     const leaving = net.connect({ host: '127.0.0.1', port });

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { Duplex, PassThrough } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { sharedKeyOf } from '../../../packages/cluster-api/src/base/tls/shared-key.ts';
 import { authority, leaf } from '../../../packages/cluster-api/test/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
@@ -17,6 +18,8 @@ const [oldIssuer, newIssuer] = [
   await authority('new issuer', newRoot),
 ];
 const BOTH = oldRoot.pem + newRoot.pem;
+/** Short, so that one of six writers nearly always has a write under way. */
+const WRITE_PAUSE_MS = 20;
 
 function open(options: ConnectionOptions): TLSSocket {
   const socket = connect({ host: '127.0.0.1', ca: BOTH, ...options });
@@ -44,23 +47,25 @@ describe('clients', () => {
   const cluster = useCluster();
   const files = new SecretFiles(cluster);
 
-  async function start(id: number): Promise<readonly number[]> {
+  let ports: readonly number[];
+
+  beforeAll(async () => {
     const secrets = {
-      ...(await leaf(`node:${id}`, newIssuer)).files,
+      ...(await leaf('node:1', newIssuer)).files,
       ca: BOTH,
       token: `${OLD}\n${NEW}`,
       manageToken: NEW,
     };
-    const { ports } = await cluster.add(id, ...files.write(id, secrets), '--tls_manage', 'both');
-    await cluster.start(id);
+    const node = await cluster.add(1, ...files.write(1, secrets), '--tls_manage', 'both');
+    await cluster.start(1);
     const body = JSON.stringify({ certificate: true, scopes: { metrics: true } });
     const headers = { Authorization: `Bearer ${NEW}` };
-    await send({ port: ports.manage, method: 'PUT', path: '/v1/credentials/ops', headers, body });
-    return [ports.manage, ports.cluster];
-  }
+    await send({ port: node.ports.manage, method: 'PUT', path: '/v1/credentials/ops', headers, body });
+    ports = [node.ports.manage, node.ports.cluster];
+  });
 
   /** On each port: a connection, one that resumes its session, and one that stops in the middle of its handshake. */
-  async function connectThreeWays(ports: readonly number[], own: ConnectionOptions) {
+  async function connectThreeWays(own: ConnectionOptions) {
     const all = ports.map(async (port) => {
       const first = open({ port, ...own });
       const [session] = await once(first, 'session');
@@ -83,9 +88,8 @@ describe('clients', () => {
   }
 
   test('lose their connections, sessions and handshakes with their authority, and others keep them', async () => {
-    const ports = await start(1);
-    const withdrawn = await connectThreeWays(ports, (await leaf('client:ops', oldIssuer)).files);
-    const kept = await connectThreeWays(ports, (await leaf('client:ops', newIssuer)).files);
+    const withdrawn = await connectThreeWays((await leaf('client:ops', oldIssuer)).files);
+    const kept = await connectThreeWays((await leaf('client:ops', newIssuer)).files);
     await files.reload(1, { ca: newRoot.pem });
     for (const { sockets, finish, resume } of withdrawn) {
       await whenClosed(...sockets);
@@ -96,7 +100,6 @@ describe('clients', () => {
   });
 
   test('lose their connections when a certificate of their chain expires', async () => {
-    const ports = await start(2);
     const own = (await leaf('client:ops', await authority('brief', newRoot, { endsInMs: 4000 }))).files;
     const sockets = ports.map((port) => open({ port, ...own }));
     expect(await Promise.all(sockets.map(statusOn))).toEqual([200, 200]);
@@ -104,7 +107,7 @@ describe('clients', () => {
   });
 
   test('lose a connection whose key comes from a removed token', async () => {
-    const [, port = 0] = await start(3);
+    const [, port = 0] = ports;
     const openWith = (token: string): TLSSocket => {
       const { name: identity, key: psk } = sharedKeyOf(token);
       return open({
@@ -116,7 +119,7 @@ describe('clients', () => {
     };
     const [withdrawn, kept] = [openWith(OLD), openWith(NEW)];
     expect([await statusOn(withdrawn), await statusOn(kept)]).toEqual([401, 401]);
-    await files.reload(3, { token: NEW });
+    await files.reload(1, { token: NEW });
     await whenClosed(withdrawn);
     expect(await statusOn(kept)).toBe(401);
   });
@@ -145,7 +148,10 @@ describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
     const statuses = new Set<number>();
     let isDone = false;
     const writers = [...cluster.ids, ...cluster.ids].map(async (id) => {
-      while (!isDone) statuses.add((await cluster.manage(id, 'PUT', '/v1/data/load', Math.random())).status);
+      while (!isDone) {
+        statuses.add((await cluster.manage(id, 'PUT', '/v1/data/load', Math.random())).status);
+        await sleep(WRITE_PAUSE_MS);
+      }
     });
     const take = (number: number, ids: readonly number[]) =>
       Promise.all(ids.map(async (id) => files.reload(id, await step(id, number))));
