@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Reply, send as sendRequest } from '../harness/http.ts';
+import { type Reply, send as sendRequest, versionOf } from '../harness/http.ts';
 import type { Api } from './case-format.ts';
 
 export interface NodePorts {
@@ -27,6 +27,7 @@ export class Nodes {
   readonly #nodes: readonly NodePorts[];
   #turn = 0;
   #newestVersion = 0;
+  #emptyVersion: number | null = null;
 
   constructor(nodes: readonly NodePorts[]) {
     this.#nodes = nodes;
@@ -34,16 +35,23 @@ export class Nodes {
 
   /** Deletes all data, mappings and rules. */
   async reset(): Promise<void> {
-    await this.#mustSucceed('DELETE', '/v1/data');
-    await this.#mustSucceed('DELETE', '/v1/mapping');
-    const hosts = Object.keys(JSON.parse((await this.#mustSucceed('GET', '/v1/rule')).text));
-    if (hosts.length > 0)
-      await this.#mustSucceed('DELETE', `/v1/rule?hosts=${hosts.map(encodeURIComponent).join(',')}`);
+    const rules = await this.#mustSucceed('GET', '/v1/rule');
+    // The manage port reads the newest version, so nothing was written since the last reset.
+    if (versionOf(rules) === this.#emptyVersion) return;
+    const hosts = Object.keys(JSON.parse(rules.text));
+    const deletions = [
+      { delete: '/v1/data' },
+      { delete: '/v1/mapping' },
+      ...(hosts.length > 0 ? [{ delete: '/v1/rule', hosts }] : []),
+    ];
+    this.#emptyVersion = versionOf(
+      await this.#mustSucceed('POST', '/v1/batch', JSON.stringify({ do: deletions })),
+    );
   }
 
-  async #mustSucceed(method: string, path: string): Promise<Reply> {
+  async #mustSucceed(method: string, path: string, body?: string): Promise<Reply> {
     const headers = { Accept: 'application/json' };
-    const reply = await this.send({ api: 'manage', method, path, headers, follow: 0 });
+    const reply = await this.send({ api: 'manage', method, path, headers, body, follow: 0 });
     if (reply.status !== 200) throw new Error(`${method} ${path}: ${reply.status} ${reply.text}`);
     return reply;
   }

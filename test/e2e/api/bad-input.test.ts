@@ -11,6 +11,11 @@ const cluster = useCluster();
 const client = '192.0.2.7';
 const MIB = 1024 * 1024;
 let before: ClusterState;
+let leader: number;
+/** Where the nodes stood when their data was last compared. */
+let compared: string;
+// The address in requests that must be refused. Nothing listens there.
+const UNUSED = `127.0.0.1:${(await cluster.ports(1))[0]}`;
 
 beforeAll(async () => {
   await cluster.form(3);
@@ -18,11 +23,23 @@ beforeAll(async () => {
   await cluster.manage(1, 'PUT', '/v1/mapping', { [client]: { tree: '/tree' } });
   await cluster.manage(1, 'PUT', '/v1/rule', { [client]: [{ path: '/', mode: 1 }] });
   before = await agreedState(cluster);
+  leader = await cluster.leader();
+  compared = await positions();
 });
+
+/** The term and the ends of the log and of the applied entries, on each node. */
+async function positions(): Promise<string> {
+  const nodes = await Promise.all(cluster.ids.map((id) => cluster.metrics(id)));
+  return nodes.map(({ Ok }) => [Ok.current_term, Ok.last_log_index, Ok.last_applied?.index]).join();
+}
 
 afterEach(async () => {
   expect(cluster.runningIds).toEqual([1, 2, 3]);
+  // Only an entry of the log changes data.
+  const current = await positions();
+  if (current === compared) return;
   expect(await agreedState(cluster)).toEqual(before);
+  compared = current;
 });
 
 function sendText(port: number, method: string, path: string, body?: string): Promise<Reply> {
@@ -69,7 +86,6 @@ describe('the KV API', () => {
   ];
 
   test.for(bad)('/write refuses %s', async ([, body, status, reason]) => {
-    const leader = await cluster.leader();
     for (const id of [leader, ...cluster.ids.filter((other) => other !== leader).slice(0, 1)]) {
       const reply = await sendText(cluster.node(id).ports.cluster, 'POST', '/write', body);
       expect([reply.status, reply.text]).toEqual([status, '"Err"']);
@@ -90,11 +106,11 @@ describe('the KV API', () => {
 describe('the cluster API', () => {
   test.for([
     ['/add-learner', '', /JSON|\[ID/i],
-    ['/add-learner', '[2, "127.0.0.1:2"', /JSON/i],
+    ['/add-learner', `[2, "${UNUSED}"`, /JSON/i],
     ['/add-learner', '[2]', /\[ID/],
-    ['/add-learner', '["2", "127.0.0.1:2"]', /\[ID|id/],
-    ['/add-learner', '[0, "127.0.0.1:2"]', /id/i],
-    ['/add-learner', '[1.5, "127.0.0.1:2"]', /id/i],
+    ['/add-learner', `["2", "${UNUSED}"]`, /\[ID|id/],
+    ['/add-learner', `[0, "${UNUSED}"]`, /id/i],
+    ['/add-learner', `[1.5, "${UNUSED}"]`, /id/i],
     ['/add-learner', '[4, "no port"]', /HOST:PORT/],
     ['/add-learner', '[4, "127.0.0.1:99999"]', /port/i],
     ['/change-membership', '{}', /list/],
@@ -179,6 +195,38 @@ test.for([
   expect(await sendRaw(cluster.node(2).ports[port], head)).toMatch(/^HTTP\/1\.1 413 /);
 });
 
+describe('a large body', () => {
+  const keys = (count: number) => Array.from({ length: count }, (_, i) => `"${i.toString(36)}":1`).join();
+  const post = (port: 'manage' | 'cluster', path: string, body: string) =>
+    send({ port: cluster.node(1).ports[port], method: 'POST', path, body });
+
+  // These bodies lack their end, so a node that parsed them first would answer 400.
+  test.for([
+    ['manage', '/v1/data', () => `{${keys(800_000)}`],
+    ['manage', '/v1/mapping', () => `[${`{${keys(1000)}},`.repeat(300)}`],
+    ['manage', '/v1/rule', () => `[${'{},'.repeat(300_000)}`],
+    ['manage', '/v1/batch', () => `[${'[[[[[[[[[[1]]]]]]]]]],'.repeat(80_000)}`],
+    ['manage', '/v1/undo', () => `{${keys(6000)}`],
+    ['manage', '/v1/cluster/moved', () => `{${keys(6000)}`],
+    ['cluster', '/write', () => `{${keys(6000)}`],
+    ['cluster', '/read', () => `{${keys(6000)}`],
+    ['cluster', '/change-membership', () => `{${keys(6000)}`],
+  ] as const)('%s %s refuses too many parts before it parses them', async ([port, path, body]) => {
+    expect((await post(port, path, body())).status).toBe(413);
+  });
+
+  test('a write that repeats a long path is refused before its last key is looked at', async () => {
+    const reply = await post('manage', '/v1/data/a', `{"${'p'.repeat(2000)}":{${keys(20_000)}},"../out":1}`);
+    expect([reply.status, reply.text]).toEqual([413, expect.stringContaining('with its full paths')]);
+  });
+
+  test('an error quotes only the start of a long name', async () => {
+    const { status, text } = await post('manage', '/v1/undo', `{"version":1,"${'k'.repeat(1_000_000)}":1}`);
+    expect(status).toBe(400);
+    expect(text.length).toBeLessThan(5000);
+  });
+});
+
 describe('the metadata API', () => {
   test.for(['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS'])('refuses %s', async (method) => {
     const reply = await sendText(cluster.node(1).ports.metadata, method, '/tree', '{}');
@@ -252,4 +300,8 @@ describe('every port', () => {
       await expect(leaving).rejects.toThrow(/abort/i);
     }
   });
+});
+
+test('after all of this, every node serves the same data as before', async () => {
+  expect(await agreedState(cluster)).toEqual(before);
 });

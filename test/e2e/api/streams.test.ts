@@ -74,8 +74,11 @@ test('a slow client gets the newest state and no backlog', async () => {
   await waitUntil(() => stream.events.length === 1, 'the first state');
   stream.pause();
   const WRITES = 60;
-  for (let i = 0; i < WRITES; i += 1) await put(2, `${i}${'.'.repeat(512 * 1024)}`);
-  await put(2, 'small again');
+  // Each event has the whole state, so each small write makes a large event.
+  const writer = cluster.client([1]).data;
+  await writer.replace('/seen', { large: '.'.repeat(512 * 1024) });
+  for (let i = 1; i < WRITES; i += 1) await writer.merge('/seen/count', i);
+  await writer.replace('/seen', 'small again');
   stream.resume();
   await stream.shows({ seen: 'small again' });
   expect(stream.events.length).toBeLessThan(WRITES);

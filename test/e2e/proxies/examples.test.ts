@@ -29,6 +29,16 @@ async function total(start: string): Promise<number> {
   return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
 
+/** Enough reads to reach each worker of the proxy and each node. */
+const SERVED = Array.from({ length: 24 }, () => 'guest');
+
+async function guestReads(port: number): Promise<string[]> {
+  const texts: string[] = [];
+  while (texts.length < SERVED.length)
+    texts.push((await send({ port, path: '/self/name', from: GUEST })).text);
+  return texts;
+}
+
 describe.each(EXAMPLES)('behind $file', (example) => {
   const obstacle = findObstacle(example);
   let proxy: ExampleProxy;
@@ -42,9 +52,8 @@ describe.each(EXAMPLES)('behind $file', (example) => {
   const ask = (from: string, request: Partial<Request> = {}) =>
     send({ port: proxy.port, path: '/self/name', from, ...request });
 
-  /** Enough reads to reach each worker of the proxy and each node. */
   async function expectGuestServed(): Promise<void> {
-    for (let count = 0; count < 24; count += 1) expect((await ask(GUEST)).text).toBe('guest');
+    expect(await guestReads(proxy.port)).toEqual(SERVED);
   }
 
   /** Sends the text on connections of the neighbor, and keeps them open. */
@@ -64,7 +73,8 @@ describe.each(EXAMPLES)('behind $file', (example) => {
   test('requests that fail on every node affect no other client', async () => {
     const failing = Array.from({ length: 24 }, () => ask(NEIGHBOR, { path: '/self?min_version=99999999' }));
     for (const { status } of await Promise.all(failing)) expect(status).toBe(503);
-    await occupy(6, 'CONNECT 127.0.0.1:1 HTTP/1.1\r\nHost: 127.0.0.1:1\r\n\r\n');
+    const unused = `127.0.0.1:${(await cluster.ports(1))[0]}`;
+    await occupy(6, `CONNECT ${unused} HTTP/1.1\r\nHost: ${unused}\r\n\r\n`);
     await occupy(6, 'UNKNOWN / HTTP/1.1\r\nHost: metad\r\n\r\n');
     await expectGuestServed();
   });
@@ -111,12 +121,29 @@ describe.each(EXAMPLES)('behind $file', (example) => {
       expect(await total('metad_reads_without_token_total')).toBe(withoutToken);
     });
   }
+});
 
-  test('reads go on when a node is killed', async () => {
-    await expectGuestServed();
-    const follower = ((await cluster.leader()) % 3) + 1;
-    await cluster.kill9(follower);
-    onTestFinished(() => cluster.start(follower, ...FLAGS));
-    await expectGuestServed();
+describe('when a node is killed', () => {
+  const texts = new Map<string, readonly unknown[]>();
+
+  // All proxies are asked at once, before their health checks notice the kill.
+  beforeAll(async () => {
+    const examples = EXAMPLES.filter((example) => findObstacle(example) === null);
+    const proxies = await Promise.all(
+      examples.map(async (example) => ({ ...example, ...(await startProxy(example, cluster)) })),
+    );
+    try {
+      const before = await Promise.all(proxies.map(({ port }) => guestReads(port)));
+      await cluster.kill9(((await cluster.leader()) % 3) + 1);
+      const after = await Promise.all(proxies.map(({ port }) => guestReads(port)));
+      for (const [i, { file }] of proxies.entries()) texts.set(file, [before[i], after[i]]);
+    } finally {
+      await Promise.all(proxies.map(({ stop }) => stop()));
+    }
+  });
+
+  test.for(EXAMPLES)('reads go on behind $file', (example, { skip }) => {
+    if (!texts.has(example.file)) skip(String(findObstacle(example)));
+    expect(texts.get(example.file)).toEqual([SERVED, SERVED]);
   });
 });
