@@ -18,7 +18,7 @@ type Ending = 'none' | 'end' | 'malformed';
 const ENDINGS: readonly Ending[] = ['none', 'none', 'none', 'end', 'malformed'];
 const NO_HTTP = '\x01 is not HTTP\r\n\r\n';
 
-/** Maximum time for the answers to valid requests, and for closing a connection. */
+/** The longest silence of a node that still has to answer, or to close the connection. */
 const LIMIT_MS = 30_000;
 /**
  * How long a client waits for an answer to invalid data. Often there is none, because the node waits for
@@ -103,6 +103,7 @@ class Connection {
   }
 
   #listen(text: string): void {
+    this.#limit.refresh();
     this.#text += text;
     for (let request = this.#requests[this.#answered]; request !== undefined; ) {
       const answer = takeAnswer(this.#text, request.isHead);

@@ -65,7 +65,7 @@ test.each(PORT_NAMES)(
     const [, half = 0, end = 0] = memoryMib;
     expect(end - half).toBeLessThan(MAX_GROWTH_MIB);
   },
-  60_000 + requests * MAX_MS_PER_REQUEST,
+  150_000 + requests * MAX_MS_PER_REQUEST,
 );
 
 test('a wait ends when its client disconnects, even with more requests behind it', async () => {

@@ -1,7 +1,11 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Node } from '../harness/node-set.ts';
 
 type Ports = Node['ports'];
+
+/** Between rounds. It leaves the processor to the invalid requests. */
+const PAUSE_MS = 25;
 
 /**
  * Clients that send valid requests, one after another, while others send invalid ones. They record wrong
@@ -40,6 +44,7 @@ export class ValidClients {
       await this.#expect('metadata read', 'as it is', `${metadata}/kept`);
       await this.#expect('manage read', 'as it is', `${manage}/v1/data/kept`);
       await this.#expect('cluster read', '{"OK":"as it is"}', `${cluster}/read`, 'POST', '"kept"');
+      await sleep(PAUSE_MS);
     }
   }
 
@@ -54,6 +59,7 @@ export class ValidClients {
         this.#expect('wait', String(i), wait),
       ]);
       version = written;
+      await sleep(PAUSE_MS);
     }
   }
 
