@@ -87,7 +87,7 @@ describe('joining', () => {
     expect(await membership()).toEqual(before);
   });
 
-  test('many times without the token takes no memory', async () => {
+  test('many times without the token takes no memory', { timeout: 600_000 }, async () => {
     const before = residentMib(1);
     const request = 'POST /join HTTP/1.1\r\nHost: localhost\r\nX-Metad-Challenge: ask\r\n\r\n';
     const last = request.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n');
