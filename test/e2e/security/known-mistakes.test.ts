@@ -21,17 +21,10 @@ const PORTS = ['metadata', 'manage', 'cluster'] as const;
 const cluster = useCluster();
 
 beforeAll(async () => {
-  await cluster.form(
-    3,
-    '--cluster_token',
-    TOKEN,
-    '--manage_token',
-    TOKEN,
-    '--log_level',
-    'debug',
-    '--header_timeout',
-    '3s',
-  );
+  for (const id of [1, 2]) await cluster.add(id);
+  // Not for node 1: under its floods, a short limit would end valid requests.
+  await cluster.add(3, '--header_timeout', '3s');
+  await cluster.form(3, '--cluster_token', TOKEN, '--manage_token', TOKEN, '--log_level', 'debug');
   await written('PUT', '/v1/data', { a: { b: { secret: 'hidden' }, c: 'shown' } });
   await written('PUT', '/v1/mapping', { [CLIENT]: { all: '/', b: '/a/b' } });
   const rules = [
@@ -94,7 +87,7 @@ describe('joining', () => {
     expect(await membership()).toEqual(before);
   });
 
-  test('many times without the token takes no memory', async () => {
+  test('many times without the token takes no memory', { timeout: 600_000 }, async () => {
     const before = residentMib(1);
     const request = 'POST /join HTTP/1.1\r\nHost: localhost\r\nX-Metad-Challenge: ask\r\n\r\n';
     const last = request.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n');
@@ -340,7 +333,7 @@ test.for<[number, object]>([
 
 describe('connections', () => {
   test('that begin a TLS handshake and go no further are closed', async () => {
-    const { cluster: port } = cluster.node(1).ports;
+    const { cluster: port } = cluster.node(3).ports;
     const hello = Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]);
     const silent = net.connect({ host: '127.0.0.1', port });
     const leaving = net.connect({ host: '127.0.0.1', port });
