@@ -10,13 +10,11 @@ import { buildProgram } from './program.ts';
 /** Runs one `metadctl` command, and returns its exit code: see {@link EXIT}. Prints expected errors, and throws others. */
 export async function runCommandLine(args: readonly string[], options: ProgramOptions): Promise<number> {
   let signal: AbortSignal | undefined;
-  const program = buildProgram({
-    ...options,
-    interruption: () => {
-      signal ??= options.interruption();
-      return signal;
-    },
-  });
+  const interruption = (): AbortSignal => {
+    signal ??= options.interruption();
+    return signal;
+  };
+  const program = buildProgram({ ...options, interruption }, args[0]);
   try {
     const end = args.indexOf('--');
     const flags = end === -1 ? args : args.slice(0, end);

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { PACKAGE_VERSION } from '../base/process/program.ts';
 import { addDeprecatedCommands } from '../deprecated.ts';
-import { backupCommands } from './backups/backup-commands.ts';
+import { BACKUP_COMMANDS } from './backups/backup-commands.ts';
 import { eraseCommand } from './cluster/erase.ts';
 import { foundCommand } from './cluster/found.ts';
 import { checkCommand } from './cluster/health.ts';
@@ -10,7 +10,7 @@ import { statusCommand } from './cluster/status.ts';
 import { transferLeaderCommand } from './cluster/transfer-leader.ts';
 import type { ProgramOptions } from './command/manage-command.ts';
 import { withoutControls } from './command/output.ts';
-import { dataCommands } from './data/data.ts';
+import { DATA_COMMANDS } from './data/data.ts';
 import { diffCommand } from './data/diff.ts';
 import { historyCommand, undoCommand } from './data/history.ts';
 import { applyCommand, exportCommand } from './fleet/fleet-commands.ts';
@@ -21,12 +21,36 @@ import { importCommand } from './imports/import-command.ts';
 import { networkCommand } from './networks/network.ts';
 import { rangeCommand } from './networks/range.ts';
 import { certCommand } from './setup/cert.ts';
-import { completionCommands } from './setup/completion.ts';
+import { completeCommand, completionCommand } from './setup/completion.ts';
 import { contextCommand } from './setup/context.ts';
 import { tokenCommand } from './setup/token.ts';
 
-/** All commands with their flags and help texts. */
-export function buildProgram(options: ProgramOptions): Command {
+/** The commands by their heading in the help, and by their name. */
+const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramOptions) => Command>>>> = {
+  'Data:': DATA_COMMANDS,
+  'History:': { history: historyCommand, undo: undoCommand, diff: diffCommand, erase: eraseCommand },
+  'Hosts:': { host: hostCommand, explain: explainCommand },
+  'Networks:': { range: rangeCommand, network: networkCommand },
+  'Files:': { export: exportCommand, apply: applyCommand, import: importCommand },
+  'Cluster:': {
+    status: statusCommand,
+    'transfer-leader': transferLeaderCommand,
+    member: memberCommand,
+    check: checkCommand,
+    found: foundCommand,
+  },
+  'Backups:': BACKUP_COMMANDS,
+  'Setup:': {
+    context: contextCommand,
+    token: tokenCommand,
+    completion: completionCommand,
+    cert: certCommand,
+  },
+  'Identity:': { identity: identityCommand },
+};
+
+/** All commands with their flags and help texts. If `wanted` names a command, the others are left out, which saves time. */
+export function buildProgram(options: ProgramOptions, wanted = ''): Command {
   const program = new Command('metadctl')
     .description('Manage a metad cluster.')
     .version(`metadctl ${PACKAGE_VERSION}`, '-V, --version', 'Show the version')
@@ -38,27 +62,11 @@ export function buildProgram(options: ProgramOptions): Command {
     })
     .exitOverride();
 
-  const [completion, complete] = completionCommands(options);
-  const groups: Readonly<Record<string, readonly Command[]>> = {
-    'Data:': dataCommands(options),
-    'History:': [historyCommand(options), undoCommand(options), diffCommand(options), eraseCommand(options)],
-    'Hosts:': [hostCommand(options), explainCommand(options)],
-    'Networks:': [rangeCommand(options), networkCommand(options)],
-    'Files:': [exportCommand(options), applyCommand(options), importCommand(options)],
-    'Cluster:': [
-      statusCommand(options),
-      transferLeaderCommand(options),
-      memberCommand(options),
-      checkCommand(options),
-      foundCommand(options),
-    ],
-    'Backups:': backupCommands(options),
-    'Setup:': [contextCommand(options), tokenCommand(options), completion, certCommand(options)],
-    'Identity:': [identityCommand(options)],
-  };
-  for (const [heading, commands] of Object.entries(groups))
-    for (const command of commands) program.addCommand(command.helpGroup(heading));
-  program.addCommand(complete, { hidden: true });
+  const isKnown = Object.values(GROUPS).some((group) => Object.hasOwn(group, wanted));
+  for (const [heading, group] of Object.entries(GROUPS))
+    for (const [name, make] of Object.entries(group))
+      if (!isKnown || name === wanted) program.addCommand(make(options).helpGroup(heading));
+  program.addCommand(completeCommand(options), { hidden: true });
   addDeprecatedCommands(program, options);
   inheritSettings(program);
   return program;

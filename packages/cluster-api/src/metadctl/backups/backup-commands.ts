@@ -7,9 +7,7 @@ import { type RestoreFlags, restore } from './restore.ts';
 import { verify } from './verify.ts';
 
 /** The commands that take, check and restore backups. */
-export function backupCommands(options: ProgramOptions): Command[] {
-  return [backupCommand(options), restoreCommand(options), verifyCommand(options)];
-}
+export const BACKUP_COMMANDS = { backup: backupCommand, restore: restoreCommand, verify: verifyCommand };
 
 function backupCommand(options: ProgramOptions): Command {
   return manageCommand('backup', 'Back up a running cluster to a file or a pipe.')

@@ -1,15 +1,17 @@
 import { Argument, Command } from 'commander';
 import type { ProgramOptions } from '../command/manage-command.ts';
 
-/** `completion`, and the hidden command that its scripts run at each press of the Tab key. */
-export function completionCommands({ print }: ProgramOptions): [completion: Command, complete: Command] {
-  const completion = new Command('completion')
+export function completionCommand({ print }: ProgramOptions): Command {
+  return new Command('completion')
     .description('Print a script that completes commands, options, paths and hosts.')
     .addArgument(new Argument('<shell>', 'Shell that will run the script').choices(Object.keys(SCRIPTS)))
     .addHelpText('after', NOTES)
     .action((shell: keyof typeof SCRIPTS) => print(SCRIPTS[shell].trim()));
+}
 
-  const complete = new Command('complete')
+/** The hidden command that the scripts run at each press of the Tab key. */
+export function completeCommand({ print }: ProgramOptions): Command {
+  return new Command('complete')
     .argument('[words...]')
     .action(async (words: readonly string[], _: unknown, command: Command) => {
       const { complete: find } = await import('./complete.ts');
@@ -17,7 +19,6 @@ export function completionCommands({ print }: ProgramOptions): [completion: Comm
       const found = await find(command.parent ?? command, words).catch(() => []);
       if (found.length > 0) print(found.join('\n'));
     });
-  return [completion, complete];
 }
 
 const NOTES = `
