@@ -42,6 +42,7 @@ export interface MetadApps {
   networkListener(network: string): RequestListener;
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
+  /** Built at its first use: declaring the routes takes longer than everything else. */
   readonly manage: ManageApp;
   readonly claimants: Claimants;
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
@@ -162,7 +163,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     observer,
     onIgnoredWait: dependencies.onIgnoredWait,
   });
-  const manage = createManageApp({
+  const manageOptions = {
     parts: {
       replica,
       feed,
@@ -182,7 +183,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     observer,
     metrics: dependencies.metrics,
     certificateOf: dependencies.certificateOf,
-  });
+  };
+  let manage: ManageApp | undefined;
   const held = () => waits.used + catchUp.count + deliveries.count;
   return {
     metadata: (request, writer) => metadata.handle(request, writer),
@@ -195,7 +197,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       callers.setNeutronSecrets(secrets);
       passes.doubtAll();
     },
-    manage,
+    get manage() {
+      manage ??= createManageApp(manageOptions);
+      return manage;
+    },
     claimants,
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
