@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { get, type ServerResponse } from 'node:http';
+import { get, type RequestListener, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
 import { sendPieces } from '../src/http/node-http.ts';
@@ -52,50 +52,50 @@ describe('the pieces of a body', () => {
   });
 });
 
-describe.each(['metadata', 'manage'] as const)('a large answer of the %s API over a connection', (api) => {
-  async function serve(): Promise<{ port: number; node: TestNode; sockets: Set<Socket> }> {
-    const node = new TestNode();
-    // Some 30 MiB: more than the buffers of both sockets hold.
-    writeMany(node, '/big', 'x'.repeat(5000));
-    await node.allow('127.0.0.1', '/');
-    const { metadataListener, manage } = node.apps;
-    const { server, port } = await listening(api === 'metadata' ? metadataListener : manage.listener);
-    const sockets = new Set<Socket>();
-    server.on('connection', (socket) => {
-      sockets.add(socket);
-      socket.on('close', () => sockets.delete(socket));
-    });
-    return { port, node, sockets };
+// One node for all, because its state takes long to write.
+test('a large answer of each API is complete over a connection, and waits for a client that does not read', async () => {
+  const node = new TestNode();
+  // Some 30 MiB: more than the buffers of both sockets hold.
+  writeMany(node, '/big', 'x'.repeat(5000));
+  await node.allow('127.0.0.1', '/');
+  const expected = Buffer.from(await (await node.manage('GET', '/v1/data/big')).arrayBuffer());
+  for (const [listener, path] of [
+    [node.apps.metadataListener, '/big'],
+    [node.apps.manage.listener, '/v1/data/big'],
+  ] as const) {
+    await expectWaitAndRelease(listener, path);
+    await expectComplete(listener, path, expected);
   }
-
-  const path = api === 'metadata' ? '/big' : '/v1/data/big';
-
-  test('is complete, and has the announced length', async () => {
-    const { port, node } = await serve();
-    const expected = await (await node.manage('GET', '/v1/data/big')).text();
-    const [length, text] = await new Promise<[string | undefined, string]>((resolve, reject) => {
-      get({ host: '127.0.0.1', port, path, agent: false }, (response) => {
-        const chunks: Buffer[] = [];
-        response.on('data', (chunk: Buffer) => chunks.push(chunk));
-        response.on('end', () =>
-          resolve([response.headers['content-length'], Buffer.concat(chunks).toString()]),
-        );
-        response.on('error', reject);
-      });
-    });
-    expect(length).toBe(String(Buffer.byteLength(expected)));
-    expect(text === expected).toBe(true);
-  });
-
-  test('waits for a client that does not read, and is released when it leaves', async () => {
-    const { port, sockets } = await serve();
-    const outgoing = get({ host: '127.0.0.1', port, path, agent: false }, (response) => response.pause());
-    outgoing.on('error', () => undefined);
-    await vi.waitFor(() => expect([...sockets][0]?.bytesWritten).toBeGreaterThan(100_000), LIMIT_MS);
-    const [socket] = sockets;
-    // At most one piece is buffered for this client.
-    expect(socket?.writableLength).toBeLessThan(1024 * 1024);
-    outgoing.destroy();
-    await vi.waitFor(() => expect(sockets.size).toBe(0), LIMIT_MS);
-  });
 });
+
+async function expectComplete(listener: RequestListener, path: string, expected: Buffer): Promise<void> {
+  const { port } = await listening(listener);
+  const [length, body] = await new Promise<[string | undefined, Buffer]>((resolve, reject) => {
+    get({ host: '127.0.0.1', port, path, agent: false }, (response) => {
+      const chunks: Buffer[] = [];
+      response.on('data', (chunk: Buffer) => chunks.push(chunk));
+      response.on('end', () => resolve([response.headers['content-length'], Buffer.concat(chunks)]));
+      response.on('error', reject);
+    });
+  });
+  expect(length, path).toBe(String(expected.length));
+  expect(body.equals(expected), path).toBe(true);
+}
+
+/** The answer waits for a client that does not read, and is released when it leaves. */
+async function expectWaitAndRelease(listener: RequestListener, path: string): Promise<void> {
+  const { server, port } = await listening(listener);
+  const sockets = new Set<Socket>();
+  server.on('connection', (socket) => {
+    sockets.add(socket);
+    socket.on('close', () => sockets.delete(socket));
+  });
+  const outgoing = get({ host: '127.0.0.1', port, path, agent: false }, (response) => response.pause());
+  outgoing.on('error', () => undefined);
+  await vi.waitFor(() => expect([...sockets][0]?.bytesWritten, path).toBeGreaterThan(100_000), LIMIT_MS);
+  const [socket] = sockets;
+  // At most one piece is buffered for this client.
+  expect(socket?.writableLength, path).toBeLessThan(1024 * 1024);
+  outgoing.destroy();
+  await vi.waitFor(() => expect(sockets.size, path).toBe(0), LIMIT_MS);
+}

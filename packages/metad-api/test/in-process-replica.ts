@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -40,15 +40,17 @@ export class InProcessReplica implements Replica {
   /** If set, proposals have this outcome and are not applied. */
   outcome: ProposeOutcome | null = null;
   readonly #directory = mkdtempSync(join(tmpdir(), 'metad-api-'));
+  readonly #file = join(this.#directory, 'state.db');
   readonly #machine: StateMachine;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
   /** Applied batches that are not delivered yet; null when batches are delivered at once. */
   #heldBack: AppliedBatch[] | null = null;
 
-  constructor() {
-    const file = join(this.#directory, 'state.db');
-    this.#machine = StateMachine.open(file);
-    this.state = StateDatabase.open(file);
+  /** `stored` is the state to start with, from `storedOnce`. */
+  constructor(stored: Uint8Array = emptyState()) {
+    writeFileSync(this.#file, stored);
+    this.#machine = StateMachine.open(this.#file);
+    this.state = StateDatabase.open(this.#file);
   }
 
   get listenerCount(): number {
@@ -135,12 +137,37 @@ export class InProcessReplica implements Replica {
     return { caughtUp, showsLastState, hasLeader, memberHosts };
   }
 
+  /** The bytes of the state's file. */
+  stored(): Uint8Array {
+    this.#machine.moveLog();
+    return readFileSync(this.#file);
+  }
+
   close(): void {
+    // First, so that SQLite does not move its write-ahead log.
+    rmSync(this.#directory, { recursive: true });
     this.state.close();
     this.#machine.close();
-    rmSync(this.#directory, { recursive: true });
   }
 }
+
+/** Returns a function that gives a state for many replicas. Its first call writes the state with `fill`. */
+export function storedOnce(fill: (replica: InProcessReplica) => void): () => Uint8Array {
+  let stored: Uint8Array | undefined;
+  return () => {
+    if (stored !== undefined) return stored;
+    const replica = new InProcessReplica(new Uint8Array());
+    try {
+      fill(replica);
+      stored = replica.stored();
+      return stored;
+    } finally {
+      replica.close();
+    }
+  };
+}
+
+const emptyState = storedOnce(() => undefined);
 
 function outcomeOf(result: WriteResult): ProposeOutcome {
   if (result.type === 'applied') return { ...result, repeated: false };

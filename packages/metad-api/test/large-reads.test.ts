@@ -8,8 +8,9 @@ import { CLIENT_GONE, unavailable } from '../src/http/problem.ts';
 import { FairQueue } from '../src/read/fair-queue.ts';
 import { nameOf } from '../src/render/render.ts';
 import { Access } from '../src/view/access.ts';
-import { Cursors, manyLeaves, writeMany } from './large-tree.ts';
-import { requestOf, settle, TestNode, versionOf } from './test-node.ts';
+import { storedOnce } from './in-process-replica.ts';
+import { Cursors, manyLeaves, writeDirectly, writeMany } from './large-tree.ts';
+import { type NodeParts, requestOf, settle, TestNode, versionOf } from './test-node.ts';
 import { TestStream } from './test-stream.ts';
 import { readWhole, renderWhole } from './whole-reads.ts';
 
@@ -22,12 +23,14 @@ const FORMS: readonly Form[] = [
   { format: 'yaml', pretty: false },
 ];
 
+const largeState = storedOnce((replica) => {
+  writeMany({ replica }, '/big', 'one');
+  writeDirectly(replica, { type: 'merge', tree: 'mapping', leaves: [[`/${CLIENT}/big`, '/big']] });
+});
+
 /** A node with one large tree, which the client sees at `/big` and at `/self/big`. */
-async function largeNode(...options: ConstructorParameters<typeof TestNode>): Promise<TestNode> {
-  const node = new TestNode(...options);
-  writeMany(node, '/big', 'one');
-  await node.write('PUT', '/v1/mapping', { [CLIENT]: { big: '/big' } });
-  return node;
+function largeNode(more: NodeParts = {}): TestNode {
+  return new TestNode({}, { ...more, stored: largeState() });
 }
 
 /** Requests for the tree on each API. */
@@ -42,7 +45,7 @@ const ASKS = {
 
 describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) => {
   test.each(FORMS)('has the same answer as a read in one turn: %o', async (form) => {
-    const node = await largeNode();
+    const node = largeNode();
     const cursors = new Cursors(node);
     const access = Access.ofTargets(['/big']);
     const expected = node.replica.state.read((view) => {
@@ -70,7 +73,7 @@ describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) =>
   });
 
   test('shows a single version, despite concurrent writes', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     let isDone = false;
     const answer = ask(node, '', { accept: ACCEPT.text }).finally(() => {
       isDone = true;
@@ -95,7 +98,7 @@ describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) =>
   });
 
   test('does not block other requests', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     await node.write('PUT', '/v1/data/big/small', 'x');
     let isDone = false;
     const answer = ask(node, '', { accept: ACCEPT.json }).finally(() => {
@@ -113,7 +116,7 @@ describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) =>
   });
 
   test('is made once for all concurrent requests', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     const cursors = new Cursors(node);
     const asked = Array.from({ length: 50 }, () => ask(node, '', { accept: ACCEPT.json }));
     const bodies = await Promise.all(asked.map(async (response) => (await response).text()));
@@ -129,7 +132,7 @@ describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) =>
   });
 
   test('gives 304 to a client that already has it', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     const first = await ask(node, '', { accept: ACCEPT.json });
     const etag = first.headers.get('etag') ?? '';
     await node.write('PUT', '/v1/data/elsewhere', 'x');
@@ -143,7 +146,7 @@ describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) =>
 
   test('gives 500 after a fault, which is reported', async () => {
     const onError = vi.fn();
-    const node = await largeNode({}, { onError });
+    const node = largeNode({ onError });
     const cursors = new Cursors(node);
     let reads = 0;
     cursors.onRead = () => {
@@ -158,7 +161,7 @@ describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) =>
   });
 
   test('is given up when it takes too long', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     const cursors = new Cursors(node);
     const answer = ask(node, '', { accept: ACCEPT.json });
     await settle();
@@ -169,7 +172,7 @@ describe.each(Object.entries(ASKS))('a large tree, read through %s', (_, ask) =>
   });
 
   test('is given up when all its clients have disconnected', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     const cursors = new Cursors(node);
     const gone = new AbortController();
     const leaving = Array.from({ length: 2 }, () =>
@@ -273,7 +276,7 @@ test('a large answer contains no hidden data', async () => {
 });
 
 test('a large root shows the mapping at /self, not the data with that name', async () => {
-  const node = await largeNode();
+  const node = largeNode();
   writeMany(node, '/self', 'hidden');
   writeMany(node, '/self-made', 'x', 100);
   await node.allow(CLIENT, '/');
@@ -286,7 +289,7 @@ test('a large root shows the mapping at /self, not the data with that name', asy
 });
 
 test('an answer that began before a reset is neither shared nor cached', async () => {
-  const node = await largeNode();
+  const node = largeNode();
   const cursors = new Cursors(node);
   const before = node.metadata('/big');
   await settle();
@@ -302,7 +305,7 @@ test('an answer that began before a reset is neither shared nor cached', async (
 });
 
 test('all waits for a large tree share one rendering', async () => {
-  const node = await largeNode();
+  const node = largeNode();
   const cursors = new Cursors(node);
   const held = [];
   for (let i = 0; i < 40; i += 1) held.push(await node.hold('/big?wait=true'));
@@ -319,7 +322,7 @@ test('all waits for a large tree share one rendering', async () => {
 
 describe('a stream of a large tree', () => {
   test('sends no heartbeat within an event', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     const expected = await node.json('/big');
     const stream = await TestStream.open(node, '/big');
     await waitFor(async () => expect(await stream.data()).toEqual([expected]));
@@ -335,7 +338,7 @@ describe('a stream of a large tree', () => {
   });
 
   test('sends an event as fast as the client reads, and completes it before it ends', async () => {
-    const node = await largeNode();
+    const node = largeNode();
     const expected = await node.json('/big');
     const stream = await TestStream.open(node, '/big');
     await waitFor(async () => expect(await stream.data()).toHaveLength(1));
@@ -356,7 +359,7 @@ test('different forms have different cache keys', () => {
 });
 
 test('a client that disconnected before its request was handled holds nothing', async () => {
-  const node = await largeNode();
+  const node = largeNode();
   const cursors = new Cursors(node);
   const gone = AbortSignal.abort();
   const status = await new Promise<number>((resolve, reject) => {

@@ -1,4 +1,4 @@
-import { type Leaf, writeOf } from '@metad/kv-store';
+import { type ContentCommand, type Leaf, writeOf } from '@metad/kv-store';
 import { onTestFinished, vi } from 'vitest';
 import type { TestNode } from './test-node.ts';
 
@@ -15,9 +15,19 @@ export function manyLeaves(value: string, count = MANY): Leaf[] {
 }
 
 /** Writes many leaves below `path` in one write. */
-export function writeMany(node: TestNode, path: string, value: string, count?: number): void {
+export function writeMany(
+  { replica }: Pick<TestNode, 'replica'>,
+  path: string,
+  value: string,
+  count?: number,
+): void {
   const leaves = manyLeaves(value, count).map(([at, text]): Leaf => [path + at, text]);
-  node.replica.applyAll([{ ...writeOf([{ type: 'merge', tree: 'data', leaves }]), time: 1 }]);
+  writeDirectly(replica, { type: 'merge', tree: 'data', leaves });
+}
+
+/** Makes a version of each command, without requests. */
+export function writeDirectly(replica: TestNode['replica'], ...commands: readonly ContentCommand[]): void {
+  replica.applyAll(commands.map((command) => ({ ...writeOf([command]), time: 1 })));
 }
 
 /** Counts the cursors that a node opens from now on. */

@@ -3,7 +3,7 @@ import { writeOf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
-import { Cursors } from './large-tree.ts';
+import { Cursors, writeDirectly } from './large-tree.ts';
 import { JSON_TYPE, settle, TestNode } from './test-node.ts';
 
 async function get(node: TestNode, path: string): Promise<[number, unknown]> {
@@ -354,9 +354,22 @@ describe('diff', () => {
   );
 });
 
+/** Makes a thousand versions, which set the paths to 0, 1, and so on. */
+function countToThousand(node: TestNode, ...paths: readonly string[]): void {
+  const commands = Array.from(
+    { length: 1000 },
+    (_, i): ContentCommand => ({
+      type: 'merge',
+      tree: 'data',
+      leaves: paths.map((at): Leaf => [at, String(i)]),
+    }),
+  );
+  writeDirectly(node.replica, ...commands);
+}
+
 test('the number of large reads of the history is limited, and others wait in line', async () => {
   const node = new TestNode();
-  for (let i = 0; i < 1000; i += 1) await node.write('PUT', '/v1/data/a', String(i));
+  countToThousand(node, '/a');
   const cursors = new Cursors(node);
   const targets = Array.from({ length: 4 }, (_, i) => [
     `/v1/history/none${i}`,
@@ -399,7 +412,7 @@ describe('while the history goes on', () => {
 
   test('a read still shows a single version', async () => {
     const node = new TestNode();
-    for (let i = 0; i < 1000; i += 1) await node.write('PUT', '/v1/data', { a: String(i), b: String(i) });
+    countToThousand(node, '/a', '/b');
     const stop = keepWriting((number) =>
       node.write('PUT', '/v1/data', { a: `new ${number}`, b: `new ${number}` }),
     );
@@ -423,7 +436,7 @@ describe('while the history goes on', () => {
   test('a read of changes that are trimmed meanwhile fails, and is never wrong', async () => {
     const node = new TestNode();
     const big = (number: number) => String(number % 10).repeat(700_000);
-    for (let i = 0; i < 1000; i += 1) await node.write('PUT', '/v1/data/a', String(i));
+    countToThousand(node, '/a');
     // Each write replaces so much that the history keeps only two dozen of them.
     const stop = keepWriting((number) => node.write('PUT', '/v1/data/big', big(number)));
     let gone = 0;

@@ -2,17 +2,22 @@ import { type Leaf, writeOf } from '@metad/kv-store';
 import { describe, expect, test } from 'vitest';
 import { compareUtf8, sorted } from '../src/sort.ts';
 import { finish } from '../src/steps.ts';
-import { Cursors, MANY, manyLeaves, writeMany } from './large-tree.ts';
+import { storedOnce } from './in-process-replica.ts';
+import { Cursors, MANY, manyLeaves, writeDirectly, writeMany } from './large-tree.ts';
 import { JSON_TYPE, TestNode, versionOf } from './test-node.ts';
 
 const CLIENT = '10.1.0.1';
 
+const rewrittenState = storedOnce((replica) => {
+  writeDirectly(replica, { type: 'merge', tree: 'data', leaves: [['/small', 'x']] });
+  writeMany({ replica }, '/big', 'first');
+  writeMany({ replica }, '/big', 'second');
+});
+const firstState = storedOnce((replica) => writeMany({ replica }, '/big', 'first'));
+
 /** A node with a large tree. Every leaf has changed, a few were deleted, and a few were added. */
 async function changedNode(): Promise<TestNode> {
-  const node = new TestNode();
-  await node.write('PUT', '/v1/data/small', 'x');
-  writeMany(node, '/big', 'first');
-  writeMany(node, '/big', 'second');
+  const node = new TestNode({}, { stored: rewrittenState() });
   await node.write('DELETE', '/v1/data/big/a0');
   await node.write('PUT', '/v1/data/big/a0', { new: 'x' });
   await node.allow(CLIENT, '/');
@@ -55,8 +60,7 @@ describe('an earlier version', () => {
     'of a large tree is what was answered then, as %s',
     async (accept) => {
       const node = await changedNode();
-      const then = new TestNode();
-      writeMany(then, '/big', 'first');
+      const then = new TestNode({}, { stored: firstState() });
       const sent = { headers: { accept } };
       const past = await node.manage('GET', '/v1/data/big?version=2', undefined, sent);
       expect(versionOf(past)).toBe(2);

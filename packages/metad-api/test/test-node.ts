@@ -43,13 +43,19 @@ export interface Sent {
   readonly signal?: AbortSignal;
 }
 
+export interface NodeParts extends Partial<MetadDependencies> {
+  /** The state to start with, from `storedOnce`. Default: an empty one. */
+  readonly stored?: Uint8Array;
+}
+
 /** Both APIs of one node, in this process. */
 export class TestNode {
-  readonly replica = new InProcessReplica();
+  readonly replica: InProcessReplica;
   readonly clock = new ManualClock();
   readonly apps: MetadApps;
 
-  constructor(settings: Partial<MetadSettings> = {}, more: Partial<MetadDependencies> = {}) {
+  constructor(settings: Partial<MetadSettings> = {}, { stored, ...more }: NodeParts = {}) {
+    this.replica = new InProcessReplica(stored);
     this.apps = createMetadApps({
       replica: this.replica,
       settings: { ...DEFAULT_METAD_SETTINGS, ...settings },
@@ -140,7 +146,7 @@ export async function settle(): Promise<void> {
 export function askMetadata(apps: MetadApps, path: string, sent: Sent = {}): Promise<Response> {
   const { promise: answered, resolve, reject } = Promise.withResolvers<Response>();
   apps.metadata(requestOf(path, sent, { claimantOf: apps.claimants.ofRequest, answered }), {
-    answer: (answer, requestId) => resolve(withoutBody(sent, responseOf(answer, requestId))),
+    answer: (answer, requestId) => resolve(responseOf(answer, requestId, sent)),
     open() {
       reject(new Error(`${path} is a stream`));
       throw new Error(`${path} is a stream`);
@@ -164,29 +170,41 @@ export function requestOf(
   more: { readonly claimantOf?: ClaimantOf; readonly answered?: Promise<unknown> } = {},
 ): ApiRequest {
   const { client = '10.1.0.1' } = sent;
-  const request = new Request('http://localhost/', initOf(sent));
-  return apiRequestOf(request, { target: path, peerAddress: client, ...more });
+  return apiRequestOf(webRequestOf(sent), { target: path, peerAddress: client, ...more });
 }
 
-/** Removes the body of an answer to HEAD, as `node:http` does. */
-function withoutBody({ method }: Sent, response: Response): Response {
-  return method === 'HEAD' ? new Response(null, response) : response;
-}
-
-function initOf({ method = 'GET', headers, body, rawBody, signal }: Sent): RequestInit {
+/** A real Request takes longer to make than most answers, so only a body gets one. */
+function webRequestOf({
+  method = 'GET',
+  headers = {},
+  body,
+  rawBody,
+  signal = new AbortController().signal,
+}: Sent) {
   const payload = rawBody ?? (body === undefined ? undefined : JSON.stringify(body));
-  return {
-    method,
-    ...(headers === undefined ? {} : { headers }),
-    ...(payload === undefined ? {} : { body: payload, duplex: 'half' }),
-    ...(signal === undefined ? {} : { signal }),
-  };
+  if (payload === undefined) return { method, headers: new Headers(headers), signal, body: null };
+  const init = { method, headers, signal, body: payload, duplex: 'half' as const };
+  return new Request('http://localhost/', init);
 }
 
-export function responseOf(answer: Answer, requestId: string): Response {
+/** As with `node:http`, the answer to HEAD has no body. */
+export function responseOf(answer: Answer, requestId: string, { method }: Sent = {}): Response {
   const { fields, body } = wireFormOf(answer);
   const headers: [string, string][] = [[REQUEST_ID_HEADER, requestId]];
   for (let i = 0; i + 1 < fields.length; i += 2) headers.push([fields[i] ?? '', fields[i + 1] ?? '']);
-  const bytes = Array.isArray(body) ? Buffer.concat(body) : body;
-  return new Response(answer.status === 304 ? null : bytes, { status: answer.status, headers });
+  const response = new Response(null, { status: answer.status, headers });
+  if (answer.status === 304 || method === 'HEAD') return response;
+  return withBody(response, typeof body === 'string' ? Buffer.from(body) : Buffer.concat([body].flat()));
+}
+
+const UTF8 = new TextDecoder();
+
+/** The body can be read only as a whole. That saves a Web stream, which takes longer to make than most answers. */
+function withBody(response: Response, bytes: Uint8Array): Response {
+  return Object.defineProperties(response, {
+    bytes: { value: async () => new Uint8Array(bytes) },
+    arrayBuffer: { value: async () => new Uint8Array(bytes).buffer },
+    text: { value: async () => UTF8.decode(bytes) },
+    json: { value: async () => JSON.parse(UTF8.decode(bytes)) },
+  });
 }

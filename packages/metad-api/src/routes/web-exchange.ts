@@ -3,7 +3,7 @@ import type { BodySource } from '../http/read-body.ts';
 
 /** `target` is given separately, because a Web Request has already resolved the dots in its path. */
 export function apiRequestOf(
-  request: Request,
+  request: Pick<Request, 'method' | 'headers' | 'signal' | 'body'>,
   {
     target,
     peerAddress,
@@ -36,7 +36,7 @@ export function apiRequestOf(
 }
 
 /** The body of a Web Request. */
-export function webBody(request: Request): BodySource {
+export function webBody(request: Pick<Request, 'headers' | 'body'>): BodySource {
   return {
     announced: Number(request.headers.get('content-length') ?? 0),
     awaitsContinue: false,
