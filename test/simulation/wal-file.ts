@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, readSync } from 'node:fs';
 
 /** A position in a write-ahead log. SQLite changes the salt whenever it restarts the log. */
 export interface WalPosition {
@@ -22,28 +22,34 @@ const MAGIC = 0x377f0682;
  */
 export function readWal(file: string): Wal | null {
   if (!existsSync(file)) return null;
-  const bytes = new Uint8Array(readFileSync(file));
-  if (bytes.length < WAL_HEADER_BYTES) return null;
-  const header = new DataView(bytes.buffer);
-  if (header.getUint32(0) !== MAGIC) throw new Error(`${file} is not a little-endian write-ahead log`);
-  const frameBytes = FRAME_HEADER_BYTES + header.getUint32(8);
-  const words = new Uint32Array(bytes.buffer, 0, Math.floor(bytes.length / 4));
-  const sum = checksum(words, { from: 0, to: 24 }, [0, 0]);
-  return { salt: saltAt(header, 16), frames: countFrames(header, words, frameBytes, sum), frameBytes };
+  const handle = openSync(file, 'r');
+  try {
+    const header = new DataView(new ArrayBuffer(WAL_HEADER_BYTES));
+    if (readSync(handle, header) < WAL_HEADER_BYTES) return null;
+    if (header.getUint32(0) !== MAGIC) throw new Error(`${file} is not a little-endian write-ahead log`);
+    const frameBytes = FRAME_HEADER_BYTES + header.getUint32(8);
+    return { salt: saltAt(header, 16), frames: countFrames(handle, header, frameBytes), frameBytes };
+  } finally {
+    closeSync(handle);
+  }
 }
 
-/** Counts the frames of complete transactions. The last frame of each contains the size of the database. */
-function countFrames(view: DataView, words: Uint32Array, frameBytes: number, before: Checksum): number {
-  const salt = saltAt(view, 16);
+/**
+ * Counts the frames of complete transactions. The last frame of each contains the size of the database. Reads them one by one,
+ * because most of a file is only reserved.
+ */
+function countFrames(handle: number, header: DataView, frameBytes: number): number {
+  const salt = saltAt(header, 16);
+  const view = new DataView(new ArrayBuffer(frameBytes));
+  const words = new Int32Array(view.buffer);
   let committed = 0;
-  let sum = before;
-  for (let frame = 1; WAL_HEADER_BYTES + frame * frameBytes <= view.byteLength; frame += 1) {
-    const at = WAL_HEADER_BYTES + (frame - 1) * frameBytes;
-    sum = checksum(words, { from: at, to: at + 8 }, sum);
-    sum = checksum(words, { from: at + FRAME_HEADER_BYTES, to: at + frameBytes }, sum);
-    const isWhole = view.getUint32(at + 16) === sum[0] && view.getUint32(at + 20) === sum[1];
-    if (!isWhole || saltAt(view, at + 8) !== salt) return committed;
-    if (view.getUint32(at + 4) !== 0) committed = frame;
+  let sum = checksum(new Int32Array(header.buffer), { from: 0, to: 24 }, [0, 0]);
+  for (let frame = 1; readSync(handle, view) === frameBytes; frame += 1) {
+    sum = checksum(words, { from: 0, to: 8 }, sum);
+    sum = checksum(words, { from: FRAME_HEADER_BYTES, to: frameBytes }, sum);
+    const isWhole = view.getInt32(16) === sum[0] && view.getInt32(20) === sum[1];
+    if (!isWhole || saltAt(view, 8) !== salt) return committed;
+    if (view.getUint32(4) !== 0) committed = frame;
   }
   return committed;
 }
@@ -55,14 +61,14 @@ function saltAt(view: DataView, at: number): string {
 type Checksum = readonly [number, number];
 
 function checksum(
-  words: Uint32Array,
+  words: Int32Array,
   { from, to }: { readonly from: number; readonly to: number },
   before: Checksum,
 ): Checksum {
   let [one, two] = before;
   for (let at = from / 4; at < to / 4; at += 2) {
-    one = (one + (words[at] ?? 0) + two) >>> 0;
-    two = (two + (words[at + 1] ?? 0) + one) >>> 0;
+    one = (one + (words[at] ?? 0) + two) | 0;
+    two = (two + (words[at + 1] ?? 0) + one) | 0;
   }
   return [one, two];
 }
@@ -73,9 +79,9 @@ function checksum(
  */
 export function readBackfilled(indexFile: string): WalPosition | null {
   if (!existsSync(indexFile)) return null;
-  const bytes = new Uint8Array(readFileSync(indexFile));
+  const bytes = readFileSync(indexFile);
   if (bytes.length < INDEX_BACKFILLED + 4) return null;
-  const index = new DataView(bytes.buffer);
+  const index = new DataView(bytes.buffer, bytes.byteOffset);
   return { salt: saltAt(index, INDEX_SALT), frames: index.getUint32(INDEX_BACKFILLED, true) };
 }
 

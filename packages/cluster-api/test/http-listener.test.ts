@@ -197,15 +197,16 @@ test('the server stops reading from a client that pipelines too many requests', 
   });
   const accepted = once(server, 'connection') as Promise<[Socket]>;
   const client = connect({ host: '127.0.0.1', port }).resume();
+  // In all, four times what the server may read ahead.
   const ahead = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(1000);
   client.write('GET /first HTTP/1.1\r\nHost: x\r\n\r\n');
-  for (let i = 0; i < 50; i += 1) client.write(ahead);
+  for (let i = 0; i < 10; i += 1) client.write(ahead);
   const [connection] = await accepted;
   await waitFor(() => expect(connection.isPaused()).toBe(true));
   expect(connection.bytesRead).toBeLessThanOrEqual(64 * 1024);
   expect(answered).toBe(1);
   answerFirst();
-  await vi.waitFor(() => expect(answered).toBe(50_001), 60_000);
+  await vi.waitFor(() => expect(answered).toBe(10_001), 60_000);
   client.destroy();
 });
 

@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { encodeCommand, StateDatabase } from '@metad/kv-store';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { afterEach, expect, test } from 'vitest';
+import { waitFor } from '../../../test/wait-for.ts';
 import type { SnapshotFrame } from '../src/peers/wire/snapshot-frame.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
-import { until } from './peer-harness.ts';
 
 let cluster: NodeCluster;
 
@@ -12,6 +12,10 @@ afterEach(() => cluster.close());
 
 const SHORT_LOG = { logBytes: 2 ** 30, logEntries: 40, keepEntries: 5 };
 const VALUE = 'v'.repeat(2000);
+
+function until(check: () => void | Promise<void>): Promise<void> {
+  return waitFor(check, { interval: 20 });
+}
 
 async function put(member: Member, path: string, value = VALUE): Promise<void> {
   const command = encodeCommand({ type: 'merge', tree: 'data', leaves: [[path, value]] });
@@ -32,7 +36,7 @@ function other(leader: Member): Member {
 async function leaveBehind(leader: Member, follower: Member): Promise<void> {
   cluster.cut(follower.id);
   const { index } = follower.store.log.lastLog;
-  await putMany(leader, 60);
+  await Promise.all(Array.from({ length: 60 }, (_, number) => put(leader, `/many/${number}`)));
   await until(async () => {
     await putMany(leader, 10);
     expect(leader.store.log.compacted.index).toBeGreaterThan(index);

@@ -26,6 +26,9 @@ test.each([
   expect(db.pragma('journal_mode', { simple: true })).toBe('wal');
 });
 
+/** With `--seccomp-bpf`, the process is not stopped at its other system calls. */
+const SYNCS_ONLY = ['-f', '-qq', '--seccomp-bpf', '-e', 'trace=fsync,fdatasync'];
+
 const canTrace = spawnSync('strace', ['-o', '/dev/null', 'true']).status === 0;
 const TRACED = skipFor(canTrace ? null : 'strace is missing, or may not trace processes');
 
@@ -34,7 +37,7 @@ function countSyncs(batches: number, size: number, mode = 'synced'): number {
   const directory = temporaryDirectory();
   const trace = join(directory, 'trace');
   const node = [...RUN_SCRIPT, childScript];
-  const traced = ['-f', '-qq', '-e', 'trace=fsync,fdatasync', '-o', trace, ...node];
+  const traced = [...SYNCS_ONLY, '-o', trace, ...node];
   const child = spawnSync('strace', [...traced, join(directory, 'data'), `${batches}`, `${size}`, mode]);
   expect(child.stderr.toString()).toBe('');
   expect(child.status).toBe(0);
@@ -68,7 +71,7 @@ test(
     const entry = '{ term: 1, leader: 1, index: 1, payload: { type: "blank" } }';
     const batch = `{ entries: [${entry}], hardState: { term: 1, votedFor: null, committed: 0 }, sync: true }`;
     spawnSync(process.execPath, script(`store.log.append(${batch})`).slice(1));
-    const traced = ['-f', '-qq', '-y', '-e', 'trace=fsync,fdatasync', '-o', trace];
+    const traced = [...SYNCS_ONLY, '-y', '-o', trace];
     spawnSync('strace', [...traced, ...script('')]);
     expect(readFileSync(trace, 'utf8')).toMatch(/fdatasync\(\d+<[^>]*log\.db-wal>/);
     const store = Store.open(data);
@@ -82,7 +85,7 @@ function tracedSyncs(mode: 'compacting' | 'plain'): string[] {
   const directory = temporaryDirectory();
   const trace = join(directory, 'trace');
   const node = [...RUN_SCRIPT, compactingScript, join(directory, 'data'), mode];
-  const traced = ['-f', '-qq', '-y', '-e', 'trace=fsync,fdatasync', '-o', trace];
+  const traced = [...SYNCS_ONLY, '-y', '-o', trace];
   const child = spawnSync('strace', [...traced, ...node]);
   expect(child.stderr.toString()).toBe('');
   const calls = readFileSync(trace, 'utf8').matchAll(/\b(?:fsync|fdatasync)\(\d+<([^>]*)>/g);

@@ -331,24 +331,14 @@ test('a state that is closed while a worker applies an entry has all of the entr
   expect(lookInto(file, shown)).toHaveLength(30_000);
 });
 
-/** All rows, and whether there are rows below them. */
-function rowsOf(file: string) {
-  const db = new Database(file, { readonly: true });
-  try {
-    return (['data', 'mapping'] as const).map(
-      (tree) =>
-        db
-          .prepare(
-            `SELECT path, value, hidden, EXISTS (
-             SELECT 1 FROM ${tree} AS b WHERE b.path > a.path || '/' AND b.path < a.path || '0') AS covered
-           FROM ${tree} AS a ORDER BY path`,
-          )
-          .all() as { path: string; value: string; hidden: number; covered: number }[],
-    );
-  } finally {
-    db.close();
-  }
-}
+/** Finds the rows whose `hidden` does not say whether there are rows below them. */
+const WRONGLY_HIDDEN = ['data', 'mapping']
+  .map(
+    (tree) =>
+      `SELECT path, hidden FROM ${tree} AS a WHERE hidden IS NOT (EXISTS (
+         SELECT 1 FROM ${tree} AS b WHERE b.path > a.path || '/' AND b.path < a.path || '0'))`,
+  )
+  .join(' UNION ALL ');
 
 const nearPath = fc.constantFrom('/a', '/a/b', '/a/b/c', '/a-b', '/a/d', '/e/f');
 const nearLeaves = fc.array(fc.tuple(nearPath, fc.constantFrom('x', 'y', 'z')), { maxLength: 4 });
@@ -378,6 +368,8 @@ test.each([
       const { state, file } = openWith(limits);
       const reader = StateDatabase.open(file);
       const values = () => new Map(reader.read((view) => view.values('data', { after: null, limit: 99 })));
+      const db = new Database(file, { readonly: true });
+      const wronglyHidden = db.prepare(WRONGLY_HIDDEN);
       const versions = [values()];
       for (const step of steps) {
         const now = values();
@@ -411,9 +403,9 @@ test.each([
           expect(values()).toEqual(new Map([...expected].sort(([a], [b]) => (a < b ? -1 : 1))));
         }
         if (state.version === versions.length) versions.push(values());
-        for (const { path, hidden, covered } of rowsOf(file).flat())
-          expect([path, hidden]).toEqual([path, covered]);
+        expect(wronglyHidden.all()).toEqual([]);
       }
+      db.close();
       reader.close();
       state.close();
     }),
