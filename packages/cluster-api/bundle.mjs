@@ -89,9 +89,10 @@ function bundleConsole(outDir) {
   });
 }
 
-function bundlePrograms(dir, sourcemap) {
+/** Writes only the programs. A test passes a plugin to build another release. */
+export function bundlePrograms(dir, sourcemap, plugins = []) {
   return build({
-    plugins: [readWhatIsUsed, leaveOut],
+    plugins: [readWhatIsUsed, leaveOut, ...plugins],
     input: {
       metad: here('src/main.ts'),
       metadctl: here('src/metadctl/main.ts'),

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -17,7 +17,7 @@ import { LONG_ONLY } from '../../skips.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const LEVEL = /^export const MAX_FEATURE_LEVEL = (\d+);$/m;
-const LEVEL_FILE = join('packages', 'kv-store', 'src', 'commands', 'feature-level.ts');
+const LEVEL_FILE = join(ROOT, 'packages', 'kv-store', 'src', 'commands', 'feature-level.ts');
 
 const cluster = useCluster();
 const before = knownLevel();
@@ -68,7 +68,7 @@ async function served(stream: WriteStream, count: number): Promise<void> {
 
 test('the feature level rises once the last node is upgraded, and no write is lost', async () => {
   await atLevel(before);
-  const stream = new WriteStream(cluster, 'upgrade');
+  const stream = new WriteStream(cluster, 'upgrade', 3);
   for (const id of [1, 2]) {
     await served(stream, 20);
     await upgrade(id, newer);
@@ -200,36 +200,34 @@ export interface OtherRelease {
 
 /** The highest feature level that the release under test supports. */
 export function knownLevel(): number {
-  return Number(LEVEL.exec(readFileSync(join(ROOT, LEVEL_FILE), 'utf8'))?.[1]);
+  return Number(LEVEL.exec(readFileSync(LEVEL_FILE, 'utf8'))?.[1]);
 }
 
-/** Builds the same packages with another highest feature level, in a temporary directory. */
+/** Builds the same programs with another highest feature level, in a temporary directory. */
 export function releaseWithLevel(level: number): OtherRelease {
   const directory = mkdtempSync(join(tmpdir(), `metad-level-${level}-`));
   const dispose = () => rmSync(directory, { recursive: true, force: true });
+  const [own, other] = [join(ROOT, 'packages', 'cluster-api'), join(directory, 'cluster-api')];
   try {
-    for (const name of ['raft-core', 'kv-store', 'metad-api', 'cluster-api']) copyPackage(name, directory);
-    cpSync(join(ROOT, 'tsconfig.json'), join(directory, 'tsconfig.json'));
-    // The packages link to each other by relative paths within the copy, and to this directory.
+    for (const name of ['bin', 'package.json'])
+      cpSync(join(own, name), join(other, name), { recursive: true });
     symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
-    const file = join(directory, LEVEL_FILE);
-    const text = readFileSync(file, 'utf8');
+    symlinkSync(join(own, 'node_modules'), join(other, 'node_modules'));
+    const text = readFileSync(LEVEL_FILE, 'utf8');
     if (!LEVEL.test(text)) throw new Error(`${LEVEL_FILE} does not define MAX_FEATURE_LEVEL`);
-    writeFileSync(file, text.replace(LEVEL, `export const MAX_FEATURE_LEVEL = ${level};`));
-    execFileSync(process.execPath, [join(directory, 'packages', 'cluster-api', 'bundle.mjs')]);
+    const changed = text.replace(LEVEL, `export const MAX_FEATURE_LEVEL = ${level};`);
+    const args = ['--input-type=module', '--eval', BUILD, join(other, 'dist'), LEVEL_FILE, changed];
+    execFileSync(process.execPath, args, { cwd: own });
   } catch (error) {
     dispose();
     throw error;
   }
-  return { level, metad: join(directory, 'packages', 'cluster-api', 'bin', 'metad.js'), dispose };
+  return { level, metad: join(other, 'bin', 'metad.js'), dispose };
 }
 
-const NOT_BUILT = /\/(dist|test|bench|simulation)$|\.md$/;
-
-function copyPackage(name: string, directory: string): void {
-  cpSync(join(ROOT, 'packages', name), join(directory, 'packages', name), {
-    recursive: true,
-    verbatimSymlinks: true,
-    filter: (source) => !NOT_BUILT.test(source),
-  });
-}
+/** Bundles the programs into a folder, with another text for one source file. */
+const BUILD = `
+  import { bundlePrograms } from './bundle.mjs';
+  const [dir, id, text] = process.argv.slice(1);
+  await bundlePrograms(dir, false, [{ name: 'other-text', load: { filter: { id }, handler: () => text } }]);
+`;
