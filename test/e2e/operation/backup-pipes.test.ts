@@ -1,9 +1,11 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { metadctlOk, metadctlWith, type Ran } from '../../harness/metadctl.ts';
 import { METAD, METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
@@ -67,6 +69,7 @@ test('a node serves a backup that was restored from a pipe', async () => {
   });
   await cluster.start(2);
   expect(await cluster.read(2, 'k19')).toBe(VALUE);
+  await cluster.kill9(2);
 });
 
 test('metad --restore reads a gzipped backup from standard input', async () => {
@@ -88,10 +91,25 @@ test.each<[string, () => Buffer]>([
   ['is not a backup', () => gzipSync(Buffer.alloc(1_000_000))],
   ['is packed with zstd', () => zstdCompressSync(whole)],
 ])('a restore leaves nothing behind if its input %s', async (reason, make) => {
-  writeFileSync(join(folder, 'input'), make());
+  const input = join(folder, 'input');
+  execFileSync('mkfifo', [input]);
+  // The restore may close the pipe before its end.
+  const written = writeFile(input, make()).catch(() => undefined);
+  expect(
+    await metadctlWith({ TMPDIR: temporary }, 'restore', input, '--data_dir', join(folder, 'new/data')),
+  ).toEqual({
+    code: 1,
+    output: expect.stringContaining(`metadctl: ${input} ${reason}`),
+  });
+  await written;
+  expect(readdirSync(folder)).toEqual(['input']);
+});
+
+test('a restore leaves nothing behind if standard input is truncated', async () => {
+  writeFileSync(join(folder, 'input'), whole.subarray(0, -4096));
   expect(await shell('cat input | metadctl restore - --data_dir new/data')).toEqual({
     code: 1,
-    output: expect.stringContaining(`metadctl: standard input ${reason}`),
+    output: expect.stringContaining('metadctl: standard input is truncated: it has'),
   });
   expect(readdirSync(folder)).toEqual(['input']);
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, versionOf } from '../../harness/http.ts';
-import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
+import { metadctl, metadctlFailure, metadctlOk, metadctlProcess } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, type Write, WriteStream } from '../../harness/write-stream.ts';
 import { LONG_ONLY } from '../../skips.ts';
@@ -48,9 +48,11 @@ describe('a backup', () => {
     await waitUntil(() => stream.acknowledged.length > 100, 'a hundred writes');
     before = [...stream.acknowledged];
     versionBefore = await cluster.version(1);
-    const output = await metadctlOk('backup', file, ...endpoint(1));
+    // A process of its own leaves this one free to write.
+    const { code, output } = await metadctlProcess({}, 'backup', file, ...endpoint(1));
     const acknowledged = stream.acknowledged.length;
     await stream.stop();
+    expect(code, output).toBe(0);
     expect(output).toContain(`wrote ${file}: `);
     expect(shown(output, 'version')).toBeGreaterThanOrEqual(versionBefore);
     expect(shown(output, 'leaves')).toBeGreaterThanOrEqual(before.length);
@@ -136,28 +138,32 @@ describe('a backup', () => {
 });
 
 describe('an existing data directory', () => {
-  test('is never overwritten by a restore', async () => {
+  let version: number;
+
+  test('is neither overwritten nor verified while its node runs', async () => {
     const { dataDir } = cluster.node(1);
     expect(await metadctlFailure('restore', file, '--data_dir', dataDir)).toContain(dataDir);
+    expect(await metadctlFailure('verify', dataDir)).toMatch(/in use by a running node/);
     await cluster.write(1, 'still', 'served');
+    version = await cluster.version(1);
+  });
+
+  test('can be verified while its node is stopped', async () => {
+    const { dataDir } = cluster.node(1);
     await cluster.stop(1);
+    const output = await metadctlOk('verify', dataDir);
+    expect(output).toContain(`${dataDir} is intact: the data directory of node 1`);
+    expect(shown(output, 'version')).toBe(version);
+  });
+
+  test('is not overwritten by a restore while its node is stopped', async () => {
+    const { dataDir } = cluster.node(1);
     expect(await metadctlFailure('restore', file, '--data_dir', dataDir)).toContain(dataDir);
     const process = cluster.launch(1, '--restore', file);
     expect(await process.exited).toMatchObject({ code: 1 });
     expect(process.log).toMatch(/start metad without --restore/);
     await cluster.start(1);
     expect(await cluster.read(1, 'still')).toBe('served');
-  });
-
-  test('can be verified while its node is stopped', async () => {
-    const { dataDir } = cluster.node(1);
-    expect(await metadctlFailure('verify', dataDir)).toMatch(/in use by a running node/);
-    const version = await cluster.version(1);
-    await cluster.stop(1);
-    const output = await metadctlOk('verify', dataDir);
-    expect(output).toContain(`${dataDir} is intact: the data directory of node 1`);
-    expect(shown(output, 'version')).toBe(version);
-    await cluster.start(1);
   });
 });
 
@@ -211,6 +217,7 @@ describe('metad --restore', () => {
     await cluster.start(3);
     expect(await cluster.version(3)).toBeGreaterThan(await cluster.version(2));
     expect(await cluster.readAll(3)).toEqual(await cluster.readAll(2));
+    await cluster.kill9(2, 3);
   });
 });
 

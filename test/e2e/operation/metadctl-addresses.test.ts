@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { beforeAll, expect, test } from 'vitest';
+import { runCommandLine } from '../../../packages/cluster-api/src/metadctl/command-line.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, type Ran } from '../../harness/metadctl.ts';
@@ -87,9 +88,16 @@ test('parallel edits all succeed, and lose no rule', async () => {
   await manage.hosts.put('busy', { addresses: ['10.0.2.1', '10.0.2.2'] });
   await manage.mapping.merge('/10.0.2.3', { node: '/busy' });
   const paths = ['/a', '/b', '/c', '/d'];
-  await Promise.all(
-    ['busy', '10.0.2.3'].flatMap((host) => paths.map((path) => must(`host edit ${host} --forbid ${path}`))),
+  const quietly = { print: () => undefined, interruption: () => new AbortController().signal };
+  const edit = (host: string, path: string) =>
+    runCommandLine(
+      ['host', 'edit', host, '--forbid', path, ...cluster.endpoints(1), '--token_file', adminFile],
+      quietly,
+    );
+  const codes = await Promise.all(
+    ['busy', '10.0.2.3'].flatMap((host) => paths.map((path) => edit(host, path))),
   );
+  expect(new Set(codes)).toEqual(new Set([0]));
   const { rules } = await manage.rules.get({ hosts: ['10.0.2.1', '10.0.2.2', '10.0.2.3'] });
   const forbidden = Object.values(rules).map((list) => list.filter(({ mode }) => mode === 0));
   expect(forbidden.map((list) => list.map(({ path }) => path).sort())).toEqual([paths, paths, paths]);
@@ -163,7 +171,8 @@ test('a DHCP hook binds and releases with the scope "addresses" alone', async ()
     rules: [{ path: '/nodes/guest', mode: 1 }],
   });
   const refusals = ['guest 10.0.6.2@blue', 'guest 10.0.6.2@blue --take-over', 'star 10.0.6.3@blue'];
-  const refused = await Promise.all(refusals.map((words) => run(`host bind ${words}`, hook)));
+  const refused: Ran[] = [];
+  for (const words of refusals) refused.push(await run(`host bind ${words}`, hook));
   expect(refused.map(({ code }) => code)).toEqual([4, 1, 3]);
   await must('host release guest 10.0.6.1@blue', hook);
   expect(await stored('guest')).toMatchObject({ addresses: [] });

@@ -27,8 +27,8 @@ function run(...args: readonly string[]): Promise<Ran> {
   return metadctlWith(environment(), ...args);
 }
 
-function edit(editor: string, path: string): Promise<Ran> {
-  return metadctlProcess({ ...environment(), EDITOR: editor }, 'edit', path);
+function edit(editor: string, path: string, start = metadctlWith): Promise<Ran> {
+  return start({ ...environment(), EDITOR: editor }, 'edit', path);
 }
 
 function environment(): NodeJS.ProcessEnv {
@@ -152,13 +152,13 @@ test('list shows names, and find searches names and values', async () => {
 });
 
 test('edit saves the text, unless somebody else changed the content', async () => {
-  expect(await edit('sed -i s/web/api/', '/nodes/web-1')).toMatchObject({ code: 0 });
+  expect(await edit('sed -i s/web/api/', '/nodes/web-1', metadctlProcess)).toMatchObject({ code: 0 });
   expect(await data('/nodes/web-1')).toEqual({ role: 'api', ip: '10.0.0.3' });
   expect(await edit('sed -i s/3/4/', '/nodes/web-1/ip')).toMatchObject({ code: 0 });
   expect(await data('/nodes/web-1/ip')).toBe('10.0.0.4');
 
   const meanwhile = `${process.execPath} ${METADCTL} put /nodes/web-1/ip 10.0.0.5`;
-  const late = await edit(`${meanwhile}; sed -i s/api/app/`, '/nodes/web-1');
+  const late = await edit(`${meanwhile}; sed -i s/api/app/`, '/nodes/web-1', metadctlProcess);
   expect(late).toMatchObject({ code: 4, output: expect.stringContaining('nothing was written') });
   expect(await data('/nodes/web-1')).toEqual({ role: 'api', ip: '10.0.0.5' });
   const draft = /Your text is in (\S+)\. /.exec(late.output)?.[1] ?? '';

@@ -37,7 +37,7 @@ test('the groups in etcd become networks', async () => {
   expect(await selfOf('10.0.1.5@green')).toEqual({ host: { zone: 'b' } });
   expect(await run(`etcd ${stores.address} --group red`)).toEqual({
     code: 3,
-    output: 'etcd has no group red; it has blue, default',
+    output: 'metadctl: etcd has no group red; it has blue, default\n',
   });
 });
 
@@ -53,11 +53,11 @@ test('the original Metad is read through its manage port', async () => {
 test('certificates are never ignored', async () => {
   expect(await run(`etcd ${stores.address} --source_ca ca.pem`)).toEqual({
     code: 2,
-    output: `certificates need TLS; write https://${stores.address}`,
+    output: `metadctl: certificates need TLS; write https://${stores.address}\n`,
   });
   expect(await run(`etcd https://${stores.address} --source_cert me.pem`)).toEqual({
     code: 2,
-    output: '--source-cert and --source-key: set both',
+    output: 'metadctl: --source-cert and --source-key: set both\n',
   });
 });
 

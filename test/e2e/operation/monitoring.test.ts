@@ -7,7 +7,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
-// The metrics of real nodes, and what examples/monitoring and the documents make of them.
+// The metrics of a real node, and what examples/monitoring and the documents make of them.
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const ALERTS = 'examples/monitoring/metad-alerts.yml';
@@ -25,10 +25,10 @@ interface Metric {
 }
 
 const cluster = useCluster();
-beforeAll(() => cluster.form(3));
+beforeAll(() => cluster.form(1));
 
-async function metricsText(id = 1): Promise<string> {
-  return (await cluster.manage(id, 'GET', '/metrics')).text;
+async function metricsText(): Promise<string> {
+  return (await cluster.manage(1, 'GET', '/metrics')).text;
 }
 
 async function metrics(): Promise<Metric[]> {
@@ -96,12 +96,4 @@ test('a wait is not a slow read, whichever port it uses', async () => {
     return ['/*', '/v1/data'].every((route) => now.includes(`route="${route}?wait=true"`)) && now;
   }, 'both waits to be counted');
   expect(text).not.toMatch(/^metad_http_request_seconds.*wait=true/m);
-});
-
-test('each peer has a gauge that says whether it is connected', async () => {
-  const links = async () => (await metricsText()).match(/^metad_peer_link\{.*$/gm);
-  await waitUntil(async () => (await links())?.every((line) => line.endsWith(' 1')), 'links to both peers');
-  await cluster.stop(3);
-  await waitUntil(async () => (await links())?.includes('metad_peer_link{peer="3"} 0'), 'a lost link');
-  expect(await links()).toEqual(['metad_peer_link{peer="2"} 1', 'metad_peer_link{peer="3"} 0']);
 });

@@ -18,6 +18,11 @@ const BLOCKER = `
   }, 50).unref();
 `;
 
+/** The output of `check health` once no test fails. A node on a busy machine may be stale for a moment. */
+function checkWhenHealthy(...flags: readonly string[]): Promise<string> {
+  return waitUntil(() => metadctlOk('check', 'health', ...flags), 'a healthy node');
+}
+
 test('a stuck HTTP thread fails /health of the cluster port, and check health', async () => {
   const folder = cluster.scratch('blocker');
   const [script, block] = [join(folder, 'blocker.cjs'), join(folder, 'block')];
@@ -36,6 +41,7 @@ test('a stuck HTTP thread fails /health of the cluster port, and check health', 
   );
   rmSync(block);
   await waitUntil(async () => (await health()) === 200, 'a recovery');
+  await cluster.kill9(1, 2);
 });
 
 test('check health warns of a port without a token until a credential closes it', async () => {
@@ -44,10 +50,11 @@ test('check health warns of a port without a token until a credential closes it'
   await cluster.add(3, '--manage_token_file', tokenFile);
   await cluster.start(3);
   const flags = ['--token_file', tokenFile, ...cluster.endpoints(3)];
-  const check = () => metadctlOk('check', 'health', ...flags);
+  const check = () => checkWhenHealthy(...flags);
   expect(await check()).toMatch(/^WARNING +security: node 3: the cluster port .* has no token/m);
   await metadctlOk('token', 'create', 'reader', '--scope', 'read', ...flags);
   expect(await check()).not.toContain('WARNING');
+  await cluster.kill9(3);
 });
 
 describe('two nodes with credentials and no cluster token', () => {
@@ -76,10 +83,10 @@ test('a token that is added by a reload ends the warning', async () => {
   writeFileSync(config, 'log_level: info');
   await cluster.add(4, '--config', config, '--cluster_token_file', tokenFile);
   await cluster.start(4);
-  const check = ['check', 'health', ...cluster.endpoints(4)];
-  expect(await metadctlOk(...check)).toMatch(/^WARNING +security: node 4: the manage port/m);
+  const flags = cluster.endpoints(4);
+  expect(await checkWhenHealthy(...flags)).toMatch(/^WARNING +security: node 4: the manage port/m);
   writeFileSync(config, `manage_token_file: ${tokenFile}`);
   cluster.process(4).signal('SIGHUP');
   await waitUntil(async () => (await cluster.manage(4, 'GET', '/v1/data')).status === 401, 'the reload');
-  expect(await metadctlOk(...check, '--token_file', tokenFile)).not.toContain('WARNING');
+  expect(await checkWhenHealthy(...flags, '--token_file', tokenFile)).not.toContain('WARNING');
 });

@@ -4,10 +4,10 @@ import { closeSync, constants, openSync, readFileSync, renameSync, writeFileSync
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
-import { METAD } from '../../harness/script-process.ts';
+import { METAD, testEnvironment } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LINUX_ONLY, LONG_ONLY } from '../../skips.ts';
 
@@ -17,7 +17,8 @@ const cluster = useCluster();
 const { O_RDONLY, O_WRONLY, O_NONBLOCK } = constants;
 const TIMEOUT_MS = 20_000;
 /** Their audit lines exceed the buffers of the node and of the kernel. */
-const FLOOD_REQUESTS = 1_200;
+const FLOOD_REQUESTS = 330;
+const FLOOD_PATH = `/v1/credentials/${'x'.repeat(15_000)}`;
 
 async function addNode(...flags: string[]): Promise<number> {
   return (await cluster.add(cluster.ids.length + 1, ...flags)).id;
@@ -37,7 +38,7 @@ function ask(id: number, port: 'metadata' | 'manage', path: string, method = 'GE
 async function startWith(output: number | 'pipe') {
   const id = await addNode();
   // If the log took the only thread of the pool, no write could be synced.
-  const env = { UV_THREADPOOL_SIZE: '1' };
+  const env = testEnvironment({ UV_THREADPOOL_SIZE: '1' });
   const child = spawn(process.execPath, [METAD, ...cluster.args(id)], {
     env,
     stdio: ['ignore', output, output],
@@ -54,8 +55,7 @@ async function startWith(output: number | 'pipe') {
 
 /** Fills the log, expects the node to serve, and returns the number of dropped lines. */
 async function flood(id: number): Promise<number> {
-  for (let i = 0; i < FLOOD_REQUESTS; i++)
-    await ask(id, 'manage', `/v1/credentials/${'x'.repeat(4_000)}`, 'DELETE');
+  for (let i = 0; i < FLOOD_REQUESTS; i++) await ask(id, 'manage', FLOOD_PATH, 'DELETE');
   await cluster.write(id, '/key', 'value');
   expect((await ask(id, 'metadata', '/self')).status).toBe(404);
   const { text } = await ask(id, 'manage', '/metrics');
@@ -110,46 +110,52 @@ describe('the log', () => {
     await flood(id);
     expect(await stop()).toEqual([0, null]);
   });
+});
 
-  test('has the warnings of Node.js, which could block on standard error', async () => {
-    const id = await addNode();
-    preload(id, `process.on('SIGUSR2', () => process.emitWarning('odd'));`);
+describe('one node', () => {
+  let id: number;
+  let file: string;
+  let fifo: string;
+
+  beforeAll(async () => {
+    file = join(cluster.scratch('config'), 'metad.yaml');
+    writeFileSync(file, 'log_level: info\n');
+    [id, fifo] = [await addNode('--config', file), makeFifo()];
+    preload(
+      id,
+      `process.on('SIGWINCH', () => process.emitWarning('odd'));
+      process.on('SIGUSR2', () => require('node:fs').readFileSync('${fifo}'));`,
+    );
     await cluster.start(id);
-    cluster.process(id).signal('SIGUSR2');
+  });
+
+  test('its log has the warnings of Node.js, which could block on standard error', async () => {
+    cluster.process(id).signal('SIGWINCH');
     await waitUntil(() => cluster.process(id).log.includes('Warning: odd'), 'the warning');
     expect(cluster.process(id).log).toMatch(/"stream":"stderr".*Warning: odd/);
-    await cluster.stop(id);
   });
-});
 
-test('a reload that waits for a file stalls neither serving nor the stop', async () => {
-  const file = join(cluster.scratch('config'), 'metad.yaml');
-  writeFileSync(file, 'log_level: info\n');
-  const id = await addNode('--config', file);
-  await cluster.start(id);
-  renameSync(makeFifo(), file);
-  cluster.process(id).signal('SIGHUP');
-  const writer = await waitUntil(() => openSync(file, O_WRONLY | O_NONBLOCK), 'a reader of the file');
-  onTestFinished(() => closeSync(writer));
-  expect((await ask(id, 'manage', '/v1/data/key', 'DELETE')).status).toBe(200);
-  expect(await cluster.stop(id)).toEqual({ code: 0, signal: null });
-});
+  test('a stuck consensus thread fails /ready, while reads go on', async () => {
+    await cluster.manage(id, 'PUT', '/v1/data/web', { name: 'one' });
+    await cluster.manage(id, 'PUT', '/v1/mapping/127.0.0.1', { node: '/web' });
+    cluster.process(id).signal('SIGUSR2');
+    await waitUntil(
+      async () => (await ask(id, 'manage', '/ready')).text.includes('thread is stuck'),
+      'the reason',
+    );
+    expect((await ask(id, 'metadata', '/self/node/name')).text).toBe('one');
+    writeFileSync(fifo, '');
+    await cluster.ready(id);
+  });
 
-test('a stuck consensus thread fails /ready, while reads go on', async () => {
-  const [id, fifo] = [await addNode(), makeFifo()];
-  preload(id, `process.on('SIGUSR2', () => require('node:fs').readFileSync('${fifo}'));`);
-  await cluster.start(id);
-  await cluster.manage(id, 'PUT', '/v1/data/web', { name: 'one' });
-  await cluster.manage(id, 'PUT', '/v1/mapping/127.0.0.1', { node: '/web' });
-  cluster.process(id).signal('SIGUSR2');
-  await waitUntil(
-    async () => (await ask(id, 'manage', '/ready')).text.includes('thread is stuck'),
-    'the reason',
-  );
-  expect((await ask(id, 'metadata', '/self/node/name')).text).toBe('one');
-  writeFileSync(fifo, '');
-  await cluster.ready(id);
-  await cluster.stop(id);
+  test('a reload that waits for a file stalls neither serving nor the stop', async () => {
+    renameSync(makeFifo(), file);
+    cluster.process(id).signal('SIGHUP');
+    const writer = await waitUntil(() => openSync(file, O_WRONLY | O_NONBLOCK), 'a reader of the file');
+    onTestFinished(() => closeSync(writer));
+    expect((await ask(id, 'manage', '/v1/data/key', 'DELETE')).status).toBe(200);
+    expect(await cluster.stop(id)).toEqual({ code: 0, signal: null });
+  });
 });
 
 test('a FIFO as the pid file is refused', async () => {

@@ -101,13 +101,20 @@ test(
   },
 );
 
-test('SIGHUP reads the tokens and the log level again, and wrong settings change nothing', async () => {
-  const token = join(cluster.scratch('token'), 'token');
-  const settings = join(cluster.scratch('settings'), 'metad.yaml');
+const token = join(cluster.scratch('token'), 'token');
+const settings = join(cluster.scratch('settings'), 'metad.yaml');
+
+test('SIGINT stops a node cleanly, too', async () => {
+  await cluster.converged();
+  const version = await cluster.version(1);
+  expect(await cluster.process(1).end('SIGINT')).toEqual({ code: 0, signal: null });
   writeFileSync(token, 'the-first-manage-token', { mode: 0o600 });
   writeFileSync(settings, `manage_token_file: ${token}\n`);
-  await cluster.stop(1);
   await cluster.start(1, '--config', settings);
+  expect(await cluster.version(1)).toBe(version);
+});
+
+test('SIGHUP reads the tokens and the log level again, and wrong settings change nothing', async () => {
   const { manage, cluster: peers } = cluster.node(1).ports;
   const statusWith = async (secret: string, port = manage) => {
     const headers = { Authorization: `Bearer ${secret}` };
@@ -139,13 +146,6 @@ test('SIGHUP reads the tokens and the log level again, and wrong settings change
     'the cluster port to need a token',
   );
   expect(await statusWith(secret, peers)).toBe(200);
-});
-
-test('SIGINT stops a node cleanly, too', async () => {
-  const version = await cluster.version(1);
-  expect(await cluster.process(1).end('SIGINT')).toEqual({ code: 0, signal: null });
-  await cluster.start(1);
-  expect(await cluster.version(1)).toBe(version);
 });
 
 /** Sends requests one after another on a kept connection, until the server closes it because it will stop. */
