@@ -74,11 +74,8 @@ const refuseNode = {
 
 /** Writes the programs and the console. Returns the file of each module in them. */
 export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
-  const outputs = await Promise.all([
-    ...Object.entries(GROUPS).map(([group, input]) => bundleGroup(group, input, { dir, sourcemap })),
-    bundleConsole(join(dir, 'console')),
-  ]);
-  return outputs.flatMap(({ output }) =>
+  const outputs = await Promise.all([bundlePrograms(dir, sourcemap), bundleConsole(join(dir, 'console'))]);
+  return outputs.flat().flatMap(({ output }) =>
     output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])),
   );
 }
@@ -109,10 +106,15 @@ function bundleConsole(outDir) {
   });
 }
 
-function bundleGroup(group, input, { dir, sourcemap }) {
+/** Writes only the programs. A test passes a plugin to build another release. */
+export function bundlePrograms(dir, sourcemap, plugins = []) {
+  return Promise.all(Object.keys(GROUPS).map((group) => bundleGroup(group, { dir, sourcemap, plugins })));
+}
+
+function bundleGroup(group, { dir, sourcemap, plugins }) {
   return build({
-    plugins: [readWhatIsUsed, leaveOut],
-    input,
+    plugins: [readWhatIsUsed, leaveOut, ...plugins],
+    input: GROUPS[group],
     platform: 'node',
     // This native addon looks for its binary next to its own files.
     external: ['better-sqlite3'],
