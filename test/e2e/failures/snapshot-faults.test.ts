@@ -3,9 +3,9 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeAll, expect, test } from 'vitest';
+import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
-import { versionOf } from '../../harness/http.ts';
+import { send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
 
@@ -17,16 +17,11 @@ const LEAVES_PER_WRITE = 100;
 const LEAF_BYTES = 30_000;
 /** A lower bound. */
 const STATE_BYTES = 3 * LEAVES_PER_WRITE * LEAF_BYTES;
+const HELD_TIMEOUT_MS = 150_000;
 const CLIENT = '192.0.2.7';
 
 beforeAll(async () => {
   await cluster.form(1, ...SHORT_LOG);
-  for (let part = 0; part < 3; part += 1) {
-    const leaves = Object.fromEntries(
-      Array.from({ length: LEAVES_PER_WRITE }, (_, number) => [`k${number}`, 'v'.repeat(LEAF_BYTES)]),
-    );
-    expect((await cluster.manage(1, 'PUT', `/v1/data/large/${part}`, leaves)).status).toBe(200);
-  }
   await compacted();
 });
 
@@ -82,50 +77,6 @@ function offsets(id: number): number[] {
   );
 }
 
-test('a snapshot transfer continues after a broken connection', async () => {
-  const proxy = await addBehindProxy(2);
-  proxy.cutAfter(STATE_BYTES / 2);
-  expect(await cluster.addLearner(1, 2, cluster.node(2).flags[1])).toHaveProperty('Ok');
-  await cluster.ready(2);
-  await agreedState(cluster);
-  const [first, second = 0] = offsets(2);
-  expect(first).toBe(0);
-  expect(second).toBeGreaterThan(STATE_BYTES / 4);
-  await remove(2);
-});
-
-test(
-  'a receiver killed at any stage of the transfer gets the whole snapshot in the end',
-  LONG_ONLY,
-  async () => {
-    await cluster.add(3);
-    const { dataDir } = cluster.node(3);
-    const received = () => bytesOf(join(dataDir, 'snapshots'), /^received/);
-    const isInstalling = () => readdirSync(dataDir).filter((name) => /^state.*\.db$/.test(name)).length > 1;
-    const stages = [
-      () => received() > STATE_BYTES / 2,
-      isInstalling,
-      () => received() > 0,
-      () => received() >= STATE_BYTES,
-    ];
-    cluster.launch(3, '--standby', ...SHORT_LOG);
-    await cluster.listening(3);
-    const added = cluster.addLearner(1, 3);
-    for (const [number, isThere] of stages.entries()) {
-      await until(() => isThere() || cluster.process(3).log.includes('installed a snapshot'));
-      await cluster.kill9(3);
-      await cluster.write(1, 'after/kill', `${number}`);
-      await compacted();
-      cluster.launch(3, ...SHORT_LOG);
-    }
-    await added;
-    await cluster.ready(3);
-    const { content } = await agreedState(cluster);
-    expect(content.get('after/kill')).toBe(`${stages.length - 1}`);
-    await remove(3);
-  },
-);
-
 test('a wait on a node that installs a snapshot returns the new state and version', async () => {
   await cluster.add(4);
   cluster.launch(4, '--standby', ...SHORT_LOG);
@@ -136,7 +87,12 @@ test('a wait on a node that installs a snapshot returns the new state and versio
   await cluster.write(1, 'awaited/key', 'old');
   await cluster.converged();
   const before = versionOf(await cluster.metadata(4, '/awaited/key', CLIENT));
-  const waiting = cluster.metadata(4, `/awaited/key?wait=true&prev_version=${before}`, CLIENT);
+  const waiting = send({
+    port: cluster.node(4).ports.metadata,
+    path: `/awaited/key?wait=true&timeout=600&prev_version=${before}`,
+    headers: { Accept: 'application/json', 'X-Forwarded-For': CLIENT },
+    timeoutMs: HELD_TIMEOUT_MS,
+  });
   const late = (): Promise<unknown> =>
     cluster.metadata(4, `/awaited/key?wait=true&prev_version=${before}`, CLIENT);
   await waitUntil(
@@ -159,6 +115,63 @@ test('a wait on a node that installs a snapshot returns the new state and versio
   // The node no longer knows what changed since `before`, so it answers at once.
   expect(await late()).toMatchObject({ status: 200 });
   await agreedState(cluster);
+  await remove(4);
+});
+
+describe('with a large state', () => {
+  beforeAll(async () => {
+    for (let part = 0; part < 3; part += 1) {
+      const leaves = Object.fromEntries(
+        Array.from({ length: LEAVES_PER_WRITE }, (_, number) => [`k${number}`, 'v'.repeat(LEAF_BYTES)]),
+      );
+      expect((await cluster.manage(1, 'PUT', `/v1/data/large/${part}`, leaves)).status).toBe(200);
+    }
+    await compacted();
+  });
+
+  test('a snapshot transfer continues after a broken connection', async () => {
+    const proxy = await addBehindProxy(2);
+    proxy.cutAfter(STATE_BYTES / 2);
+    expect(await cluster.addLearner(1, 2, cluster.node(2).flags[1])).toHaveProperty('Ok');
+    await cluster.ready(2);
+    await agreedState(cluster);
+    const [first, second = 0] = offsets(2);
+    expect(first).toBe(0);
+    expect(second).toBeGreaterThan(STATE_BYTES / 4);
+    await remove(2);
+  });
+
+  test(
+    'a receiver killed at any stage of the transfer gets the whole snapshot in the end',
+    LONG_ONLY,
+    async () => {
+      await cluster.add(3);
+      const { dataDir } = cluster.node(3);
+      const received = () => bytesOf(join(dataDir, 'snapshots'), /^received/);
+      const isInstalling = () => readdirSync(dataDir).filter((name) => /^state.*\.db$/.test(name)).length > 1;
+      const stages = [
+        () => received() > STATE_BYTES / 2,
+        isInstalling,
+        () => received() > 0,
+        () => received() >= STATE_BYTES,
+      ];
+      cluster.launch(3, '--standby', ...SHORT_LOG);
+      await cluster.listening(3);
+      const added = cluster.addLearner(1, 3);
+      for (const [number, isThere] of stages.entries()) {
+        await until(() => isThere() || cluster.process(3).log.includes('installed a snapshot'));
+        await cluster.kill9(3);
+        await cluster.write(1, 'after/kill', `${number}`);
+        await compacted();
+        cluster.launch(3, ...SHORT_LOG);
+      }
+      await added;
+      await cluster.ready(3);
+      const { content } = await agreedState(cluster);
+      expect(content.get('after/kill')).toBe(`${stages.length - 1}`);
+      await remove(3);
+    },
+  );
 });
 
 /** A TCP proxy in front of a node. It can cut its connections after a given number of bytes. */

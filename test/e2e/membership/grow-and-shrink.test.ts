@@ -1,8 +1,12 @@
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { type ChangeAnswer, type ShownMembership, useCluster } from '../../harness/cluster.ts';
-import { versionOf } from '../../harness/http.ts';
+import { type Reply, send, versionOf } from '../../harness/http.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
+const CLIENT = '10.0.0.7';
+const SAID = /this node was removed from its cluster/;
+const HELD_TIMEOUT_MS = 150_000;
 const cluster = useCluster();
 
 beforeAll(async () => {
@@ -19,10 +23,13 @@ function nodeIds(membership: ShownMembership): number[] {
   return Object.keys(membership.nodes).map(Number);
 }
 
-async function addStandby(id: number, through: number): Promise<ShownMembership> {
+async function startStandby(id: number): Promise<void> {
   await cluster.add(id, '--standby');
   cluster.launch(id);
   await cluster.listening(id);
+}
+
+async function addStandby(id: number, through: number): Promise<ShownMembership> {
   const membership = membershipOf(await cluster.addLearner(through, id));
   await cluster.ready(id);
   return membership;
@@ -51,17 +58,69 @@ async function expectFaultTolerance(voters: number, unlinked: number | null): Pr
   }
 }
 
+/** Removes the node through another one. */
+async function remove(id: number): Promise<void> {
+  await setVoters(cluster.ids.filter((other) => other !== id));
+}
+
+/** Retries, because a new leader may have another membership change in progress. */
+async function setVoters(voters: readonly number[]): Promise<void> {
+  const [through = 0] = voters;
+  await waitUntil(async () => 'Ok' in (await cluster.changeMembership(through, voters)), `voters ${voters}`);
+}
+
+async function expectRemoved(id: number): Promise<void> {
+  await waitUntil(
+    async () => SAID.test((await cluster.manage(id, 'GET', '/ready')).text),
+    `node ${id} to know that it was removed`,
+  );
+  const ready = await cluster.manage(id, 'GET', '/ready');
+  expect([ready.status, ready.text]).toEqual([
+    503,
+    expect.stringMatching(/add it again with metadctl member add/),
+  ]);
+  for (const path of ['/color', '/color?wait=true', '/color?consistency=linearizable']) {
+    await expect(cluster.metadata(id, path, CLIENT), path).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+  }
+  for (const path of ['/read', '/read?consistency=local'])
+    expect(await cluster.post(id, path, 'color'), path).toMatchObject({ status: 503 });
+  const write = await cluster.post(id, '/write', { Put: { key: 'never', value: 'taken' } });
+  expect([write.status, write.headers['x-metad-error']]).toEqual([503, expect.stringMatching(SAID)]);
+  const status = await metadctl('status', ...cluster.endpoints(id));
+  expect(status).toEqual({
+    code: 1,
+    output: expect.stringMatching(
+      new RegExp(`\nmetadctl: node ${id} was removed from the cluster; .*ask one of the members above.*\n$`),
+    ),
+  });
+  expect((await cluster.manage(id, 'GET', '/metrics')).text).toMatch(/^metad_removed 1$/m);
+  expect(cluster.process(id).exit, 'it keeps running to report this').toBeNull();
+}
+
+/** A request that is answered only when the data changes. */
+function held(id: number, path: string, headers: Record<string, string> = {}): Promise<Reply> {
+  const all = { 'X-Forwarded-For': CLIENT, ...headers };
+  return send({ port: cluster.node(id).ports.metadata, path, headers: all, timeoutMs: HELD_TIMEOUT_MS });
+}
+
+/** Adds the removed node again, with its old data. */
+async function addAgain(id: number): Promise<void> {
+  const other = cluster.ids.find((candidate) => candidate !== id) ?? 0;
+  await waitUntil(async () => 'Ok' in (await cluster.addLearner(other, id)), `node ${id} to be added`);
+  await cluster.ready(id);
+  await cluster.write(id, 'color', 'green');
+  expect(await cluster.metadata(id, '/color', CLIENT)).toMatchObject({ status: 200, text: '"green"' });
+  await setVoters(cluster.ids);
+}
+
 test('a standby waits until it is asked to join', async () => {
-  await cluster.add(4, '--standby');
-  cluster.launch(4);
-  await cluster.listening(4);
-  const ready = await cluster.manage(4, 'GET', '/ready');
+  await Promise.all([startStandby(2), startStandby(3)]);
+  const ready = await cluster.manage(2, 'GET', '/ready');
   expect(ready.status).toBe(503);
   // It has no data yet, so it must not answer 404.
-  await expect(cluster.metadata(4, '/early/1', '203.0.113.1')).rejects.toMatchObject({
+  await expect(cluster.metadata(2, '/early/1', '203.0.113.1')).rejects.toMatchObject({
     code: 'ECONNREFUSED',
   });
-  await cluster.kill9(4);
 });
 
 test('node 2 is added as a learner and reads at the same version', async () => {
@@ -120,7 +179,48 @@ test('a cluster of three works without its leader', async () => {
   await expectSameVersion(killed, one);
 });
 
+describe('a removed node reports its removal on all ports, and can be added again with its data:', () => {
+  beforeAll(async () => {
+    await cluster.manage(1, 'PUT', '/v1/data/color', 'red');
+    await cluster.manage(1, 'PUT', '/v1/rule', { [CLIENT]: [{ path: '/', mode: 1 }] });
+    await cluster.converged();
+  });
+
+  test('a removed follower ends waits and streams, and serves no old data', async () => {
+    const leader = await cluster.leader();
+    const id = cluster.ids.find((other) => other !== leader) ?? 0;
+    const seen = versionOf(await cluster.metadata(id, '/color', CLIENT));
+    const waiting = held(id, `/color?wait=true&timeout=600&prev_version=${seen}`);
+    const sentAway = expect(waiting).rejects.toMatchObject({ code: 'ECONNRESET' });
+    const stream = held(id, '/color', { Accept: 'text/event-stream' });
+    await remove(id);
+    await sentAway;
+    expect((await stream).text, 'a stream is ended').toMatch(/event: state/);
+    await expectRemoved(id);
+    await cluster.stop(id);
+    cluster.launch(id);
+    await expectRemoved(id);
+    await addAgain(id);
+  });
+
+  test('a removed leader', async () => {
+    const id = await cluster.leader();
+    await remove(id);
+    await expectRemoved(id);
+    await addAgain(id);
+  });
+
+  test('a node that was removed while it was down', async () => {
+    await cluster.stop(3);
+    await remove(3);
+    cluster.launch(3);
+    await expectRemoved(3);
+    await addAgain(3);
+  });
+});
+
 test('a leader that removes itself is replaced, and leaves the membership', async () => {
+  await cluster.converged();
   const removed = await cluster.leader();
   const rest = cluster.runningIds.filter((id) => id !== removed);
   const membership = membershipOf(await cluster.changeMembership(removed, rest));

@@ -15,10 +15,10 @@ async function membership(through = 1): Promise<unknown> {
 }
 
 /** Asks node 1 to add a node that it must refuse. Returns the reason. */
-async function refusal(id: number, addr: string): Promise<string> {
+async function refusal(id: number, addr: string, status = 409): Promise<string> {
   const before = await membership();
   const reply = await cluster.post(1, '/add-learner', [id, addr]);
-  expect(reply.status).toBeGreaterThanOrEqual(400);
+  expect(reply.status, reply.text).toBe(status);
   expect(json(reply)).toEqual({ Err: { APIError: expect.anything() } });
   expect(await membership(), 'the membership is unchanged').toEqual(before);
   return reply.text;
@@ -58,8 +58,17 @@ describe('--join', () => {
     });
   });
 
-  test('it restarts with the same flags', async () => {
+  test('its data directory is refused under another node id', async () => {
     await cluster.stop(4);
+    const args = cluster.args(4).map((word, index, words) => (words[index - 1] === '--id' ? '7' : word));
+    const process = spawnMetad(args);
+    const { code } = await process.exited;
+    expect(code, process.log).toBe(1);
+    expect(process.log).toMatch(/\b4\b/);
+    expect(process.log).toContain(cluster.node(4).dataDir);
+  });
+
+  test('it restarts with the same flags', async () => {
     await cluster.start(4);
     expect(await cluster.read(4, 'before')).toBe('joining');
   });
@@ -88,6 +97,7 @@ describe('a voter that comes back with an empty disk', () => {
     rmSync(cluster.node(3).dataDir, { recursive: true });
     cluster.launch(3, '--standby');
     await cluster.listening(3);
+    expect(await refusal(9, cluster.node(3).addr), 'under another id').toMatch(/\b3\b/);
     expect(await cluster.addLearner(1, 3)).toHaveProperty('Ok');
     expect(await cluster.changeMembership(2, [1, 2, 3])).toMatchObject({
       Ok: { membership: { configs: [[1, 2, 3]] } },
@@ -113,28 +123,9 @@ describe('adding is refused', () => {
     expect(await refusal(9, cluster.node(2).addr)).toMatch(/address|127\.0\.0\.1/);
   });
 
-  test('a node whose id differs from the requested one', async () => {
-    await cluster.add(8, '--standby');
-    cluster.launch(8);
-    await cluster.listening(8);
-    expect(await refusal(9, cluster.node(8).addr)).toMatch(/\b8\b/);
-    await cluster.kill9(8);
-  });
-
   test('an address where nothing listens', async () => {
     const [port = 0] = await cluster.ports(1);
-    expect(await refusal(9, `127.0.0.1:${port}`)).toContain(`127.0.0.1:${port}`);
-  });
-
-  test('starting with the data directory of another node id', async () => {
-    await cluster.stop(4);
-    const args = cluster.args(4).map((word, index, words) => (words[index - 1] === '--id' ? '7' : word));
-    const process = spawnMetad(args);
-    const { code } = await process.exited;
-    expect(code, process.log).toBeGreaterThan(0);
-    expect(process.log).toMatch(/\b4\b/);
-    expect(process.log).toContain(cluster.node(4).dataDir);
-    await cluster.start(4);
+    expect(await refusal(9, `127.0.0.1:${port}`, 503)).toContain(`127.0.0.1:${port}`);
   });
 });
 
