@@ -33,10 +33,18 @@ async function daysAhead(id: number): Promise<number> {
   return Math.round((Number(iat) - Date.now() / 1000) / DAY_S);
 }
 
+/** Asks with pauses, because a correction counts only after ten seconds. */
+async function expectTokenOfToday(id: number): Promise<void> {
+  const message = `the days by which the tokens of node ${id} are wrong`;
+  await expect
+    .poll(async () => Math.abs(await daysAhead(id)), { interval: 500, timeout: 60_000, message })
+    .toBe(0);
+}
+
 /** Waits until the node's tokens are valid now, and checks the dates of the keys and of a write. */
 async function expectRightTime(id: number): Promise<void> {
   const client = cluster.client([id], { timeoutMs: 60_000 });
-  await waitUntil(async () => (await daysAhead(id)) === 0, `a token of today from node ${id}`);
+  await expectTokenOfToday(id);
   await waitUntil(
     async () => (await client.identity.get()).keys.every((key) => Date.parse(key.published) < Date.now()),
     'the dates of the keys',
@@ -64,7 +72,7 @@ describe('a corrected clock', skipFor('missing' in preload ? preload.missing : n
     await setUpIdentity(1);
     expect(await daysAhead(1)).toBe(1);
     for (const id of [1, 2]) clocks.set(id, 0);
-    await Promise.all(VOTERS.map((id) => waitUntil(async () => (await daysAhead(id)) === 0, 'the time')));
+    await Promise.all(VOTERS.map(expectTokenOfToday));
     for (const id of VOTERS) await expectRightTime(id);
     await waitUntil(() => cluster.process(1).log.includes("the cluster's time went back"), 'the warning');
   });

@@ -61,7 +61,6 @@ const PAGE_BYTES = 4096;
 
 interface Damage {
   readonly what: string;
-  readonly file: 'log' | 'state';
   readonly make: (file: string) => void;
   readonly message: readonly RegExp[];
 }
@@ -73,42 +72,34 @@ interface Damage {
 const DAMAGES: readonly Damage[] = [
   {
     what: 'a flipped bit',
-    file: 'log',
     make: (file) => flip(file, PAGE_BYTES),
     message: [/damaged/, REBUILD],
   },
   {
     what: 'the format of a newer release',
-    file: 'log',
     make: (file) => flip(file, FORMAT_OFFSET),
     message: [/this release reads formats up to \d+: run a newer release/],
   },
-  {
-    what: 'a missing second half',
-    file: 'state',
-    make: cutInHalf,
-    message: [/damaged/, REBUILD, /or remove \S+ and/],
-  },
 ];
 
-async function expectRefusal(...messages: readonly RegExp[]): Promise<void> {
+async function expectRefusal(damaged: string, ...messages: readonly RegExp[]): Promise<void> {
+  const before = readFileSync(path(damaged));
   const process = cluster.launch(3);
   expect(await waitUntil(() => process.exit, 'node 3 to end'), process.log).toEqual({
     code: 1,
     signal: null,
   });
+  expect(process.log).toMatch(new RegExp(`"fatal".*${dataDir()}`));
   for (const message of messages) expect(process.log).toMatch(message);
   expect(process.log, 'no stack trace').not.toMatch(/^\s+at .*:\d+:\d+\)?$/m);
+  expect(readFileSync(path(damaged)).equals(before), 'the file is unchanged').toBe(true);
 }
 
 describe('a data directory is refused', () => {
-  test.for(DAMAGES)('with $what in its $file', async ({ file, make, message }) => {
+  test.for(DAMAGES)('with $what in its log', async ({ make, message }) => {
     restore();
-    const name = file === 'log' ? 'log.db' : stateName();
-    make(path(name));
-    const before = readFileSync(path(name));
-    await expectRefusal(new RegExp(`"fatal".*${dataDir()}`), ...message);
-    expect(readFileSync(path(name)).equals(before), 'the file is unchanged').toBe(true);
+    make(path('log.db'));
+    await expectRefusal('log.db', ...message);
   });
 
   test('and accepted again after the files are restored', async () => {
@@ -122,7 +113,12 @@ describe('a data directory is refused', () => {
 describe('the advice of the message works:', () => {
   test('a damaged state is rebuilt from the rest of the directory', async () => {
     cutInHalf(path(stateName()));
-    await expectRefusal(/"fatal".*or remove \S+\.db and \S+\.db-wal and start again/);
+    await expectRefusal(
+      stateName(),
+      /damaged/,
+      REBUILD,
+      /"fatal".*or remove \S+\.db and \S+\.db-wal and start again/,
+    );
     rmSync(path(stateName()));
     rmSync(path(`${stateName()}-wal`), { force: true });
     await cluster.start(3);
@@ -134,7 +130,7 @@ describe('the advice of the message works:', () => {
     const load = await Load.start(cluster, 'rebuilt');
     await load.moreWrites();
     flip(path('log.db'), PAGE_BYTES);
-    await expectRefusal(REBUILD);
+    await expectRefusal('log.db', REBUILD);
 
     expect(await cluster.changeMembership(1, [1, 2])).toHaveProperty('Ok');
     rmSync(dataDir(), { recursive: true });

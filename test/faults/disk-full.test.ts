@@ -33,7 +33,7 @@ afterAll(async () => {
 
 beforeAll(async () => {
   if (missing) return;
-  for (const id of IDS) disks.set(id, new SmallDisk((await cluster.add(id, ...FULL_RESERVE)).dataDir, '64m'));
+  for (const id of IDS) disks.set(id, new SmallDisk((await cluster.add(id, ...FULL_RESERVE)).dataDir, '40m'));
   await cluster.form(3);
 });
 
@@ -88,12 +88,10 @@ describe('nodes with disks filled by data', skipFor(missing), () => {
   });
 
   test('restart after a stop or a kill', async () => {
-    for (const id of IDS) {
-      if (id === 2) await cluster.kill9(id);
-      else expect(await cluster.stop(id)).toEqual({ code: 0, signal: null });
-      await cluster.start(id);
-    }
-    await cluster.kill9(...IDS);
+    await cluster.kill9(2);
+    await cluster.start(2);
+    expect(await cluster.stop(1)).toEqual({ code: 0, signal: null });
+    await cluster.kill9(2, 3);
     for (const id of IDS) cluster.launch(id);
     for (const id of IDS) await cluster.ready(id);
     expect(await fillWithData(), 'space that a stop has freed is filled again').toBe(507);

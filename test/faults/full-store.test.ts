@@ -64,7 +64,8 @@ test('a log accepts entries again as soon as there is space', skipFor(missing), 
   }).toThrow(FULL);
   const last = lastIndex();
   expect(() => append(store, entryAt(last + 1))).toThrow(FULL);
-  expect(store.log.compact(logIndex(10)).index, 'compacts fully or not at all').toBeOneOf([0, 10]);
+  const compacted = store.log.compact(logIndex(10)).index;
+  expect(compacted, 'compacts fully or not at all').toBeOneOf([0, 10]);
   store.log.checkpointBeyond(0);
   disk.clear();
   append(store, entryAt(last + 1));
@@ -72,8 +73,10 @@ test('a log accepts entries again as soon as there is space', skipFor(missing), 
   store.close();
   store = Store.open(join(root, 'full'));
   expect(lastIndex()).toBe(last + 1);
-  const from = logIndex(store.log.compacted.index + 1);
+  expect(store.log.compacted.index, 'what it reported is on disk').toBe(compacted);
+  const from = logIndex(compacted + 1);
   const entries = store.log.entries({ from, to: logIndex(last + 2), maxBytes: 2 ** 30 });
+  expect(entries).toHaveLength(last + 1 - compacted);
   expect(entries.at(-1)).toEqual(entryAt(last + 1));
 });
 

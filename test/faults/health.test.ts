@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { Finding } from '../../packages/cluster-api/src/operator/health.ts';
 import { type Cluster, useCluster } from '../harness/cluster.ts';
 import { metadctl } from '../harness/metadctl.ts';
-import { METADCTL, ScriptProcess } from '../harness/script-process.ts';
+import { METAD, METADCTL, ScriptProcess } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
@@ -32,6 +32,11 @@ async function failures(cluster: Cluster, id: number): Promise<Record<string, st
   return Object.fromEntries(failed.map(({ test, fault, remedy }) => [test, `${fault} => ${remedy}`]));
 }
 
+/** Repeats the check with pauses, because each one makes work for all nodes. */
+function expectFailures(cluster: Cluster, id: number) {
+  return expect.poll(() => failures(cluster, id), { interval: 500, timeout: 60_000 });
+}
+
 function logs(cluster: Cluster, id: number, line: RegExp): Promise<unknown> {
   return waitUntil(() => line.test(cluster.process(id).log), `${line} in the log of node ${id}`);
 }
@@ -41,7 +46,7 @@ describe('three voters and a learner', () => {
   const trigger = join(cluster.scratch('trigger'), 'fault');
   const hang = (id: number) =>
     writeFileSync(trigger, `hang ${constants.errno.EIO} ${cluster.node(id).dataDir}/log.db`);
-  const recovered = () => expect.poll(() => failures(cluster, 1)).toEqual({});
+  const recovered = () => expectFailures(cluster, 1).toEqual({});
 
   beforeAll(async () => {
     for (const id of [1, 2, 3, 4]) {
@@ -51,12 +56,13 @@ describe('three voters and a learner', () => {
     }
     cluster.launch(4, '--standby');
     await cluster.form(3);
+    await cluster.listening(4);
     await ok('member', 'add', '4', cluster.node(4).addr, '--learner', ...cluster.endpoints(1));
   });
 
   test('pass through each node, and the check makes no version', async () => {
     const version = await cluster.version(1);
-    for (const id of cluster.ids) await expect.poll(() => failures(cluster, id)).toEqual({});
+    for (const id of cluster.ids) await expectFailures(cluster, id).toEqual({});
     expect(await cluster.version(1)).toBe(version);
   });
 
@@ -64,12 +70,10 @@ describe('three voters and a learner', () => {
     hang(4);
     await cluster.write(1, 'key', 'value');
     for (const id of [1, 4])
-      await expect
-        .poll(() => failures(cluster, id))
-        .toEqual({
-          current: expect.stringMatching(/^node 4 is stale.* => .*disk of node 4/),
-          disks: expect.stringMatching(/node 4: an fsync .* => .*disk of node 4/),
-        });
+      await expectFailures(cluster, id).toEqual({
+        current: expect.stringMatching(/^node 4 is stale.* => .*disk of node 4/),
+        disks: expect.stringMatching(/node 4: an fsync .* => .*disk of node 4/),
+      });
     await logs(cluster, 4, /"warn".*this node is stale/);
     await logs(cluster, 4, /"warn".*an fsync/);
     rmSync(trigger);
@@ -79,12 +83,10 @@ describe('three voters and a learner', () => {
 
   test('a voter whose fsync hangs is named, even if nothing is written', WITH_PRELOAD, async () => {
     hang(3);
-    await expect
-      .poll(() => failures(cluster, 1))
-      .toMatchObject({
-        disks: expect.stringMatching(/node 3: an fsync/),
-        failures: expect.stringMatching(/ => repair node 3/),
-      });
+    await expectFailures(cluster, 1).toMatchObject({
+      disks: expect.stringMatching(/node 3: an fsync/),
+      failures: expect.stringMatching(/ => repair node 3/),
+    });
     rmSync(trigger);
     await recovered();
   });
@@ -92,9 +94,9 @@ describe('three voters and a learner', () => {
   test('a dead learner is named by status --wait and health, and is replaced at its address', async () => {
     const { addr, dataDir } = cluster.node(4);
     await cluster.kill9(4);
-    await expect
-      .poll(() => failures(cluster, 1))
-      .toEqual({ connections: expect.stringMatching(/can't reach node 4 => .*metadctl member remove 4/) });
+    await expectFailures(cluster, 1).toEqual({
+      connections: expect.stringMatching(/can't reach node 4 => .*metadctl member remove 4/),
+    });
     const waiting = new ScriptProcess(METADCTL, ['status', '--wait', ...cluster.endpoints(1)]);
     await waitUntil(() => /waiting for node 4.*member remove 4/s.test(waiting.log), 'the reason of the wait');
 
@@ -103,10 +105,9 @@ describe('three voters and a learner', () => {
     const flags = cluster.args(4).map((word, at, all) => changes[all[at - 1] ?? ''] ?? word);
     const successor = new ScriptProcess(METAD, [...flags, '--standby']);
     try {
+      await waitUntil(async () => (await cluster.manage(4, 'GET', '/health')).status === 200, 'node 5');
       const replace = `member replace 4 5 ${addr} --learner`;
-      await expect
-        .poll(() => failures(cluster, 1))
-        .toEqual({ connections: expect.stringContaining(replace) });
+      await expectFailures(cluster, 1).toEqual({ connections: expect.stringContaining(replace) });
       const refused = await metadctl('member', 'add', '5', addr, '--learner', ...cluster.endpoints(1));
       expect(refused).toEqual({ code: 1, output: expect.stringContaining(replace) });
       expect(await ok(...replace.split(' '), ...cluster.endpoints(1))).toContain(
@@ -137,17 +138,18 @@ describe('a voter and a learner', () => {
     await cluster.add(2, ...QUICK);
     cluster.launch(2, '--standby');
     await cluster.form(1);
+    await cluster.listening(2);
     await ok('member', 'add', '2', cluster.node(2).addr, '--learner', ...cluster.endpoints(1));
   });
 
   test('a full state fails', async () => {
     const put = (at: number) => cluster.manage(1, 'PUT', `/v1/data/bulk/${at}`, 'x'.repeat(128 * 1024));
     for (let at = 0; (await put(at)).status === 200; ) at += 1;
-    await expect
-      .poll(() => failures(cluster, 2))
-      .toEqual({ writes: expect.stringMatching(/state is full.*node 1.* => delete data/) });
+    await expectFailures(cluster, 2).toEqual({
+      writes: expect.stringMatching(/state is full.*node 1.* => delete data/),
+    });
     await cluster.manage(1, 'DELETE', '/v1/data/bulk');
-    await expect.poll(() => failures(cluster, 2)).toEqual({});
+    await expectFailures(cluster, 2).toEqual({});
   });
 
   test('a learner that a restore has left behind stops serving, and all name the remedy', async () => {
@@ -157,14 +159,12 @@ describe('a voter and a learner', () => {
     await cluster.stop(1);
     rmSync(voter.dataDir, { recursive: true });
     const flags = ['--data_dir', voter.dataDir, '--id', '1', '--advertise_cluster', voter.addr];
-    expect(await new ScriptProcess(METADCTL, ['restore', backup, ...flags]).exited).toMatchObject({
-      code: 0,
-    });
+    await ok('restore', backup, ...flags);
     await cluster.start(1);
 
     const remedy = /--standby and a new, empty data directory.*metadctl member add 2 /;
-    await expect.poll(() => failures(cluster, 1)).toEqual({ strays: expect.stringMatching(remedy) });
-    await expect.poll(() => failures(cluster, 2)).toMatchObject({ leader: expect.stringMatching(remedy) });
+    await expectFailures(cluster, 1).toEqual({ strays: expect.stringMatching(remedy) });
+    await expectFailures(cluster, 2).toMatchObject({ leader: expect.stringMatching(remedy) });
     await logs(cluster, 2, remedy);
     await logs(cluster, 2, /"warn".*this node is stale: the voters of this node belong to another cluster/);
     expect(cluster.process(2).log).not.toContain('member remove 1');
@@ -174,8 +174,9 @@ describe('a voter and a learner', () => {
     await cluster.stop(2);
     rmSync(learner.dataDir, { recursive: true });
     cluster.launch(2, '--standby');
+    await cluster.listening(2);
     await ok('member', 'add', '2', learner.addr, '--learner', ...cluster.endpoints(1));
-    await expect.poll(() => failures(cluster, 1)).toEqual({});
+    await expectFailures(cluster, 1).toEqual({});
   });
 });
 
@@ -192,6 +193,7 @@ describe('with credentials and no cluster token', () => {
     await ok('token', 'create', 'reader', '--scope', 'read', ...follower);
     const { addr } = await cluster.add(3);
     cluster.launch(3, '--standby');
+    await cluster.listening(3);
     expect(await ok('member', 'add', '3', addr, ...follower)).toContain('node 3 votes');
     expect(await ok('member', 'remove', '3', ...follower)).toContain('removed node 3');
     expect((await metadctl('check', 'health', ...follower)).output).toMatch(

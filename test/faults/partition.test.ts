@@ -53,7 +53,7 @@ describe('under clients of every node', () => {
     const next = await nextLeader(leader);
     await write(next, 'seen', 'since');
     const answers = await Promise.all([0, 1, 2].map((api) => read(api, cluster.node(leader), 'seen')));
-    for (const answer of answers) expect([undefined, 'since'], 'must not be the old value').toContain(answer);
+    expect(answers, 'it cannot know the new value').toEqual([undefined, undefined, undefined]);
     await load.moreWrites(10);
     await heal(load);
     expect(await waitUntil(() => cluster.read(leader, 'seen'), 'a read')).toBe('since');

@@ -26,6 +26,8 @@ export class Clients {
   reads = 0;
   /** The longest time between two acknowledged writes of any clients. */
   longestGapMs = 0;
+  /** Multiplies the pauses between requests. */
+  slowness = 1;
   #lastWrite = performance.now();
   readonly #options: ClientOptions;
   readonly #running: Promise<unknown>;
@@ -55,7 +57,7 @@ export class Clients {
       const isAnswered = random.chance(0.5)
         ? await this.#read(client, api, node, key)
         : await this.#write(client, number, { api, node, key, isDelete: random.chance(0.2) });
-      await sleep(isAnswered ? CLIENT_PAUSE_MS : REFUSED_PAUSE_MS);
+      await sleep(this.slowness * (isAnswered ? CLIENT_PAUSE_MS : REFUSED_PAUSE_MS));
     }
   }
 

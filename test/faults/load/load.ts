@@ -1,3 +1,4 @@
+import { isLong } from '../../effort.ts';
 import type { Cluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { agreedContent } from './agreement.ts';
@@ -6,6 +7,8 @@ import { History } from './history.ts';
 import { allowReader } from './requests.ts';
 
 const KEYS = 4;
+/** While a test waits for an election or a start, the clients leave the processor to the nodes. */
+const WAITING_SLOWNESS = isLong ? 1 : 3;
 
 /** Clients that write and read during a test with faults. At the end, their history is checked. */
 export class Load {
@@ -34,7 +37,9 @@ export class Load {
   async moreWrites(writes = 30): Promise<void> {
     const { tally } = this.clients;
     const before = tally.ok;
+    this.clients.slowness = 1;
     await waitUntil(() => tally.ok >= before + writes, `${writes} more acknowledged writes`);
+    this.clients.slowness = WAITING_SLOWNESS;
   }
 
   /** Stops the clients. Once all nodes agree, returns the violations of linearizability. */
