@@ -31,7 +31,9 @@ afterEach(async () => {
 
 /** Writes until the leader has compacted everything that it had applied before, plus `more` entries. */
 async function compacted(more = 0): Promise<void> {
-  const applied = ((await cluster.metrics(1)).Ok.last_applied?.index ?? 0) + more;
+  for (let number = 0; number < more; number += 1)
+    await cluster.write(1, `small/${number % 10}`, `${number}`);
+  const applied = (await cluster.metrics(1)).Ok.last_applied?.index ?? 0;
   await waitUntil(async () => {
     for (let number = 0; number < 50; number += 1)
       await cluster.write(1, `small/${number % 10}`, `${number}`);
