@@ -75,9 +75,9 @@ const refuseNode = {
 /** Writes the programs and the console. Returns the file of each module in them. */
 export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
   const outputs = await Promise.all([bundlePrograms(dir, sourcemap), bundleConsole(join(dir, 'console'))]);
-  return outputs.flat().flatMap(({ output }) =>
-    output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])),
-  );
+  return outputs
+    .flat()
+    .flatMap(({ output }) => output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])));
 }
 
 /** The names of the files are fixed: see api/server/console-files.ts. */

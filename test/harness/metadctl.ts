@@ -68,7 +68,7 @@ export async function metadctlOk(...args: readonly string[]): Promise<string> {
 /** Returns the output of a command that must fail with exit code 1 and a single line. */
 export async function metadctlFailure(...args: readonly string[]): Promise<string> {
   const { code, output } = await metadctl(...args);
-  if (code === null || code === 0 || code === 2 || !/^metadctl: .+\n$/.test(output)) {
+  if (code !== 1 || !/^metadctl: .+\n$/.test(output)) {
     throw new Error(
       `metadctl ${args.join(' ')} ended with ${code}, not with a failure in one line: ${output}`,
     );
