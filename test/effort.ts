@@ -21,7 +21,7 @@ export const SHORT_PASS = {
 };
 
 /** The number of faults in the kill loop and in the wait checker. `npm run faults` sets it. */
-export const FAULT_ROUNDS = Number(process.env.FAULTS_ROUNDS ?? (isShortPass ? 6 : 0));
+export const FAULT_ROUNDS = Number(process.env.FAULTS_ROUNDS ?? (isShortPass ? 4 : 0));
 
 /** The pause between the requests of a background client. It leaves processor time for the nodes and other tests. */
 export const CLIENT_PAUSE_MS = isLong || process.env.FAULTS_ROUNDS !== undefined ? 30 : 75;

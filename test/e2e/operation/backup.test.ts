@@ -104,8 +104,11 @@ describe('a backup', () => {
     cluster.launch(8);
     await cluster.listening(8);
     const found = readFileSync(file);
-    const refused = await metadctlFailure('backup', file, '--force', '--local', ...endpoint(8));
-    expect(refused).toMatch(/answered 503: this node has nothing to back up/);
+    const refused = await metadctl('backup', file, '--force', '--local', ...endpoint(8));
+    expect(refused).toEqual({
+      code: 5,
+      output: expect.stringMatching(/^metadctl: .*answered 503: this node has nothing to back up.*\n$/),
+    });
     expect(readFileSync(file).equals(found)).toBe(true);
     await cluster.stop(8);
   });
@@ -279,7 +282,10 @@ describe('a cluster of three', () => {
         (await metadctl('status', ...three.endpoints(3))).output.includes('the cluster has no leader'),
       'a status without a leader',
     );
-    expect(await metadctlFailure('backup', to, ...three.endpoints(3))).toMatch(/answered 503/);
+    expect(await metadctl('backup', to, ...three.endpoints(3))).toEqual({
+      code: 5,
+      output: expect.stringMatching(/^metadctl: .*answered 503.*\n$/),
+    });
     await three.kill9(3);
     three.launch(3, '--cluster_token_file', tokenFile);
     await three.listening(3);

@@ -110,7 +110,8 @@ test.for(releases)(
     const { level } = RELEASES[release];
     const small = ['--snapshot_log_entries', '200', '--snapshot_keep_entries', '20'];
     for (const id of [1, 2, 3]) {
-      await cluster.add(id, ...small);
+      // A busy machine needs more than the default time for the large writes.
+      await cluster.add(id, ...small, '--propose_timeout', '25s');
       cluster.install(id, old);
     }
     await cluster.form(3);

@@ -44,8 +44,16 @@ async function formCluster(): Promise<void> {
   home = cluster.scratch('home');
   writeFileSync(join(home, 'token'), TOKEN, { mode: 0o600 });
   writeFileSync(join(home, 'metadctl'), `#!/bin/sh\nexec '${process.execPath}' '${METADCTL}' "$@"\n`);
-  chmodSync(join(home, 'metadctl'), 0o755);
+  writeFileSync(join(home, 'timeout'), TIMEOUT);
+  for (const name of ['metadctl', 'timeout']) chmodSync(join(home, name), 0o755);
 }
+
+/** Stands in for `timeout SECONDS COMMAND`. It waits for the first output instead of the clock. */
+const TIMEOUT = `#!/bin/bash
+shift
+exec 3< <(exec "$@")
+IFS= read -r line <&3 && echo "$line" && kill $! && cat <&3 && exit 124
+`;
 
 /** Runs a line in a shell, as an operator would. Returns everything that it prints. */
 function run(line: string): Promise<string> {
