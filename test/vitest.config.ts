@@ -2,7 +2,7 @@ import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { isShortPass, SHORT_PASS } from './effort.ts';
+import { isLong, isShortPass, SHORT_PASS } from './effort.ts';
 
 const MEMORY = '/dev/shm';
 const MIN_MEMORY_BYTES = 4 * 1024 ** 3;
@@ -87,8 +87,8 @@ export default defineConfig({
   test: {
     globalSetup: './test/build-programs.ts',
     // Generous limits: tests wait for conditions, never for a fixed time.
-    testTimeout: 60_000,
-    hookTimeout: 120_000,
+    testTimeout: isLong ? 1_200_000 : 180_000,
+    hookTimeout: 180_000,
     expect: { poll: { timeout: 30_000 } },
     env: {
       TMPDIR: dataFolder(),

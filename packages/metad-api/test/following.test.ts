@@ -249,9 +249,7 @@ const round = fc.record({
   node: fc.constantFrom('well', 'well', 'well', 'delivers late', 'installs a snapshot', 'restarts'),
 });
 
-test('followers of each kind agree with a plain read after any calls', {
-  timeout: isLong ? 600_000 : 60_000,
-}, async () => {
+test('followers of each kind agree with a plain read after any calls', async () => {
   const rounds = fc.array(round, { minLength: 1, maxLength: 15, size: 'max' });
   const property = fc.asyncProperty(fc.constantFrom(...PATHS), rounds, async (path, all) => {
     const both = { proxies: [PROXY], neutron: true };

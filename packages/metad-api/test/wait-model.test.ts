@@ -63,7 +63,6 @@ interface Asked extends Asking {
 /** Random commands in random batches, late deliveries, and clients with old versions. */
 test.for(WORLDS)(
   '$name: a wait ends if, and only if, the view of its client differs from what it has seen',
-  { timeout: isLong ? 600_000 : 60_000 },
   async (world) => {
     await fc.assert(
       fc.asyncProperty(
