@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctl, metadctlFailure, metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
 
@@ -143,9 +143,10 @@ describe('move', () => {
   });
 
   test('unknown members and invalid addresses are refused', async () => {
-    expect(await metadctlFailure('member', 'move', '9=127.0.0.1:1', ...cluster.endpoints(1))).toMatch(
-      /node 9 is not a member/,
-    );
+    expect(await metadctl('member', 'move', '9=127.0.0.1:1', ...cluster.endpoints(1))).toEqual({
+      code: 3,
+      output: 'metadctl: node 9 is not a member\n',
+    });
     expect(await metadctl('member', 'move', '2:127.0.0.1:1')).toEqual({
       code: 2,
       output: expect.stringContaining('expected ID=HOST:PORT for each node'),
