@@ -18,23 +18,38 @@ import {
 
 /**
  * Asks the other voters whether this node could win an election, without a new term. So a node that was
- * disconnected or removed does not disturb the cluster (thesis §9.6).
+ * disconnected or removed does not disturb the cluster (thesis §9.6). With `lostLeader`, see succession.ts.
  */
-export function preCampaign(state: RaftState): void {
+export function preCampaign(state: RaftState, lostLeader: NodeId | null = null): void {
   if (state.role.type === 'leader' || !mayCampaign(state)) return;
   resetElectionTimer(state);
-  const preCandidate: PreCandidateState = { type: 'preCandidate', votes: new Map([[state.config.id, true]]) };
-  changeRole(state, preCandidate);
-  for (const to of otherVoters(state)) {
-    sendPersisted(state, {
-      from: state.config.id,
-      to,
-      term: nextTerm(state.term),
-      type: 'requestPreVote',
-      lastLog: state.log.last,
-    });
+  if (lostLeader !== null) {
+    // The other voters may notice the loss only at their election timeout.
+    const { electionTimeoutTicks, heartbeatTicks } = state.config;
+    state.electionTimeoutTicks = Math.max(
+      state.electionTimeoutTicks,
+      electionTimeoutTicks + 2 * heartbeatTicks,
+    );
   }
+  const preCandidate: PreCandidateState = { type: 'preCandidate', votes: new Map(), lostLeader };
+  changeRole(state, preCandidate);
+  askForPreVotes(state, preCandidate);
   conclude(state, preCandidate);
+}
+
+export function askForPreVotes(state: RaftState, { votes }: PreCandidateState): void {
+  votes.set(state.config.id, true);
+  for (const to of otherVoters(state)) askForPreVote(state, to);
+}
+
+export function askForPreVote(state: RaftState, to: NodeId): void {
+  sendPersisted(state, {
+    from: state.config.id,
+    to,
+    term: nextTerm(state.term),
+    type: 'requestPreVote',
+    lastLog: state.log.last,
+  });
 }
 
 /** Starts an election in a new term. `transfer`: the current leader requested it. */
@@ -85,10 +100,16 @@ function castVote(
 ): void {
   if (candidate.votes.get(from) === true) return;
   candidate.votes.set(from, granted);
-  conclude(state, candidate);
+  if (candidate.type === 'candidate' || !awaitsOthers(state, candidate)) conclude(state, candidate);
 }
 
-function conclude(state: RaftState, candidate: PreCandidateState | CandidateState): void {
+/** Whether a voter that may have a higher rank has not agreed yet: see succession.ts. */
+function awaitsOthers(state: RaftState, { votes, lostLeader }: PreCandidateState): boolean {
+  if (lostLeader === null) return false;
+  return otherVoters(state).some((node) => node !== lostLeader && votes.get(node) !== true);
+}
+
+export function conclude(state: RaftState, candidate: PreCandidateState | CandidateState): void {
   const { configs } = effectiveMembership(state);
   const result: VoteResult = voteResult(configs, (node) => candidate.votes.get(node));
   if (result === 'lost') becomeFollower(state, { term: state.term, leader: null });

@@ -9,6 +9,12 @@ export interface RaftConfig {
   readonly instance?: string;
   /** A follower without a leader starts an election after a random time in [n, 2n). */
   readonly electionTimeoutTicks: number;
+  /**
+   * Whether a voter that loses its leader starts a pre-vote at once: after exactly `electionTimeoutTicks`, or at
+   * `Raft.forgetLeader`. Ranks then prevent a split vote, instead of random timeouts. Nodes with and without it can form
+   * one cluster. Default: false.
+   */
+  readonly ranksSuccessors?: boolean;
   /** Interval between heartbeats. Should be much shorter than `electionTimeoutTicks`. */
   readonly heartbeatTicks: number;
   /** Returns uniform numbers in [0, 1). This is the core's only source of randomness. */

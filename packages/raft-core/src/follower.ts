@@ -6,7 +6,8 @@ import type { RaftLog } from './log.ts';
 import type { AppendEntries, AppendResult, Heartbeat, InstallSnapshot } from './message.ts';
 import { ageForwardedReads } from './read-index.ts';
 import { becomeFollower } from './role.ts';
-import { mayCampaign, type RaftState, resetElectionTimer, sendPersisted } from './state.ts';
+import { hearsLeader, mayCampaign, type RaftState, resetElectionTimer, sendPersisted } from './state.ts';
+import { loseLeader, tickSuccession } from './succession.ts';
 
 /**
  * The leader's log contradicts an entry that is committed here. This is not a bug of this node. Most voters
@@ -135,9 +136,18 @@ export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot
 
 /** Advances the election timer of a node that is not the leader. */
 export function tickElection(state: RaftState): void {
-  if (state.role.type === 'follower') ageForwardedReads(state, state.role);
+  const { role, config } = state;
+  if (role.type === 'follower') ageForwardedReads(state, role);
   state.electionElapsedTicks += 1;
-  if (state.electionElapsedTicks < state.electionTimeoutTicks) return;
+  const leader = role.type === 'follower' ? role.leader : null;
+  if (leader !== null && config.ranksSuccessors === true && !hearsLeader(state) && mayCampaign(state)) {
+    loseLeader(state, leader);
+    return;
+  }
+  if (state.electionElapsedTicks < state.electionTimeoutTicks) {
+    if (role.type === 'preCandidate') tickSuccession(state, role);
+    return;
+  }
   if (mayCampaign(state)) {
     preCampaign(state);
     return;

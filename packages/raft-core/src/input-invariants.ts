@@ -13,7 +13,7 @@ import type { RaftStatus } from './status.ts';
 export function checkTick(before: RaftStatus, after: RaftStatus): void {
   const alone = isSoleVoter(before.membership.membership, before.id);
   assert(
-    after.term === before.term || alone,
+    after.term === before.term || alone || before.role === 'preCandidate',
     'a tick must not increase the term: a pre-vote comes first (thesis §9.6)',
   );
   const isUnchanged = compareLogId(after.lastLog, before.lastLog) === 0;

@@ -21,6 +21,7 @@ import { adoptTerm, followerState } from './role.ts';
 import { knownLeader, type Outbox, type RaftState, resetElectionTimer } from './state.ts';
 import { placeOf, type RaftPlace, type RaftStatus, statusOf } from './status.ts';
 import { step } from './step.ts';
+import { loseLeader } from './succession.ts';
 import { startTransfer, type TransferResult } from './transfer.ts';
 
 /**
@@ -137,6 +138,14 @@ export class Raft {
   /** Starts a pre-vote now instead of at the election timeout. Does nothing on a leader or a learner. */
   campaign(): void {
     preCampaign(this.#state);
+  }
+
+  /**
+   * Reports that `peer` seems to have crashed. If this node follows it, it stops waiting for it, and votes for others.
+   * A false alarm is harmless: the leader stays while a quorum hears it, and its next message ends the alarm.
+   */
+  forgetLeader(peer: NodeId): void {
+    loseLeader(this.#state, peer);
   }
 
   /** Reports that the connection to a peer broke. Messages in flight were probably lost. */

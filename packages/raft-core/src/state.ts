@@ -56,6 +56,8 @@ export interface ForwardedRead {
 export interface PreCandidateState {
   readonly type: 'preCandidate';
   readonly votes: Map<NodeId, boolean>;
+  /** The leader whose loss has started this pre-vote: see succession.ts. Null in an ordinary pre-vote. */
+  readonly lostLeader: NodeId | null;
 }
 
 export interface CandidateState {

@@ -2,6 +2,7 @@ import { compareLogId, maxTerm, previousTerm } from './ids.ts';
 import type { RequestPreVote, RequestVote } from './message.ts';
 import { becomeFollower } from './role.ts';
 import { envelope, knownLeader, type RaftState, resetElectionTimer, sendPersisted } from './state.ts';
+import { maybeOutrank } from './succession.ts';
 
 /*
  * Granting votes. A node may vote even if it is not a voter in the membership that it knows (thesis §4.1).
@@ -11,7 +12,7 @@ import { envelope, knownLeader, type RaftState, resetElectionTimer, sendPersiste
 
 /** Answers whether this node would grant the vote. This promises nothing and changes nothing. */
 export function handleRequestPreVote(state: RaftState, request: RequestPreVote): void {
-  const granted = request.term > state.term && isUpToDate(state, request);
+  const granted = request.term > state.term && !maybeOutrank(state, request) && isUpToDate(state, request);
   sendPersisted(state, {
     ...envelope(state, request.from),
     type: 'requestPreVoteResponse',
