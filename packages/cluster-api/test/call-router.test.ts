@@ -70,6 +70,7 @@ function router(
     onState: (listener: (state: NodeState, last: NodeState) => void) => {
       announce = (leader) => listener({ ...node.state, term: 2, leader }, node.state);
     },
+    watchForwarded: () => null,
     until: () => {
       now += 1;
       return Promise.resolve(false);
@@ -115,7 +116,7 @@ describe('a call', () => {
     expect(sent).toEqual([2, 2, 3]);
   });
 
-  test('that the leader may have accepted is never repeated', async () => {
+  test('without a ticket that the leader may have accepted is never repeated', async () => {
     const attempts = [
       { leader: nodeId(2), outcome: unknown },
       { leader: nodeId(3), outcome: done },
@@ -136,7 +137,7 @@ describe('a call', () => {
     expect(sent).toEqual([2]);
   });
 
-  test('to a leader that hangs is unknown once another node leads', async () => {
+  test('without a ticket to a leader that hangs is unknown once another node leads', async () => {
     hangs = true;
     const outcome = router([{ leader: nodeId(2) }]).execute(call);
     announce(nodeId(2));
@@ -193,6 +194,7 @@ test('calls are counted when they end, and a failed call is not open any more', 
         quarantine: null,
       },
       onState: () => undefined,
+      watchForwarded: () => null,
       until: () => Promise.resolve(false),
       appliedHere: () => Promise.resolve(true),
     },

@@ -67,16 +67,19 @@ test('after a refusal the pause is the maximum at once', () => {
   expect(nextWaitMs(dials)).toBe(500);
 });
 
-test('a lost link is dialled again soon, unless it was closed at once', () => {
+test('a lost link is dialled again soon, unless links are closed at once again and again', () => {
   const { dialer, dials, settle } = dialling();
   dialer.start();
   for (const _ of [1, 2, 3]) {
     settle('failed');
     nextWaitMs(dials);
   }
-  settle('linked');
-  dialer.linkLost(false);
-  expect(nextWaitMs(dials)).toBe(500);
+  const waits = [1, 2, 3, 4].map(() => {
+    settle('linked');
+    dialer.linkLost(false);
+    return nextWaitMs(dials);
+  });
+  expect(waits).toEqual([100, 200, 400, 500]);
   settle('linked');
   dialer.linkLost(true);
   expect(nextWaitMs(dials)).toBe(50);

@@ -15,9 +15,11 @@ export {
   HOSTS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LEASES_LEVEL,
+  TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
 export * from './commands/registry.ts';
+export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
 export type { Preview } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';

@@ -16,6 +16,7 @@ import { StateQuota } from '../node/calls/state-quota.ts';
 import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
 import { RememberedDisks } from '../node/checks/remembered-disks.ts';
+import { reachesQuorum } from '../node/consensus/members.ts';
 import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
@@ -183,6 +184,11 @@ export class NodeParts {
       notMember: (without) => this.node.reportNotMember(without),
       otherCluster: (peer) => this.node.reportOtherCluster(peer),
       unreachable: (peer) => this.node.reportUnreachable(peer),
+      down: (peer) => {
+        // A node that has lost other links too may be the one that is cut off. It waits for its election timeout.
+        if (this.node.state.leader === peer && reachesQuorum(this.node.status(), this.transport))
+          this.node.reportDown(peer);
+      },
     };
   }
 

@@ -12,8 +12,10 @@ export class PeerDialer {
   readonly #limits: Pick<PeerLimits, 'redialMinMs' | 'redialMaxMs'>;
   readonly #random: () => number;
   #state: DialerState = { type: 'idle' };
-  /** Failures since the last link that stayed open. */
+  /** The pause doubles this many times. */
   #failures = 0;
+  /** Links in a row that were closed at once. */
+  #shortLinks = 0;
 
   constructor(options: {
     /** Starts one attempt and reports its result later. Returns a function that cancels it. */
@@ -45,11 +47,12 @@ export class PeerDialer {
 
   /**
    * The link is closed. One that was closed at once counts as a failure, or two nodes could open and close links in a
-   * loop.
+   * loop. Failed dials before it no longer count: the next dial shows whether the peer has crashed.
    */
   linkLost(wasStable: boolean): void {
     if (this.#state.type !== 'linked') return;
-    this.#failures = wasStable ? 0 : this.#failures + 1;
+    this.#shortLinks = wasStable ? 0 : this.#shortLinks + 1;
+    this.#failures = this.#shortLinks;
     this.#wait();
   }
 

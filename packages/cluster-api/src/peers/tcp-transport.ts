@@ -332,7 +332,9 @@ class Transport implements TcpTransport {
       if (judged.without !== null) this.#handlers.notMember(judged.without);
       if (judged.isOtherCluster) this.#handlers.otherCluster?.(node);
     }
-    if (openLinks(peer).length === 0) this.#lost(node);
+    if (openLinks(peer).length > 0) return;
+    this.#lost(node);
+    this.#handlers.down?.(node);
   }
 
   /** Refuses a second process with the identity of a member, if the first one runs at the member's address. */

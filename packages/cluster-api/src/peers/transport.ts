@@ -41,6 +41,8 @@ export interface PeerHandlers {
   otherCluster?(peer: NodeId): void;
   /** A connection broke or could not be opened. The peer may have missed messages. */
   unreachable(peer: NodeId): void;
+  /** No link with the peer is left, and a dial has failed. Its process has probably ended. */
+  down?(peer: NodeId): void;
 }
 
 export type IdentifyOutcome =

@@ -34,6 +34,7 @@ import {
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { isRegistryCommand, standsAlone } from './registry.ts';
 import { needsFourthLevel, needsHostsLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
+import { TAGGED_FORMAT, untagged } from './tag.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
 
@@ -119,6 +120,10 @@ export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | 
 
 /** Checks every field, as the bytes may come from the network. Throws a CommandFormatError. */
 export function decodeCommand(bytes: Uint8Array): Command {
+  return decodeUntagged(bytes[0] === TAGGED_FORMAT ? untagged(bytes) : bytes);
+}
+
+function decodeUntagged(bytes: Uint8Array): Command {
   switch (bytes[0]) {
     case FOURTH_LEVEL_FORMAT:
     case HOSTS_FORMAT:

@@ -31,6 +31,9 @@ export const ERASES_HIDDEN_LEVEL = 4;
 /** The time of the state may go back, and the signing keys can get new dates. */
 export const CORRECTED_TIME_LEVEL = 4;
 
+/** A command may have a tag. */
+export const TAGS_LEVEL = 4;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 4;
 

@@ -156,7 +156,7 @@ export function raftConfig(config: NodeConfig, { instance }: NodeIdentity): Raft
     ...DEFAULT_RAFT_LIMITS,
     id: config.id,
     instance,
-
+    ranksSuccessors: true,
     heartbeatTicks: 1,
     electionTimeoutTicks: Math.round(config.electionTimeoutMs / config.heartbeatIntervalMs),
     maxUncommittedBytes: config.limits.maxUncommittedBytes,

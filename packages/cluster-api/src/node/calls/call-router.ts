@@ -1,17 +1,15 @@
-import type { NodeId } from '@metad/raft-core';
-import type { PeerTransport } from '../../peers/transport.ts';
+import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 import type { Node } from '../consensus/node.ts';
 import { REMOVED } from '../consensus/node-state.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import { Forwarder, type ForwarderOptions } from './forwarder.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 
-export interface CallRouterOptions {
-  readonly node: Pick<Node, 'id' | 'isStopped' | 'state' | 'until' | 'appliedHere' | 'onState'>;
+export interface CallRouterOptions extends ForwarderOptions {
+  readonly node: ForwarderOptions['node'] & Pick<Node, 'id' | 'isStopped' | 'state'>;
   readonly leaderCalls: Pick<LeaderCalls, 'execute'>;
-  readonly transport: Pick<PeerTransport, 'call'>;
   readonly metrics: ConsensusMetrics;
-  readonly tickMs: number;
   /** Maximum number of open calls, including those that wait for a leader. More are refused as `overloaded`. */
   readonly maxOpenCalls: number;
   /** Maximum size of their commands. A single command may be larger. */
@@ -24,31 +22,17 @@ export interface CallRouterOptions {
   readonly membershipTimeoutMs: number;
 }
 
-/** A write that was forwarded to another node and has no answer yet. */
-interface ForwardedWrite {
-  readonly leader: NodeId;
-  readonly abandon: () => void;
-}
-
-/** How long answers of the old leader may still arrive after a regular transfer of the leadership. */
-const LAST_ANSWER_TICKS = 3;
-
-/**
- * Sends each call to the leader, whichever node that is. A call is repeated only if it was definitely not accepted.
- * `done` is answered once this node has applied the entry too, so that its clients can read what they wrote.
- */
+/** Sends each call to the leader, whichever node that is. A call is repeated only if it definitely has no effect. */
 export class CallRouter {
   readonly #options: CallRouterOptions;
-  readonly #forwarded = new Set<ForwardedWrite>();
+  readonly #forwarder: Forwarder;
   #openCalls = 0;
   #openBytes = 0;
   #isClosed = false;
 
   constructor(options: CallRouterOptions) {
     this.#options = options;
-    options.node.onState(({ leader }) => {
-      if (leader !== null) void this.#abandonCallsToOthers(leader);
-    });
+    this.#forwarder = new Forwarder(options);
   }
 
   /** Number of calls without an answer. */
@@ -91,7 +75,7 @@ export class CallRouter {
     const lookUntil = startedAt + Math.min(leaderWaitMs, timeoutMs);
     for (;;) {
       if (node.isStopped) return { type: 'refused', error: { type: 'stopping' } };
-      const { leader, isRemoved } = node.state;
+      const { leader, term, isRemoved } = node.state;
       if (isRemoved) return { type: 'refused', error: { type: 'unreachable', message: REMOVED } };
       const remainingMs = deadline - performance.now();
       const isSent = leader !== null && remainingMs > 0;
@@ -99,45 +83,15 @@ export class CallRouter {
       if (!mayRetry(outcome)) return outcome;
       const ticks = Math.floor((lookUntil - performance.now()) / tickMs);
       if (ticks < 1) return outcome;
-      // Wait one tick: this node may still take the node that refused for the leader.
-      if (leader === null) await node.until((status) => status.leader !== null, ticks);
-      else await node.until(() => false, 1);
+      // This node may still take the node that refused for the leader. That one is asked again after a tick.
+      const isNew = (now: RaftStatus) => now.leader !== null && (now.leader !== leader || now.term !== term);
+      await node.until(isNew, leader === null ? ticks : 1);
     }
   }
 
   #send(call: Call, leader: NodeId, timeoutMs: number): Promise<CallOutcome> {
     const { node, leaderCalls } = this.#options;
-    return leader === node.id ? leaderCalls.execute(call) : this.#forward(call, leader, timeoutMs);
-  }
-
-  async #forward(call: Call, leader: NodeId, timeoutMs: number): Promise<CallOutcome> {
-    const { node, transport } = this.#options;
-    const answer = transport.call(leader, call, timeoutMs);
-    const outcome = await (call.type === 'propose' ? this.#untilReplaced(leader, answer) : answer);
-    if (outcome.type !== 'done' || (await node.appliedHere(outcome.logId.index))) return outcome;
-    return { type: 'unknown', message: 'the entry is committed, but this node has not applied it in time' };
-  }
-
-  /** The leader's answer, or `unknown` some time after another node has become leader. */
-  #untilReplaced(leader: NodeId, answer: Promise<CallOutcome>): Promise<CallOutcome> {
-    return new Promise((resolve) => {
-      const abandon = () =>
-        resolve({ type: 'unknown', message: `node ${leader} lost the leadership before it answered` });
-      const write = { leader, abandon };
-      this.#forwarded.add(write);
-      void answer.then(resolve).finally(() => this.#forwarded.delete(write));
-    });
-  }
-
-  /**
-   * A leader that hangs keeps its connection open and never answers. Calls to it must not wait until their time
-   * limit.
-   */
-  async #abandonCallsToOthers(leader: NodeId): Promise<void> {
-    const replaced = [...this.#forwarded].filter((write) => write.leader !== leader);
-    if (replaced.length === 0) return;
-    await this.#options.node.until(() => false, LAST_ANSWER_TICKS);
-    for (const write of replaced) write.abandon();
+    return leader === node.id ? leaderCalls.execute(call) : this.#forwarder.forward(call, leader, timeoutMs);
   }
 
   #timeoutMs(call: Call): number {
@@ -156,7 +110,7 @@ const refusedWithoutLeader: CallOutcome = {
   error: { type: 'forwardToLeader', leader: null },
 };
 
-/** Only a call that was definitely not accepted, because the leader was not found. */
+/** Only a call that definitely has no effect, because the leader was not found or has changed. */
 function mayRetry(outcome: CallOutcome): boolean {
   return (
     outcome.type === 'refused' &&

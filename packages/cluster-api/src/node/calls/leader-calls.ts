@@ -6,6 +6,7 @@ import {
   stampWrite,
   type WriteCommand,
 } from '@metad/kv-store';
+import { tagOf } from '@metad/kv-store/internal';
 import {
   assert,
   isVoter,
@@ -19,9 +20,10 @@ import { readNodeAddress } from '../../base/config/address.ts';
 import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-identity.ts';
 import { NEW_DIRECTORY_ADVICE, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
-import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
+import type { Call, CallError, CallOutcome, Ticket } from '../../peers/wire/call.ts';
 import type { Node } from '../consensus/node.ts';
 import { isRemoval, type StateQuota } from './state-quota.ts';
+import { UsedTickets } from './used-tickets.ts';
 
 export interface LeaderCallsOptions {
   readonly node: Node;
@@ -47,6 +49,7 @@ export interface LeaderCallsOptions {
 /** Carries out calls on the leader. Any other node refuses them and names the leader. */
 export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
+  readonly #tickets = new UsedTickets();
   /** Size of the commands that are proposed and not applied yet. */
   #openBytes = 0;
 
@@ -58,7 +61,7 @@ export class LeaderCalls {
     const { node, membershipPatienceTicks } = this.#options;
     switch (call.type) {
       case 'propose':
-        return this.#propose(call.command);
+        return this.#propose(call.command, call.ticket);
       case 'addLearner':
         return this.#addLearner(call.node, readNodeAddress(call.addr) ?? call.addr);
       case 'removeLearner':
@@ -80,9 +83,14 @@ export class LeaderCalls {
    */
   executeForwarded(call: Call): Promise<CallOutcome> {
     if (call.type !== 'propose') return this.execute(call);
-    const { id } = this.#options.node;
+    const { id, state } = this.#options.node;
+    const { ticket } = call;
+    if (ticket && (state.leader !== id || state.term !== ticket.term))
+      return refuse({ type: 'forwardToLeader', leader: state.leader });
+    if (ticket && !this.#tickets.use(ticket))
+      return refuse({ type: 'conflict', message: 'the leader has received this write before' });
     const command = readCommand(call.command);
-    if (command === null) {
+    if (command === null || tagOf(call.command) !== null) {
       return refuse({ type: 'conflict', message: `node ${id} can't read this command: upgrade that node` });
     }
     if (command.type === 'setFeatureLevel') {
@@ -106,22 +114,24 @@ export class LeaderCalls {
     return write;
   }
 
-  #propose(proposed: Uint8Array): Promise<CallOutcome> {
+  #propose(proposed: Uint8Array, ticket?: Ticket): Promise<CallOutcome> {
     const { node, maxEntryBytes, currentLevel } = this.#options;
     const command = commandForLevel(proposed, currentLevel());
-    if (command === null) return this.#proposeAtHigherLevel(proposed);
+    if (command === null) return this.#proposeAtHigherLevel(proposed, ticket);
     if (command.byteLength > maxEntryBytes) return refuse({ type: 'tooLarge', maxBytes: maxEntryBytes });
     // Only the leader's limit counts, not that of the node which the client has called.
     const full = node.state.leader === node.id ? this.#findLackOfRoom(command) : null;
-    return full === null ? this.#stampAndPropose(command) : this.#proposeRepeat(command, full);
+    return full === null
+      ? this.#stampAndPropose(command, ticket)
+      : this.#proposeRepeat(command, full, ticket);
   }
 
   /** A new or restored cluster raises its level right after its first election. Its first writes wait for that. */
-  async #proposeAtHigherLevel(proposed: Uint8Array): Promise<CallOutcome> {
+  async #proposeAtHigherLevel(proposed: Uint8Array, ticket?: Ticket): Promise<CallOutcome> {
     const { node, currentLevel } = this.#options;
     const level = currentLevel();
     const hasRisen = await node.until(() => currentLevel() > level, LEVEL_PATIENCE_TICKS);
-    return hasRisen ? this.#propose(proposed) : refuse({ type: 'conflict', message: LEVEL_TOO_LOW });
+    return hasRisen ? this.#propose(proposed, ticket) : refuse({ type: 'conflict', message: LEVEL_TOO_LOW });
   }
 
   /**
@@ -135,7 +145,7 @@ export class LeaderCalls {
     return hasRoom ? { type: 'disksFull', nodes } : { type: 'stateFull', maxBytes: quota.maxBytes };
   }
 
-  async #stampAndPropose(command: Uint8Array): Promise<CallOutcome> {
+  async #stampAndPropose(command: Uint8Array, ticket?: Ticket): Promise<CallOutcome> {
     const { node, now } = this.#options;
     if (node.state.leader === node.id) {
       const time = now();
@@ -144,7 +154,7 @@ export class LeaderCalls {
       stampWrite(command, { time, undoBytes: this.#undoBytes });
     }
     this.#openBytes += command.byteLength;
-    const outcome = await node.propose(command);
+    const outcome = await node.propose(command, ticket);
     this.#openBytes -= command.byteLength;
     return outcome;
   }
@@ -157,12 +167,12 @@ export class LeaderCalls {
   }
 
   /** There is no room for a new write. A repeated request needs none, and gets its first result again. */
-  async #proposeRepeat(command: Uint8Array, error: CallError): Promise<CallOutcome> {
+  async #proposeRepeat(command: Uint8Array, error: CallError, ticket?: Ticket): Promise<CallOutcome> {
     const { node, now } = this.#options;
     const full: CallOutcome = { type: 'refused', error };
     const key = keyOf(decodeCommand(command));
     if (key === '') return full;
-    if (node.hasRequest(key, now() ?? 0)) return this.#stampAndPropose(command);
+    if (node.hasRequest(key, now() ?? 0)) return this.#stampAndPropose(command, ticket);
     // The first request may be in the log and not applied yet.
     const isApplied = await node.appliedHere(node.status().lastLog.index);
     if (!isApplied)
@@ -170,7 +180,7 @@ export class LeaderCalls {
         type: 'unknown',
         message: 'an earlier request with this idempotency key may still be in progress',
       };
-    return node.hasRequest(key, now() ?? 0) ? this.#stampAndPropose(command) : full;
+    return node.hasRequest(key, now() ?? 0) ? this.#stampAndPropose(command, ticket) : full;
   }
 
   /**

@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks';
 import {
   type Membership,
   type Message,
+  majority,
   type NodeId,
   type RaftPlace,
   type RaftStatus,
@@ -89,6 +90,17 @@ export function linksOf(
 ): ReadonlyMap<NodeId, boolean> {
   const others = [...membership.membership.nodes.keys()].filter((node) => node !== id);
   return new Map(others.map((node) => [node, transport.linkedPeer(node) !== null]));
+}
+
+/** Whether this node and the nodes that it is connected with are a quorum. */
+export function reachesQuorum(
+  { id, membership }: RaftStatus,
+  transport: Pick<PeerTransport, 'linkedPeer'>,
+): boolean {
+  const isReached = (node: NodeId) => node === id || transport.linkedPeer(node) !== null;
+  return membership.membership.configs.every(
+    (config) => config.filter(isReached).length >= majority(config.length),
+  );
 }
 
 /**

@@ -1,5 +1,5 @@
 import { type AppliedBatch, FIRST_COMMANDS, type Store, type Version } from '@metad/kv-store';
-import type { StateCopy } from '@metad/kv-store/internal';
+import { type StateCopy, TAGS_LEVEL, withTag } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   FirstElection,
@@ -19,10 +19,11 @@ import {
 } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { PeerTransport } from '../../peers/transport.ts';
-import type { CallOutcome } from '../../peers/wire/call.ts';
+import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
 import type { DiskAccess } from '../disk/disk-watch.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { Driver } from './driver.ts';
+import type { ForwardedWrite } from './forwarded-writes.ts';
 import { PeerList, QuorumContact } from './members.ts';
 import { type NodeState, REMOVED, type StateListener, StateTracker } from './node-state.ts';
 import { Proposals, refusalOf } from './proposals.ts';
@@ -297,12 +298,27 @@ export class Node {
     this.#loop.enter(() => this.#raft.reportUnreachable(peer));
   }
 
-  /** Appends a command, if this node is the leader. The outcome is `done` when the command is applied here. */
-  propose(command: Uint8Array): Promise<CallOutcome> {
+  /** No link with this peer is left, and it does not accept a new one. */
+  reportDown(peer: NodeId): void {
+    this.#loop.enter(() => this.#raft.forgetLeader(peer));
+  }
+
+  /** Begins to look for a write that is about to be forwarded to the leader. Null while the cluster knows no tags. */
+  watchForwarded(ticks: number): ForwardedWrite | null {
+    if (this.#options.store.state.featureLevel < TAGS_LEVEL) return null;
+    return this.#proposals.forwarded.open(this.#raft.place().term, this.#tick + ticks);
+  }
+
+  /**
+   * Appends a command, if this node is the leader, and only in the term of the ticket. The outcome is `done` when the
+   * command is applied here.
+   */
+  propose(command: Uint8Array, ticket?: Ticket): Promise<CallOutcome> {
     const { metrics, patienceTicks } = this.#options;
     const started = performance.now();
-    const append = () => {
-      const result = this.#raft.propose(command);
+    const append = (): ProposeResult => {
+      if (ticket && ticket.term !== this.#raft.place().term) return { type: 'notLeader', leader: null };
+      const result = this.#raft.propose(ticket ? withTag(command, ticket) : command);
       if (result.type === 'appended') metrics.writeTrace.proposed(command, result.logId);
       return result;
     };

@@ -8,9 +8,11 @@ import {
   type MembershipResult,
   type NodeId,
   type ProposeResult,
+  type Term,
   unreachable,
 } from '@metad/raft-core';
 import type { CallError, CallOutcome } from '../../peers/wire/call.ts';
+import { ForwardedWrites, SKIPPED, TOO_LATE } from './forwarded-writes.ts';
 
 interface Pending {
   /**
@@ -29,8 +31,10 @@ interface Pending {
  * refused, or `unknown` after a timeout or when the node stops.
  */
 export class Proposals {
+  readonly forwarded = new ForwardedWrites();
   readonly #entries = new Map<number, Pending>();
   readonly #changes: Pending[] = [];
+  #appliedTerm = 0;
 
   get size(): number {
     return this.#entries.size + this.#changes.length;
@@ -62,7 +66,20 @@ export class Proposals {
       this.#entries.delete(entry.index);
       pending.resolve(pending.logId.term === entry.term ? done(entry, result, membership) : superseded());
     }
+    this.forwarded.find(entry)?.end(done(entry, result, membership));
     if (this.#changes.length > 0) this.#settleChanges(entry, result);
+    if (entry.term > this.#appliedTerm) this.#beginTerm(entry.term);
+  }
+
+  /** Terms never decrease along the log, so no entry of an earlier term can follow. */
+  #beginTerm(term: Term): void {
+    this.#appliedTerm = term;
+    this.forwarded.endBefore(term, superseded());
+    for (const [index, pending] of this.#entries) {
+      if (pending.logId.term >= term) continue;
+      this.#entries.delete(index);
+      pending.resolve(superseded());
+    }
   }
 
   #settleChanges(entry: Entry, result: WriteResult): void {
@@ -85,35 +102,35 @@ export class Proposals {
 
   /** Called when a snapshot has replaced the log up to `upTo`. The results of those entries are not known here. */
   skip(upTo: LogIndex): void {
+    this.forwarded.skip();
     for (const [index, pending] of this.#entries) {
       if (index > upTo) continue;
       this.#entries.delete(index);
-      pending.resolve(unknown('this node received a snapshot instead of the log entry'));
+      pending.resolve(unknown(SKIPPED));
     }
     for (const pending of [...this.#changes]) {
-      if (pending.logId.index <= upTo)
-        this.#endChange(pending, unknown('this node received a snapshot instead of the log entry'));
+      if (pending.logId.index <= upTo) this.#endChange(pending, unknown(SKIPPED));
     }
   }
 
   /** Ends the calls whose deadline has passed. Their entries may still be committed later. */
   expire(tick: number): void {
+    this.forwarded.expire(tick);
     for (const [index, pending] of this.#entries) {
       if (pending.deadlineTick > tick) break; // the map is ordered by deadline
       this.#entries.delete(index);
-      pending.resolve(unknown('no quorum confirmed the entry in time'));
+      pending.resolve(unknown(TOO_LATE));
     }
     for (const pending of [...this.#changes]) {
-      if (pending.deadlineTick <= tick)
-        this.#endChange(pending, unknown('no quorum confirmed the entry in time'));
+      if (pending.deadlineTick <= tick) this.#endChange(pending, unknown(TOO_LATE));
     }
   }
 
   /** Ends all open calls, because the node stops. */
   abandon(): void {
-    for (const pending of [...this.#entries.values(), ...this.#changes]) {
-      pending.resolve(unknown('this node stopped before a quorum confirmed the entry'));
-    }
+    const stopped = unknown('this node stopped before a quorum confirmed the entry');
+    this.forwarded.abandon(stopped);
+    for (const pending of [...this.#entries.values(), ...this.#changes]) pending.resolve(stopped);
     this.#entries.clear();
     this.#changes.length = 0;
   }
@@ -124,7 +141,7 @@ function done(entry: Entry, result: WriteResult, membership: Membership): CallOu
   return { type: 'done', logId: { term, leader, index }, result, membership };
 }
 
-/** Another term's entry was committed at this index, so the call definitely has no effect. */
+/** Another term's entry was committed in its place, so the call definitely has no effect. */
 function superseded(): CallOutcome {
   return { type: 'refused', error: { type: 'forwardToLeader', leader: null } };
 }

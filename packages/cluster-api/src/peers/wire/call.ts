@@ -1,6 +1,12 @@
 import { type Obstacle, version, type WriteResult } from '@metad/kv-store';
-import { CONFLICT_CAUSES, isRecordKind, WireError, type WireReader } from '@metad/kv-store/internal';
-import { type LogId, type Membership, type NodeId, unreachable } from '@metad/raft-core';
+import {
+  CONFLICT_CAUSES,
+  isRecordKind,
+  type Tag,
+  WireError,
+  type WireReader,
+} from '@metad/kv-store/internal';
+import { type LogId, type Membership, type NodeId, type Term, term, unreachable } from '@metad/raft-core';
 import {
   readList,
   readLogId,
@@ -10,9 +16,17 @@ import {
   writeMembership,
 } from './record-codec.ts';
 
+/** Lets a node find out what has become of a write that it has forwarded, even if the leader never answers. */
+export interface Ticket extends Tag {
+  /** The leader appends the write only in this term, only once, and with the tag. */
+  readonly term: Term;
+  /** The sender no longer waits for its writes with lower serials. */
+  readonly oldest: number;
+}
+
 /** A request to the leader. Any node may forward one for its clients. */
 export type Call =
-  | { readonly type: 'propose'; readonly command: Uint8Array }
+  | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly addr: string }
   | { readonly type: 'removeLearner'; readonly node: NodeId }
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
@@ -58,8 +72,12 @@ export type CallError =
 /** Encoded as `[type, …fields]`. Calls are rare, so their types are written as names. */
 export function writeCall(call: Call): unknown[] {
   switch (call.type) {
-    case 'propose':
-      return [call.type, call.command];
+    case 'propose': {
+      const { type, command, ticket } = call;
+      return ticket
+        ? [type, command, ticket.origin, ticket.serial, ticket.term, ticket.oldest]
+        : [type, command];
+    }
     case 'addLearner':
       return [call.type, call.node, call.addr];
     case 'removeLearner':
@@ -79,6 +97,8 @@ export function writeCall(call: Call): unknown[] {
 export function readCall(reader: WireReader): Call {
   const { type, fields } = readType(reader);
   if (type === 'propose' && fields === 1) return { type, command: reader.binary() };
+  if (type === 'propose' && fields === 5)
+    return { type, command: reader.binary(), ticket: readTicket(reader) };
   if (type === 'addLearner' && fields === 2) return { type, node: readNodeId(reader), addr: reader.string() };
   if (type === 'removeLearner' && fields === 1) return { type, node: readNodeId(reader) };
   if (type === 'changeMembership' && fields === 1) {
@@ -89,6 +109,15 @@ export function readCall(reader: WireReader): Call {
     return { type, to: reader.skipNil() ? null : readNodeId(reader) };
   }
   throw unknown('call', type, fields);
+}
+
+function readTicket(reader: WireReader): Ticket {
+  return {
+    origin: reader.integer(),
+    serial: reader.integer(),
+    term: term(reader.integer()),
+    oldest: reader.integer(),
+  };
 }
 
 function readAddresses(reader: WireReader): [NodeId, string][] {

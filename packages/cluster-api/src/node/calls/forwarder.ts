@@ -1,0 +1,91 @@
+import type { NodeId } from '@metad/raft-core';
+import type { PeerTransport } from '../../peers/transport.ts';
+import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+import type { ForwardedWrite } from '../consensus/forwarded-writes.ts';
+import type { Node } from '../consensus/node.ts';
+
+export interface ForwarderOptions {
+  readonly node: Pick<Node, 'until' | 'appliedHere' | 'onState' | 'watchForwarded'>;
+  readonly transport: Pick<PeerTransport, 'call'>;
+  readonly tickMs: number;
+}
+
+/** A write without a ticket that has no answer yet. */
+interface UntaggedWrite {
+  readonly leader: NodeId;
+  readonly abandon: () => void;
+}
+
+/** How long answers of the old leader may still arrive after a regular transfer of the leadership. */
+const LAST_ANSWER_TICKS = 3;
+
+/**
+ * Sends a call to the leader on another node. `done` is answered once this node has applied the entry too, so that its
+ * clients can read what they wrote. A write does not depend on the leader's answer: see `ForwardedWrites`.
+ */
+export class Forwarder {
+  readonly #options: ForwarderOptions;
+  readonly #untagged = new Set<UntaggedWrite>();
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options;
+    options.node.onState(({ leader }) => {
+      if (leader !== null) void this.#abandonCallsToOthers(leader);
+    });
+  }
+
+  forward(call: Call, leader: NodeId, timeoutMs: number): Promise<CallOutcome> {
+    const { node, transport, tickMs } = this.#options;
+    const send = (sent: Call) => transport.call(leader, sent, timeoutMs);
+    if (call.type !== 'propose') return send(call).then((answer) => this.#onceApplied(answer));
+    const write = node.watchForwarded(Math.ceil(timeoutMs / tickMs));
+    if (write === null)
+      return this.#untilReplaced(leader, send(call)).then((answer) => this.#onceApplied(answer));
+    void this.#deliver(write, () => send({ type: 'propose', command: call.command, ticket: write.ticket }));
+    return write.outcome;
+  }
+
+  /** Sends the write until the leader answers, or the log has settled it. The leader takes a ticket only once. */
+  async #deliver(write: ForwardedWrite, send: () => Promise<CallOutcome>): Promise<void> {
+    let answer = await send();
+    // Later refusals prove nothing: the leader may have taken the first copy.
+    if (answer.type === 'refused') write.end(answer);
+    while (write.isOpen() && isUnanswered(answer)) {
+      await this.#options.node.until(() => false, 1);
+      if (write.isOpen()) answer = await send();
+    }
+    if (write.isOpen() && answer.type === 'done') write.end(this.#onceApplied(answer));
+  }
+
+  async #onceApplied(answer: CallOutcome): Promise<CallOutcome> {
+    if (answer.type !== 'done' || (await this.#options.node.appliedHere(answer.logId.index))) return answer;
+    return { type: 'unknown', message: 'the entry is committed, but this node has not applied it in time' };
+  }
+
+  /** The leader's answer, or `unknown` some time after another node has become leader. */
+  #untilReplaced(leader: NodeId, answer: Promise<CallOutcome>): Promise<CallOutcome> {
+    return new Promise((resolve) => {
+      const abandon = () =>
+        resolve({ type: 'unknown', message: `node ${leader} lost the leadership before it answered` });
+      const write = { leader, abandon };
+      this.#untagged.add(write);
+      void answer.then(resolve).finally(() => this.#untagged.delete(write));
+    });
+  }
+
+  /**
+   * A leader that hangs keeps its connection open and never answers. Calls to it must not wait until their time
+   * limit.
+   */
+  async #abandonCallsToOthers(leader: NodeId): Promise<void> {
+    const replaced = [...this.#untagged].filter((write) => write.leader !== leader);
+    if (replaced.length === 0) return;
+    await this.#options.node.until(() => false, LAST_ANSWER_TICKS);
+    for (const write of replaced) write.abandon();
+  }
+}
+
+/** Whether the write may not have reached the leader. */
+function isUnanswered(answer: CallOutcome): boolean {
+  return answer.type === 'unknown' || (answer.type === 'refused' && answer.error.type === 'noLink');
+}

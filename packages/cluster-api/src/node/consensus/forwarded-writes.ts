@@ -1,0 +1,86 @@
+import { randomInt } from 'node:crypto';
+import { tagOf } from '@metad/kv-store/internal';
+import type { Entry, Term } from '@metad/raft-core';
+import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
+
+/** A write that this node forwards to the leader of one term. */
+export interface ForwardedWrite {
+  readonly ticket: Ticket;
+  readonly outcome: Promise<CallOutcome>;
+  isOpen(): boolean;
+  /** Only the first outcome counts. */
+  end(outcome: CallOutcome | Promise<CallOutcome>): void;
+}
+
+interface Watched extends ForwardedWrite {
+  readonly deadlineTick: number;
+  /** Whether a snapshot has replaced entries, so that this node may have missed the tag. */
+  mayBeSkipped: boolean;
+}
+
+/** The limit of `randomInt`. */
+const ORIGINS = 2 ** 48 - 1;
+
+/**
+ * Finds the writes that this node has forwarded among the entries that it applies. A write can only be an entry of its
+ * ticket's term, and terms never decrease along the log. So once an entry of a later term is applied, a write that was
+ * not seen never will be, and can be sent again.
+ */
+export class ForwardedWrites {
+  readonly #origin = randomInt(ORIGINS);
+  /** By serial, in ascending order. */
+  readonly #open = new Map<number, Watched>();
+  #lastSerial = 0;
+
+  /** `term` must not be older than the last applied entry. */
+  open(term: Term, deadlineTick: number): ForwardedWrite {
+    this.#lastSerial += 1;
+    const serial = this.#lastSerial;
+    const [oldest = serial] = this.#open.keys();
+    const { promise, resolve } = Promise.withResolvers<CallOutcome>();
+    const write: Watched = {
+      ticket: { origin: this.#origin, serial, term, oldest },
+      outcome: promise,
+      isOpen: () => this.#open.has(serial),
+      end: (outcome) => {
+        if (this.#open.delete(serial)) resolve(outcome);
+      },
+      deadlineTick,
+      mayBeSkipped: false,
+    };
+    this.#open.set(serial, write);
+    return write;
+  }
+
+  /** Returns the open write that an applied entry carries out. */
+  find({ payload }: Entry): ForwardedWrite | undefined {
+    const tag = this.#open.size > 0 && payload.type === 'command' ? tagOf(payload.data) : null;
+    return tag?.origin === this.#origin ? this.#open.get(tag.serial) : undefined;
+  }
+
+  /** Called when the first entry of `term` is applied. Ends the writes that can no longer take effect. */
+  endBefore(term: Term, lost: CallOutcome): void {
+    for (const write of this.#open.values())
+      if (write.ticket.term < term && !write.mayBeSkipped) write.end(lost);
+  }
+
+  /** Called when a snapshot has replaced the log. Only the leader's answer can settle the writes in it. */
+  skip(): void {
+    for (const write of this.#open.values()) write.mayBeSkipped = true;
+  }
+
+  /** Ends the writes whose deadline has passed. They may still take effect. */
+  expire(tick: number): void {
+    for (const write of this.#open.values()) {
+      if (write.deadlineTick <= tick)
+        write.end({ type: 'unknown', message: write.mayBeSkipped ? SKIPPED : TOO_LATE });
+    }
+  }
+
+  abandon(outcome: CallOutcome): void {
+    for (const write of this.#open.values()) write.end(outcome);
+  }
+}
+
+export const SKIPPED = 'this node received a snapshot instead of the log entry';
+export const TOO_LATE = 'no quorum confirmed the entry in time';
