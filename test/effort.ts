@@ -20,7 +20,7 @@ export const SHORT_PASS = {
   represented: ['test/e2e/operation/earlier-hosts.test.ts'],
 };
 
-/** The number of faults in the kill loop and in the wait checker. `npm run faults` sets it. */
+/** The number of faults in the kill loop, the wait checker and the leader kills. `npm run faults` sets it. */
 export const FAULT_ROUNDS = Number(process.env.FAULTS_ROUNDS ?? (isShortPass ? 4 : 0));
 
 /** The pause between the requests of a background client. It leaves processor time for the nodes and other tests. */

@@ -7,6 +7,7 @@ import { askToken, decoded, keySetOf, verified } from '../e2e/identity/verifier.
 import { useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_ONLY } from '../skips.ts';
+import { startLearner } from './learner.ts';
 
 const HOSTS = Array.from({ length: 100 }, (_, i) => ({ name: `host-${i}`, address: `10.0.0.${i + 1}` }));
 const [REPLACED, LEARNER, NEWCOMER] = [3, 4, 5];
@@ -17,20 +18,12 @@ const cluster = useCluster();
 const kidOf = (token: string) => String(decoded(token.split('.')[0]).kid);
 const expiryOf = (token: string) => Number(decoded(token.split('.')[1]).exp) * 1000;
 
-async function addLearner(id: number): Promise<void> {
-  await cluster.add(id);
-  cluster.launch(id, '--standby');
-  await cluster.listening(id);
-  await waitUntil(async () => 'Ok' in (await cluster.addLearner(1, id)), `node ${id} as a learner`);
-  await cluster.ready(id);
-}
-
 test('through rotations, a leader kill and a replaced voter, each token verifies until it expires', {
   ...LONG_ONLY,
   timeout: 600_000,
 }, async () => {
   await cluster.form(3);
-  await addLearner(LEARNER);
+  await startLearner(cluster, LEARNER);
   const manage = cluster.client([1, 2, 3], { timeoutMs: 60_000 });
   await manage.identity.put({ issuer: 'https://id.example.com', lifetime: SECONDS, rotation: SECONDS });
   const identity = { audiences: ['vault'] };
@@ -90,7 +83,7 @@ test('through rotations, a leader kill and a replaced voter, each token verifies
     await cluster.start(leader);
     await manage.identity.rotate({ after: 2 });
     await rotated(3);
-    await addLearner(NEWCOMER);
+    await startLearner(cluster, NEWCOMER);
     mayBeWithdrawn = true;
     await waitUntil(
       async () => 'Ok' in (await cluster.changeMembership(1, [1, 2, NEWCOMER])),

@@ -4,6 +4,7 @@ import { useCluster } from '../harness/cluster.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import type { Fault } from './causes/faults.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
+import { startLearner } from './learner.ts';
 import { WaitLoop } from './waits/wait-loop.ts';
 
 // Runs in the short pass, and by `npm run faults -- --waits`. test/e2e/api/client.test.ts tests single waits.
@@ -30,11 +31,7 @@ afterAll(() => network.close());
 
 beforeAll(async () => {
   await formBehind(cluster, network, ...FLAGS);
-  await cluster.add(LEARNER, ...FLAGS);
-  cluster.launch(LEARNER, '--standby');
-  await cluster.listening(LEARNER);
-  expect(await cluster.addLearner(1, LEARNER)).toHaveProperty('Ok');
-  await cluster.ready(LEARNER);
+  await startLearner(cluster, LEARNER, { flags: FLAGS });
 });
 
 test(`${rounds} rounds of writes, rules, mappings and faults under ${CLIENTS} waiting clients, seed ${seed}`, {

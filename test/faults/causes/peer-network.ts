@@ -9,18 +9,35 @@ const MAX_HEAD_BYTES = 64 * 1024;
 
 /**
  * Proxies between the nodes. Each direction between two nodes can be blocked. A blocked proxy holds data
- * back, like a network that loses packets, but closes no connection.
+ * back, like a network that loses packets, but closes no connection. Connections can also be reset or refused.
  */
 export class PeerNetwork {
-  readonly #servers: net.Server[] = [];
+  /** The number of connections that `refuse` has turned away. */
+  refusals = 0;
+  readonly #proxies = new Map<number, { readonly server: net.Server; readonly port: number }>();
   readonly #pipes = new Set<Pipe>();
-  readonly #sockets = new Set<net.Socket>();
+  /** Each socket, with the node whose proxy it belongs to. */
+  readonly #sockets = new Map<net.Socket, number>();
   readonly #blocked = new Set<string>();
+  readonly #refused = new Set<string>();
 
   /** Listens on `port` as the public address of node `id`, and forwards to its real port `target`. */
   async route(id: number, port: number, target: number): Promise<void> {
     const server = net.createServer((socket) => this.#accept(id, socket, target));
-    this.#servers.push(server);
+    this.#proxies.set(id, { server, port });
+    await this.openProxy(id);
+  }
+
+  /** Stops the proxy in front of a node. The connections that this node has dialled stay open. */
+  async closeProxy(id: number): Promise<void> {
+    const { server } = this.#proxy(id);
+    for (const [socket, owner] of this.#sockets) if (owner === id) socket.destroy();
+    server.close();
+    await once(server, 'close');
+  }
+
+  async openProxy(id: number): Promise<void> {
+    const { server, port } = this.#proxy(id);
     server.listen(port, '127.0.0.1');
     await once(server, 'listening');
   }
@@ -39,18 +56,34 @@ export class PeerNetwork {
     }
   }
 
-  /** Removes all blocks and delivers the data that was held back. */
+  /** Resets all connections between two nodes. Data that was held back is lost. */
+  reset(one: number, other: number): void {
+    for (const pipe of this.#pipes) {
+      if ([one, other].every((id) => id === pipe.from || id === pipe.to)) pipe.reset();
+    }
+  }
+
+  /** Resets all connections between two nodes, and each new one until `heal`. */
+  refuse(one: number, other: number): void {
+    this.#refused.add(`${one}-${other}`).add(`${other}-${one}`);
+    this.reset(one, other);
+  }
+
+  /** Ends all blocks and refusals, and delivers the data that was held back. */
   heal(): void {
+    this.#refused.clear();
     this.#blocked.clear();
     this.#update();
   }
 
   async close(): Promise<void> {
-    for (const socket of this.#sockets) socket.destroy();
-    for (const server of this.#servers) {
-      server.close();
-      await once(server, 'close');
-    }
+    for (const id of this.#proxies.keys()) await this.closeProxy(id);
+  }
+
+  #proxy(id: number) {
+    const proxy = this.#proxies.get(id);
+    if (!proxy) throw new Error(`node ${id} has no proxy`);
+    return proxy;
   }
 
   #update(): void {
@@ -59,7 +92,7 @@ export class PeerNetwork {
 
   /** The request's headers tell which node connects. */
   #accept(to: number, caller: net.Socket, target: number): void {
-    this.#keep(caller);
+    this.#keep(caller, to);
     let head = Buffer.alloc(0);
     const collect = (chunk: Buffer): void => {
       head = Buffer.concat([head, chunk]);
@@ -67,13 +100,16 @@ export class PeerNetwork {
       caller.off('data', collect);
       caller.pause();
       const from = Number(CALLER.exec(head.toString('latin1'))?.[1] ?? 0);
-      this.#join({ from, to }, caller, net.connect(target, '127.0.0.1'), head);
+      if (this.#refused.has(`${from}-${to}`)) {
+        this.refusals += 1;
+        caller.resetAndDestroy();
+      } else this.#join({ from, to }, caller, net.connect(target, '127.0.0.1'), head);
     };
     caller.on('data', collect);
   }
 
   #join({ from, to }: Way, caller: net.Socket, target: net.Socket, head: Buffer): void {
-    this.#keep(target);
+    this.#keep(target, to);
     const pipes = [
       new Pipe({ from, to }, caller, target, head),
       new Pipe({ from: to, to: from }, target, caller, Buffer.alloc(0)),
@@ -89,8 +125,8 @@ export class PeerNetwork {
     this.#update();
   }
 
-  #keep(socket: net.Socket): void {
-    this.#sockets.add(socket);
+  #keep(socket: net.Socket, owner: number): void {
+    this.#sockets.set(socket, owner);
     // The close event follows.
     socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#sockets.delete(socket));
@@ -129,6 +165,10 @@ class Pipe {
     this.#open = open;
     if (open) this.#flow();
     else this.#source.pause();
+  }
+
+  reset(): void {
+    if (!this.#source.destroyed) this.#source.resetAndDestroy();
   }
 
   #flow(): void {

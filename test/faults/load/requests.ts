@@ -22,36 +22,48 @@ const JSON_HEADERS = { 'Content-Type': 'application/json', Accept: 'application/
 
 /** Puts a value through the KV API or the manage API. */
 export async function put(api: number, node: Node, key: string, value: string): Promise<Written> {
-  return api % 2 === 0
-    ? write(
-        { port: node.ports.cluster, path: '/write', body: JSON.stringify({ Put: { key, value } }) },
-        'POST',
-      )
-    : write({ port: node.ports.manage, path: `/v1/data/${key}`, body: JSON.stringify(value) }, 'PUT');
+  return write(putRequest(api, node, key, value));
+}
+
+export function putRequest(api: number, node: Node, key: string, value: string): Request {
+  return api % 2 === 0 ? kvWrite(node, { Put: { key, value } }) : managePut(node, key, value);
+}
+
+export function managePut(node: Node, key: string, value: string, conditions = {}): Request {
+  const headers = { ...JSON_HEADERS, ...conditions };
+  return { ...manage(node, key), method: 'PUT', headers, body: JSON.stringify(value) };
+}
+
+function kvWrite({ ports }: Node, command: unknown): Request {
+  const body = JSON.stringify(command);
+  return { port: ports.cluster, path: '/write', method: 'POST', headers: JSON_HEADERS, body };
 }
 
 export function del(node: Node, key: string): Promise<Written> {
-  return write({ port: node.ports.cluster, path: '/write', body: JSON.stringify({ Del: { key } }) }, 'POST');
+  return write(kvWrite(node, { Del: { key } }));
 }
 
 /** Reads a value through one of three APIs, linearizably. */
 export async function read(api: number, node: Node, key: string): Promise<Seen> {
-  const ask = READ_APIS[api % READ_APIS.length] ?? kv;
   try {
-    const reply = await send({ ...ask(node, key), timeoutMs: READ_TIMEOUT_MS });
+    const reply = await send({ ...readRequest(api, node, key), timeoutMs: READ_TIMEOUT_MS });
     return seenIn(reply);
   } catch {
     return undefined;
   }
 }
 
+export function readRequest(api: number, node: Node, key: string): Request {
+  return (READ_APIS[api % READ_APIS.length] ?? kv)(node, key);
+}
+
 /** Longer than any answer of a node takes. After that, the result is unknown. */
 const WRITE_TIMEOUT_MS = 7_000;
 const READ_TIMEOUT_MS = 7_000;
 
-async function write(request: Request, method: string): Promise<Written> {
+async function write(request: Request): Promise<Written> {
   try {
-    const { status } = await send({ ...request, method, headers: JSON_HEADERS, timeoutMs: WRITE_TIMEOUT_MS });
+    const { status } = await send({ ...request, timeoutMs: WRITE_TIMEOUT_MS });
     if (status === 200) return 'ok';
     // A 503 promises that the write was not applied and never will be.
     return status === 503 ? 'failed' : 'unknown';
@@ -83,7 +95,7 @@ const metadata: Api = ({ ports }, key) => ({
 
 const READ_APIS = [kv, manage, metadata];
 
-function seenIn(reply: Reply): Seen {
+export function seenIn(reply: Reply): Seen {
   if (reply.status === 404) return null;
   if (reply.status !== 200) return undefined;
   const answer = json(reply);
