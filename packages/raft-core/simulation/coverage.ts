@@ -8,6 +8,8 @@ export const COVERED = [
   'crash',
   'crash within a Ready',
   'power loss',
+  'crash noticed',
+  'false alarm',
   'pause',
   'slow disk',
   'skewed clock',

@@ -152,7 +152,7 @@ function revertChange(cluster: SimulatedCluster, clients: Clients): void {
   expectCommit(cluster, clients, 'after that');
 }
 
-function expectCommit(cluster: SimulatedCluster, clients: Clients, when: string): void {
+export function expectCommit(cluster: SimulatedCluster, clients: Clients, when: string): void {
   const { coverage } = cluster.world;
   const before = coverage.count('write acknowledged');
   let asked: SimulatedNode | undefined;
@@ -173,11 +173,11 @@ function during(cluster: SimulatedCluster, cut: readonly Link[], act: () => void
   cluster.world.network.mend(cut);
 }
 
-function wait(cluster: SimulatedCluster, timeouts: number): void {
+export function wait(cluster: SimulatedCluster, timeouts: number): void {
   cluster.run(timeouts * cluster.profile.limits.electionTimeoutTicks);
 }
 
-function leaderOf(cluster: SimulatedCluster): SimulatedNode {
+export function leaderOf(cluster: SimulatedCluster): SimulatedNode {
   const leader = cluster.leader();
   if (leader === undefined) throw new Violation('commits', 'a healthy cluster must have a leader');
   return leader;

@@ -12,6 +12,7 @@ export const FAULTS = [
   'slowDisk',
   'skewedClock',
   'confusion',
+  'falseAlarm',
   'hiddenLeader',
   'setBack',
 ] as const;
@@ -84,6 +85,9 @@ export class Nemesis {
       case 'confusion':
         this.#confuse(victim);
         return;
+      case 'falseAlarm':
+        this.#alarm(this.#cluster.leader() ?? victim, random.next());
+        return;
       case 'hiddenLeader':
         this.#hideLeader();
         return;
@@ -124,6 +128,18 @@ export class Nemesis {
     const { random } = this.#cluster.world;
     const powerLoss = random.chance(0.5);
     for (const node of victims) if (node.isRunning) node.crash({ powerLoss });
+    // A machine without power closes no connections.
+    if (!powerLoss) for (const node of victims) this.#alarm(node, 0.9);
+  }
+
+  /** Each node hears with this chance, within a tick, that `about` has crashed. */
+  #alarm(about: SimulatedNode, chance: number): void {
+    const { queue, random } = this.#cluster.world;
+    for (const node of random.subset(this.#cluster.nodes, chance)) {
+      queue.after(random.below(TICK), () => {
+        if (this.#active) node.alarm(about);
+      });
+    }
   }
 
   #pause(victim: SimulatedNode): void {

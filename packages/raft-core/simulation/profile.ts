@@ -14,6 +14,8 @@ export interface Profile {
   /** The number of all nodes: voters, learners and standbys with empty disks. */
   readonly nodes: number;
   readonly limits: Omit<RaftConfig, 'id' | 'random'>;
+  /** Which nodes have `ranksSuccessors`. `odd`: those with odd ids, as during an upgrade. */
+  readonly ranking: 'all' | 'odd' | 'none';
   readonly network: NetworkQuality;
   readonly troubles: Troubles;
   /** The average time between two faults, in ticks. */
@@ -57,6 +59,7 @@ export function drawProfile(random: Random): Profile {
     burst: random.pick([1, 1, 4, 10]) ?? 1,
     keys: 1 + random.below(3),
     ticks: 250 + random.below(150),
+    ranking: random.pick(['all', 'all', 'odd', 'none'] as const) ?? 'all',
   };
 }
 

@@ -44,7 +44,10 @@ export class SimulatedCluster {
       return new SimulatedNode(this.world, {
         id,
         store: store(id, isFirst ? formed : null, fate),
-        limits: profile.limits,
+        limits: {
+          ...profile.limits,
+          ranksSuccessors: { all: true, odd: id % 2 === 1, none: false }[profile.ranking],
+        },
       });
     });
     for (const node of this.nodes) node.start();

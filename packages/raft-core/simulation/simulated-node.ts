@@ -151,6 +151,15 @@ export class SimulatedNode implements NodeView {
     return this.process.input(act);
   }
 
+  /** Tells a running node that `peer` has crashed, whether that is true or not. */
+  alarm(peer: SimulatedNode): void {
+    if (!this.isRunning || this.isPaused) return;
+    this.note(() => `is told that ${peer.name} has crashed`);
+    if (this !== peer && this.status?.leader === peer.id)
+      this.#world.coverage.met(peer.isRunning ? 'false alarm' : 'crash noticed');
+    this.input((raft) => raft.forgetLeader(peer.id));
+  }
+
   /** Sends a message. It is delivered only if both nodes accept each other. Calls `delivered` after that. */
   transmit(delivery: Delivery, delivered?: () => void): void {
     const { network, node } = this.#world;

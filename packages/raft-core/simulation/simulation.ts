@@ -13,6 +13,7 @@ import { Random } from './random.ts';
 import { recover } from './recovery.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import type { StoreFactory } from './simulated-store.ts';
+import { drillSuccession } from './succession-drills.ts';
 
 export interface SimulationOptions {
   /** Determines the whole run. Equal seeds produce equal traces. */
@@ -64,6 +65,7 @@ function play(cluster: SimulatedCluster): void {
   cluster.run(cluster.profile.ticks);
   for (const disturbance of disturbances) disturbance.stop();
   recover(cluster, clients);
+  drillSuccession(cluster, clients);
   drill(cluster, clients);
   checkHistory(cluster, clients);
 }

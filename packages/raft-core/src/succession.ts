@@ -10,7 +10,8 @@ import type { PreCandidateState, RaftState } from './state.ts';
  *
  * - A pre-candidate refuses the pre-vote of a lower rank, and asks that node for its own pre-vote.
  * - It starts the election when all voters except the lost leader agree. Only the highest rank gets there.
- * - If some stay silent, a quorum is enough at the next heartbeat interval. Without a quorum it asks again.
+ * - If some stay silent, a quorum is enough after a heartbeat interval, unless a higher rank has asked meanwhile.
+ *   Otherwise it asks again.
  * - At its election timeout it goes on with ordinary pre-votes, because the highest rank may lack a quorum.
  *
  * All of this only decides who starts an election, and when. So it cannot affect safety.
@@ -27,7 +28,7 @@ export function loseLeader(state: RaftState, leader: NodeId): void {
 /** Each round starts without the grants of the last one. Their senders may hear the leader again. */
 export function tickSuccession(state: RaftState, role: PreCandidateState): void {
   if (role.lostLeader === null || state.electionElapsedTicks % state.config.heartbeatTicks !== 0) return;
-  conclude(state, role);
+  if (role.votes.has(state.config.id)) conclude(state, role);
   if (state.role !== role) return;
   role.votes.clear();
   askForPreVotes(state, role);
@@ -35,12 +36,13 @@ export function tickSuccession(state: RaftState, role: PreCandidateState): void 
 
 /**
  * Returns whether this node outranks the sender of a request, and then asks it again. The sender may have ignored the
- * earlier request, because it still heard the leader.
+ * earlier request, because it still heard the leader. If the sender has the higher rank, this node gives up its round.
  */
 export function maybeOutrank(state: RaftState, { from, lastLog }: RequestPreVote): boolean {
   const { role, log, config } = state;
   if (role.type !== 'preCandidate' || role.lostLeader === null) return false;
   const outranks = (compareLogId(log.last, lastLog) || from - config.id) > 0;
   if (outranks) askForPreVote(state, from);
+  else role.votes.delete(config.id);
   return outranks;
 }

@@ -5,12 +5,14 @@ import { LOG_MUTANTS } from './log-mutants.ts';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { READ_MUTANTS } from './read-mutants.ts';
+import { SUCCESSION_MUTANTS } from './succession-mutants.ts';
 
 /** All known bugs that the simulator must detect. */
 export const MUTANTS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
   ...LOG_MUTANTS,
   ...READ_MUTANTS,
+  ...SUCCESSION_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
   ...FLOW_MUTANTS,
 ];

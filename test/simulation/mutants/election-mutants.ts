@@ -190,8 +190,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: 'vote.ts',
     edits: [
       {
-        from: `const granted = request.term > state.term && isUpToDate(state, request);`,
-        to: `resetElectionTimer(state); const granted = request.term > state.term && isUpToDate(state, request);`,
+        from: `const granted = request.term > state.term &&`,
+        to: `resetElectionTimer(state); const granted = request.term > state.term &&`,
       },
     ],
   },

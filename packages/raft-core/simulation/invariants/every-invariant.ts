@@ -11,6 +11,7 @@ import { leadsOn } from './leads-on.ts';
 import { logMatching } from './log-matching.ts';
 import { membershipOfTheLog } from './membership-of-the-log.ts';
 import { oneVotePerTerm } from './one-vote-per-term.ts';
+import { preVoted } from './pre-voted.ts';
 import { quorumOverlap } from './quorum-overlap.ts';
 import { readsSeeCommits } from './reads-see-commits.ts';
 import { stateMachineSafety } from './state-machine-safety.ts';
@@ -33,6 +34,7 @@ export function everyInvariant(
     quorumOverlap(),
     equalState(),
     electedByQuorum(),
+    preVoted(),
     leadsOn(),
     membershipOfTheLog(),
     readsSeeCommits(),

@@ -140,6 +140,7 @@ class ScenarioRunner {
 
   #form(words: CommandWords): void {
     const after = (keyword: string) => (words.maybe(keyword) ? words.nodes() : []);
+    this.#limits = { ...this.#limits, ranksSuccessors: words.maybe('ranking') };
     this.#cluster = this.#newCluster();
     const voters = after('voters');
     const learners = after('learners');
@@ -297,9 +298,10 @@ class ScenarioRunner {
   #report(words: CommandWords): void {
     const node = this.#node(words);
     const peer = words.node();
-    const outcome = words.oneOf(['unreachable', 'sent', 'failed']);
+    const outcome = words.oneOf(['unreachable', 'down', 'sent', 'failed']);
     this.#cluster.input(node, null, (raft) => {
       if (outcome === 'unreachable') raft.reportUnreachable(peer);
+      else if (outcome === 'down') raft.forgetLeader(peer);
       else raft.reportSnapshot(peer, outcome);
     });
   }
