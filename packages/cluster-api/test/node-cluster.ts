@@ -92,7 +92,14 @@ export class NodeCluster {
     const logger = pino({ level: 'silent' });
     const node: Node = new Node({
       store,
-      raft: { ...DEFAULT_RAFT_LIMITS, id, electionTimeoutTicks: 20, heartbeatTicks: 1, random: Math.random },
+      raft: {
+        ...DEFAULT_RAFT_LIMITS,
+        id,
+        electionTimeoutTicks: 20,
+        heartbeatTicks: 1,
+        ranksSuccessors: true,
+        random: Math.random,
+      },
       transport: { send: (messages) => this.#deliver(messages), setPeers: () => undefined },
       sendSnapshot: (message) => snapshots.send(message),
       metrics,

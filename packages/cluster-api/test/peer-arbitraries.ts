@@ -170,6 +170,16 @@ export const snapshotFrames: fc.Arbitrary<SnapshotFrame> = fc.oneof(
 
 export const calls: fc.Arbitrary<Call> = fc.oneof(
   fc.record({ type: fc.constant('propose' as const), command: fc.uint8Array({ maxLength: 400 }) }),
+  fc.record({
+    type: fc.constant('propose' as const),
+    command: fc.uint8Array({ maxLength: 400 }),
+    ticket: fc.record({
+      origin: fc.maxSafeNat(),
+      serial: fc.maxSafeNat(),
+      term: fc.maxSafeNat().map(term),
+      oldest: fc.maxSafeNat(),
+    }),
+  }),
   fc.record({ type: fc.constant('addLearner' as const), node: nodeIds, addr: fc.string() }),
   fc.record({ type: fc.constant('removeLearner' as const), node: nodeIds }),
   fc.record({ type: fc.constant('changeMembership' as const), voters: fc.array(nodeIds) }),

@@ -75,6 +75,7 @@ export class TestPeer {
   readonly clocks = new Map<NodeId, ClockReading>();
   readonly writableBytes: number[] = [];
   readonly unreachable: NodeId[] = [];
+  readonly down: NodeId[] = [];
   /** The memberships that other nodes have named when they refused this one. */
   readonly refusedBy: LogId[] = [];
   /** The last membership that the node knows to be committed. */
@@ -116,6 +117,7 @@ export class TestPeer {
         disk: (bytes) => this.writableBytes.push(bytes),
         notMember: (without) => this.refusedBy.push(without),
         unreachable: (peer) => this.unreachable.push(peer),
+        down: (peer) => this.down.push(peer),
       },
     });
     server.on('upgrade', (request, socket, head) => this.transport.handleUpgrade(request, socket, head));

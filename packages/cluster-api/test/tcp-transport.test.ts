@@ -105,6 +105,18 @@ test('a restarted node is connected again, and the break is reported', async () 
   await until(() => expect(second.received).toEqual([heartbeat(1, 2)]));
 });
 
+test('a node that refuses dials is down only once its own connection is closed too', async () => {
+  const one = await TestPeer.start({ node: 1 });
+  const two = await TestPeer.start({ node: 2 });
+  two.know(one);
+  await one.linked(2, 'accepted');
+  one.knowRecords({ 2: { addr: '127.0.0.1:1' } });
+  await until(() => expect(one.eventsOf('dialFailed').length).toBeGreaterThan(0));
+  expect(one.down).toEqual([]);
+  await two.stop();
+  await until(() => expect(one.down).toContain(nodeId(2)));
+});
+
 test('a node that connects again is dialled at once, without waiting for the pause to end', async () => {
   const one = await TestPeer.start({ node: 1, limits: { redialMinMs: 3_600_000, redialMaxMs: 3_600_000 } });
   const two = await TestPeer.start({ node: 2 });

@@ -5,10 +5,12 @@ import type { Command, WriteCommand } from '../src/commands/command.ts';
 import {
   BARE_FORMAT,
   COMMAND_FORMAT,
+  CommandFormatError,
   decodeCommand,
   encodeCommand,
   HOSTS_FORMAT,
 } from '../src/commands/command-codec.ts';
+import { tagOf, withTag } from '../src/commands/tag.ts';
 import { version } from '../src/commands/version.ts';
 import { encodeEntry } from '../src/log/entry-codec.ts';
 import { LOG_FORMAT } from '../src/log/log-schema.ts';
@@ -150,6 +152,17 @@ test('the grant for a next address keeps its bytes', () => {
     '95a0a090919530a161a17292a72f636f6e666967ab5b222f61222c222f62225d92a22f610101',
   ]);
   expect(decodeCommand(bytes)).toEqual(next);
+});
+
+test('a tag keeps its bytes, and does not change its command', () => {
+  const tag = { origin: 2 ** 47 + 1, serial: 7 };
+  const plain = encodeCommand(write);
+  const bytes = Buffer.from(withTag(plain, tag));
+  expect(bytes.toString('hex', 0, 17)).toBe('0642e0000000000020401c000000000000');
+  expect([tagOf(bytes), decodeCommand(bytes)]).toEqual([tag, write]);
+  expect([tagOf(plain), tagOf(bytes.subarray(0, 16))]).toEqual([null, null]);
+  for (const broken of [bytes.subarray(0, 9), bytes.subarray(0, 17), withTag(bytes, tag)])
+    expect(() => decodeCommand(broken)).toThrow(CommandFormatError);
 });
 
 const logAdditions = Object.values(LOG_FORMAT.additions);
