@@ -11,6 +11,7 @@ import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureApply } from './suites/apply.ts';
 import { measureConsole } from './suites/console.ts';
+import { measureFailover } from './suites/failover.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureLearners } from './suites/learners.ts';
@@ -39,6 +40,7 @@ const SUITES = {
   identity: measureIdentity,
   memory: measureMemory,
   learners: measureLearners,
+  failover: measureFailover,
   overwrites: measureOverwrites,
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
@@ -59,13 +61,15 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   console     opening a branch and finding a host in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
   learners    what 10 and 50 learners cost the leader; needs 8 GiB
+  failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,
+              compared with etcd (if it is on the PATH); 15 rounds per fault, or --passes if that is more
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone
 
 options
   --seconds N  length of each measurement (default: 2)
   --passes N   number of measurements, of which the median counts (default: 3)
-  --scale X    fraction of the leaves, waits and overwrites, for a quick test without useful results (default: 1)
+  --scale X    fraction of the leaves, waits, rounds and overwrites, for a quick test without useful results (default: 1)
   --help       print this text
 `;
 

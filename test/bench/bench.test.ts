@@ -25,6 +25,7 @@ const TABLES = {
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'goal'],
   memory: ['hosts', '1000 hosts', 'goal'],
   learners: ['learners'],
+  failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'goal'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'goal'],

@@ -8,12 +8,13 @@ const READY_LIMIT_MS = 120_000;
 
 /**
  * Starts three durable nodes with default settings, and waits until all are ready. `options` are those of
- * startServer, and `logLevel`.
+ * startServer, `logLevel`, and `advertise`, which maps a cluster port to the port that peers connect to.
  */
 export async function startCluster(dir, options) {
   const nodes = [];
   for (let id = 1; id <= 3; id += 1) nodes.push({ ...(await makeNode(id, dir)), options });
-  const initial = nodes.map(({ id, cluster }) => `${id}=127.0.0.1:${cluster}`).join(',');
+  for (const node of nodes) node.advertised = (await options?.advertise?.(node.cluster)) ?? node.cluster;
+  const initial = nodes.map(({ id, advertised }) => `${id}=127.0.0.1:${advertised}`).join(',');
   for (const node of nodes) startNode(node, ['--initial_cluster', initial]);
   for (const node of nodes) await untilReady(node);
   return {

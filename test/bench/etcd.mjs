@@ -11,12 +11,13 @@ export function etcdVersion() {
   return status === 0 ? (stdout.split('\n')[0] ?? '') : null;
 }
 
-/** Starts three members with default settings. */
-export async function startEtcd(dir) {
+/** Starts three members with default settings. `advertise` maps a peer port to the port that peers connect to. */
+export async function startEtcd(dir, advertise) {
   const ports = await freePorts(6);
   const members = [0, 1, 2].map((i) => ({ name: `m${i}`, client: ports[2 * i], peer: ports[2 * i + 1] }));
   const url = (port) => `http://127.0.0.1:${port}`;
-  const cluster = members.map(({ name, peer }) => `${name}=${url(peer)}`).join(',');
+  for (const member of members) member.advertised = (await advertise?.(member.peer)) ?? member.peer;
+  const cluster = members.map(({ name, advertised }) => `${name}=${url(advertised)}`).join(',');
   for (const member of members) {
     const { name, client, peer } = member;
     const flags = {
@@ -25,7 +26,7 @@ export async function startEtcd(dir) {
       'listen-client-urls': url(client),
       'advertise-client-urls': url(client),
       'listen-peer-urls': url(peer),
-      'initial-advertise-peer-urls': url(peer),
+      'initial-advertise-peer-urls': url(member.advertised),
       'initial-cluster': cluster,
       logger: 'zap',
       'log-level': 'error',
@@ -34,6 +35,7 @@ export async function startEtcd(dir) {
     member.child = start('etcd', args);
   }
   return {
+    members,
     children: members.map(({ child }) => child),
     leader: await findLeader(members),
     stop: () => Promise.all(members.map(({ child }) => end(child, 'SIGTERM'))),
