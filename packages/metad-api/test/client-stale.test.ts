@@ -38,7 +38,9 @@ const startThree = () => Promise.all([startNode(), startNode(), startNode()]);
 function watchAt(urls: readonly string[], since?: number) {
   const failures: WatchFailure[] = [];
   const client = clientOf(urls);
-  const watch = client.watch('/a', { since, waitSeconds: 600, onFailure: (one) => failures.push(one) });
+  // On a slow machine, a spare would find the change before the node is stale.
+  const options = { since, waitSeconds: 600, spareAfterMs: Number.POSITIVE_INFINITY };
+  const watch = client.watch('/a', { ...options, onFailure: (one) => failures.push(one) });
   onTestFinished(() => client.close());
   return { failures, next: async () => (await watch.next()).value };
 }

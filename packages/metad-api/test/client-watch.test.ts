@@ -1,9 +1,11 @@
+import { getEventListeners } from 'node:events';
 import type http from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import { waitFor } from '../../../test/wait-for.ts';
-import type { MetadataState, MetadClient, WatchOptions } from '../src/client/index.ts';
+import type { MetadataState, MetadClient, WatchFailure, WatchOptions } from '../src/client/index.ts';
 import { clientOf, deadUrl, type Received, refuse, StubNode, show } from './client-stub.ts';
 
 /** Collects the states that a watch yields. */
@@ -86,6 +88,8 @@ async function holding(): Promise<{ state: HoldingNode; node: StubNode }> {
   const state = new HoldingNode();
   return { state, node: await StubNode.start(state.handle) };
 }
+
+const NO_SPARE = { spareAfterMs: Number.POSITIVE_INFINITY };
 
 describe('watch', () => {
   test('yields the current state, then each new one, including a missing path', async () => {
@@ -196,6 +200,19 @@ describe('watch', () => {
     expect(watching.values).toEqual(['first', 'second']);
   });
 
+  test('does not pause between the read after a fail-over and its next wait', async () => {
+    const [first, second] = [await holding(), await holding()];
+    const watching = new Watching(clientOf([first.node.url, second.node.url]), '/a', NO_SPARE);
+    await waitFor(() => expect(first.state.held).toBe(1));
+    // Each pause draws a random number.
+    const random = vi.spyOn(Math, 'random');
+    onTestFinished(() => random.mockRestore());
+    await first.node.stop();
+    await waitFor(() => expect(second.state.held).toBe(1));
+    expect(random).toHaveBeenCalledTimes(1);
+    expect(watching.values).toEqual(['first']);
+  });
+
   test('ends at once when its signal is aborted, and closes the connection', async () => {
     const { state, node } = await holding();
     const watching = new Watching(clientOf([node.url]), '/a');
@@ -231,6 +248,148 @@ describe('watch', () => {
   });
 });
 
+describe('the spare of a watch', () => {
+  type Holding = Awaited<ReturnType<typeof holding>>;
+  const three = () => Promise.all([holding(), holding(), holding()]);
+  const untilHeld = (...nodes: Holding[]) =>
+    waitFor(() => expect(nodes.map(({ state }) => state.held)).not.toContain(0), { interval: 2 });
+  const silence = ({ node }: Holding) => [
+    { endpoint: `${node.url}/`, reason: expect.stringContaining('silent'), retryMs: 0 },
+  ];
+
+  /** Only a spare can leave a silent node within the limit of a test. */
+  function watchAt(nodes: readonly Holding[], options: WatchOptions = {}) {
+    const failures: WatchFailure[] = [];
+    const client = clientOf(
+      nodes.map(({ node }) => node.url),
+      { attemptTimeoutMs: 600_000 },
+    );
+    const onFailure = (failure: WatchFailure) => failures.push(failure);
+    const watching = new Watching(client, '/a', { since: 1, spareAfterMs: 0, onFailure, ...options });
+    return { client, watching, failures };
+  }
+
+  test('brings the change that a silent node misses, and the client stays with its node', async () => {
+    const [first, second, third] = await three();
+    const { client, watching, failures } = watchAt([first, second, third], { spareAfterMs: undefined });
+    await untilHeld(first, second);
+    expect(third.node.received).toEqual([]);
+    second.state.set(2, 'second');
+    await watching.until('second');
+    expect(failures).toEqual(silence(first));
+    await waitFor(async () => expect(await first.node.connections()).toBe(0));
+    expect(await client.get('/a')).toMatchObject({ value: 'second' });
+  });
+
+  test('loses to a node that answers a moment later', async () => {
+    const [first, second] = await three();
+    const { watching, failures } = watchAt([first, second]);
+    await untilHeld(first, second);
+    // The grace must not end while a busy machine delays the second answer.
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    second.state.set(2, 'from the spare');
+    while (vi.getTimerCount() === 0 && watching.states.length === 0) await sleep(1);
+    vi.useRealTimers();
+    first.state.set(2, 'second');
+    await watching.until('second');
+    expect([watching.values, failures]).toEqual([['second'], []]);
+  });
+
+  test('answers the first read', async () => {
+    const [first, second] = await three();
+    first.node.handle(() => undefined);
+    const { watching, failures } = watchAt([first, second], { since: undefined });
+    await watching.until('first');
+    expect(failures).toEqual(silence(first));
+  });
+
+  test('answers the read after a lost connection, even without a change', async () => {
+    const [first, second, third] = await three();
+    second.node.handle(() => undefined);
+    const { watching, failures } = watchAt([first, second, third], { since: undefined });
+    await untilHeld(first);
+    await first.node.stop();
+    await waitFor(() => expect(failures.slice(1)).toEqual(silence(second)));
+    await untilHeld(third);
+    expect(watching.values).toEqual(['first']);
+  });
+
+  const stale = { 'x-metad-version': '9', 'x-metad-stale': '6' };
+  test.each<[string, (response: http.ServerResponse) => void]>([
+    ['breaks the connection', (response) => response.destroy()],
+    ['answers 403', (response) => refuse(response, 403, { 'x-metad-version': '1' })],
+    ['answers 429', (response) => refuse(response, 429, { 'retry-after': '30' })],
+    ['is behind', (response) => show(response, 0, 'old')],
+    ['is stale', (response) => response.writeHead(200, stale).end('"stale"')],
+    ['holds no wait', (response) => response.writeHead(304, { 'x-metad-version': '1' }).end()],
+  ])('passes a node that %s', async (_, answer) => {
+    const [first, second, third] = await three();
+    second.node.handle((_received, response) => answer(response));
+    const { watching, failures } = watchAt([first, second, third]);
+    await untilHeld(first, third);
+    third.state.set(2, 'second');
+    await watching.until('second');
+    expect([watching.values, failures]).toEqual([['second'], silence(first)]);
+  });
+
+  test('passes a hung node at the next time-out of the watch', async () => {
+    const [first, second, third] = await three();
+    second.node.handle(() => undefined);
+    watchAt([first, second, third]);
+    await untilHeld(first);
+    await waitFor(() => expect(second.node.received).toHaveLength(1));
+    first.state.releaseUnchanged(1);
+    await untilHeld(first, third);
+    expect(second.node.received).toHaveLength(1);
+  });
+
+  test('waits again after its own time-out', async () => {
+    const [first, second] = await three();
+    const { watching, failures } = watchAt([first, second]);
+    await untilHeld(first, second);
+    second.state.releaseUnchanged(4);
+    second.state.version = 1;
+    await untilHeld(second);
+    expect([first.node.received.length, failures]).toEqual([1, []]);
+    second.state.set(5, 'second');
+    await watching.until('second');
+  });
+
+  test('lets a refusing node rest', async () => {
+    const [first, second, third] = await three();
+    second.node.handle((_, response) => refuse(response, 503, { 'retry-after': '30' }));
+    third.node.handle((_, response) => refuse(response, 503));
+    const { failures } = watchAt([first, second, third]);
+    await waitFor(() => expect(third.node.received.length).toBeGreaterThan(1));
+    expect([first.node.received.length, second.node.received.length, failures]).toEqual([1, 1, []]);
+  });
+
+  test.each([{ jitterSeconds: 1 }, NO_SPARE])('is not sent with %o', async (options) => {
+    const [first, second] = await three();
+    watchAt([first, second], options);
+    // A watch with a spare, which starts later, shows that there was enough time.
+    const control = await three();
+    watchAt(control, { spareAfterMs: 20 });
+    await untilHeld(first, control[1]);
+    expect(second.node.received).toEqual([]);
+  });
+
+  test.each(['abort', 'close'])('leaves no connection or listener after %s', async (how) => {
+    const [first, second] = await three();
+    const client = clientOf([first.node.url, second.node.url]);
+    const abort = new AbortController();
+    const next = client.watch('/a', { since: 1, spareAfterMs: 0, signal: abort.signal }).next();
+    await untilHeld(first, second);
+    if (how === 'abort') abort.abort();
+    else client.close();
+    expect((await next).done).toBe(true);
+    for (const { node } of [first, second])
+      await waitFor(async () => expect(await node.connections()).toBe(0));
+    expect(getEventListeners(abort.signal, 'abort')).toEqual([]);
+  });
+});
+
 /** The reactions of a node to a request. */
 const MISBEHAVIOURS = [
   'none',
@@ -244,6 +403,7 @@ const MISBEHAVIOURS = [
   'timeOut',
   'junk',
   '304',
+  'hang',
 ] as const;
 type Misbehaviour = (typeof MISBEHAVIOURS)[number];
 
@@ -274,6 +434,7 @@ class UnreliableCluster {
     const query = queryOf(received);
     const seen = Number(query.get('prev_version') ?? -1);
     const how = this.#script.shift() ?? 'none';
+    if (how === 'hang') return;
     if (how === 'cut') response.destroy();
     else if (how === '503' || how === '504' || how === '502') {
       refuse(response, Number(how), { 'x-metad-version': String(this.now.version) });
@@ -312,12 +473,16 @@ test('whatever the nodes do, a watch yields only real states, in order, each onc
     value: fc.option(fc.constantFrom('a', 'b', 'c'), { nil: undefined }),
     isAwaited: fc.boolean(),
   });
+  const spares = fc.constantFrom(0, 3, Number.POSITIVE_INFINITY);
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), async (steps) => {
+    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), spares, async (steps, spareAfterMs) => {
       const cluster = new UnreliableCluster();
       const nodes = await Promise.all([1, 2, 3].map(() => StubNode.start(cluster.handle)));
-      const client = clientOf(nodes.map(({ url }) => url));
-      const watching = new Watching(client, '/a', { waitSeconds: 0.05 });
+      const client = clientOf(
+        nodes.map(({ url }) => url),
+        { attemptTimeoutMs: 250 },
+      );
+      const watching = new Watching(client, '/a', { waitSeconds: 0.05, spareAfterMs });
       const real = new Set([keyOf(1, 'v0')]);
       for (const { script, versions, value, isAwaited } of steps) {
         cluster.plan(script);

@@ -198,6 +198,35 @@ describe('the client library', () => {
         expect(values).toEqual(values.toSorted((a, b) => a - b));
       }
     });
+
+    test('on a leader that hangs has the next change while the leader still hangs', async () => {
+      const manage = writer('operator');
+      await manage.mapping.replace(`/${here}`, { host: '/hosts/here' });
+      const { version: since } = await manage.data.merge('/hosts/here/state', 'before');
+      await cluster.converged();
+      const hung = await cluster.leader();
+      const others = cluster.ids.filter((id) => id !== hung);
+      const ids = [hung, ...others];
+      const endpoints = ids.map((id) => `http://127.0.0.1:${cluster.node(id).ports.metadata}`);
+      const client = new MetadClient({ endpoints, startAt: 'first' });
+      readers.push(client);
+      const left: string[] = [];
+      const options = { since, onFailure: ({ reason }: { reason: string }) => left.push(reason) };
+      const changes = [
+        client.watch('/self/host/state', { ...options, waitSeconds: 600 }).next(),
+        cluster.client(ids).data.watch('/hosts/here/state', options).next(),
+      ];
+      cluster.pause(hung);
+      try {
+        await cluster.leader(others);
+        const { version } = await cluster.client(others).data.merge('/hosts/here/state', 'after');
+        for (const change of changes)
+          expect((await change).value).toEqual({ found: true, value: 'after', version });
+        expect(left).toEqual(changes.map(() => expect.stringContaining('silent')));
+      } finally {
+        cluster.resume(hung);
+      }
+    });
   });
 
   describe('writes', () => {

@@ -1,6 +1,6 @@
 import type https from 'node:https';
 import { createTransport } from '#platform';
-import type { ExchangeLimits, NoAnswer, NodeAnswer, Outgoing, Transport } from './exchange.ts';
+import type { ExchangeLimits, NoAnswer, NodeAnswer, Outgoing, Signals, Transport } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
 import { type Backoff, NodeRing, pauseAfterMs, type RingNode } from './node-ring.ts';
 import type { Session } from './session.ts';
@@ -101,11 +101,16 @@ export class Connection {
     if (this.#version === newest) this.#version = version;
   }
 
+  /** The node in use. */
+  get current(): RingNode {
+    return this.#ring.next(performance.now());
+  }
+
   /** Sends one request, by default to the node in use. Rejects only with the reason of an aborted signal. */
   async ask(
     outgoing: Outgoing,
-    signal: AbortSignal | undefined,
-    node = this.#ring.next(performance.now()),
+    signal: AbortSignal | Signals | undefined,
+    node = this.current,
   ): Promise<Attempt> {
     const options = { limits: this.#limits, signals: this.signals(signal) };
     const send = (request: Outgoing): Promise<NodeAnswer | NoAnswer> => {
@@ -122,21 +127,21 @@ export class Connection {
   }
 
   /** Switches to another node after a failed attempt, and respects `Retry-After`. */
-  moveOn({ node, result }: Attempt): void {
+  moveOn(attempt: Attempt): void {
     const nowMs = performance.now();
-    const waitMs = result.type === 'answer' ? retryAfterMs(result.headers['retry-after']) : 0;
-    this.#ring.moveOn(node, { nowMs, notBeforeMs: waitMs === 0 ? 0 : nowMs + waitMs });
+    const waitMs = retryAfterMs(attempt);
+    this.#ring.moveOn(attempt.node, { nowMs, notBeforeMs: waitMs === 0 ? 0 : nowMs + waitMs });
   }
 
-  /** The nodes that may be asked in place of a stale one. */
+  /** The nodes that may be asked in place of this one. */
   alternativesTo(node: RingNode): RingNode[] {
     return this.#ring.alternativesTo(node, performance.now());
   }
 
   /** Leaves the node of a failed attempt out of the alternatives for this time, or for its `Retry-After`. */
-  rest({ node, result }: Attempt, ms: number): void {
-    const askedMs = result.type === 'answer' ? retryAfterMs(result.headers['retry-after']) : 0;
-    node.restsUntilMs = performance.now() + Math.min(Math.max(ms, askedMs), MAX_RETRY_AFTER_MS);
+  rest(attempt: Attempt, ms: number): void {
+    const askedMs = retryAfterMs(attempt);
+    attempt.node.restsUntilMs = performance.now() + Math.min(Math.max(ms, askedMs), MAX_RETRY_AFTER_MS);
   }
 
   /** Sends the next requests to this node. */
@@ -151,8 +156,8 @@ export class Connection {
     return Math.max(backoffMs, this.#ring.next(nowMs).notBeforeMs - nowMs);
   }
 
-  signals(signal: AbortSignal | undefined): AbortSignal[] {
-    return signal === undefined ? [this.closed] : [signal, this.closed];
+  signals(signal: AbortSignal | Signals | undefined): AbortSignal[] {
+    return [signal ?? [], this.closed].flat();
   }
 
   /** Aborts every call and closes every connection. */
@@ -163,7 +168,8 @@ export class Connection {
 }
 
 /** Reads seconds only: metad never sends a date. */
-function retryAfterMs(header: string | undefined): number {
+export function retryAfterMs({ result }: Attempt): number {
+  const header = result.type === 'answer' ? result.headers['retry-after'] : undefined;
   const seconds = header !== undefined && /^\d{1,9}$/.test(header) ? Number(header) : 0;
   return Math.min(seconds * 1000, MAX_RETRY_AFTER_MS);
 }

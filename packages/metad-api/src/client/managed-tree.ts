@@ -96,7 +96,7 @@ export class ManagedTree {
    */
   watch(
     path = '/',
-    options: Pick<WatchOptions, 'signal' | 'since' | 'onFailure'> = {},
+    options: Pick<WatchOptions, 'signal' | 'since' | 'spareAfterMs' | 'onFailure'> = {},
   ): AsyncGenerator<MetadataState, void, undefined> {
     return this.#calls.watch(this.#prefix, path, {
       ...options,

@@ -13,6 +13,7 @@ import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import { type Outgoing, type Query, targetOf } from './exchange.ts';
 import { pause } from './node-ring.ts';
+import { Spare, type SpareVerdict } from './spare.ts';
 
 export interface WatchOptions {
   /** Ends the watch and its request at once. */
@@ -24,11 +25,16 @@ export interface WatchOptions {
   readonly since?: number | undefined;
   /** For the first state, without `since`. Default `local`, so that a machine can start without a quorum. */
   readonly consistency?: 'local' | 'linearizable' | undefined;
-  /** How long a node holds a request without a change: at most 600, default 30. Also bounds how long a dead node is used. */
+  /** How long a node holds a request without a change: at most 600, default 30. Without a spare, it bounds how long a hung node is used. */
   readonly waitSeconds?: number | undefined;
   /** The node delays its answer by a random part of this time, so that many watchers do not return at once. */
   readonly jitterSeconds?: number | undefined;
-  /** Called for each failure that the watch recovers from, and when its node has become stale. */
+  /**
+   * After this time without a change, the watch also waits on a second node. It moves there if only that node reports a change.
+   * Default 700. `Infinity` turns the spare off, which saves a connection. A watch with `jitterSeconds` has no spare.
+   */
+  readonly spareAfterMs?: number | undefined;
+  /** Called for each failure that the watch recovers from, and when it finds its node stale or silent. */
   readonly onFailure?: ((failure: WatchFailure) => void) | undefined;
 }
 
@@ -40,6 +46,8 @@ export interface WatchFailure {
 }
 
 const DEFAULT_WAIT_SECONDS = 30;
+/** Shorter than the time to replace a hung leader, so the spare is in place for the first write of the next one. */
+const DEFAULT_SPARE_AFTER_MS = 700;
 /** A node that answers sooner than this without a change does not hold requests. The watch then pauses between requests. */
 const SHORT_HOLD_MS = 500;
 
@@ -83,6 +91,7 @@ class Follower {
   readonly #connection: Connection;
   readonly #path: string;
   readonly #options: WatchSettings;
+  readonly #spare: Spare;
   /** The client knows the state up to this version. Null before the first answer. */
   #version: number | null;
   /** The body of the last state, to compare with the next one. Null: no content. Undefined: unknown. */
@@ -98,20 +107,27 @@ class Follower {
     this.#connection = connection;
     this.#path = path;
     this.#options = options;
+    this.#spare = new Spare(connection);
     this.#version = options.since ?? null;
   }
 
   /** Waits for a state that differs from the last one. Rejects with the reason of an aborted signal. */
   async next(): Promise<MetadataState> {
+    // A time-out does not restart this time, because a node that is cut off also sends time-outs.
+    let quietSinceMs = performance.now();
     for (;;) {
       const askedMs = performance.now();
       const newest = this.#connection.version;
       const minVersion = Math.max(newest, this.#version ?? 0);
-      const { attempt, judgement } = await this.#ask(minVersion);
+      const isWait = this.#isWait;
+      const { attempt, judgement } = await this.#ask(minVersion, askedMs - quietSinceMs);
+      const isHolding = performance.now() - askedMs >= SHORT_HOLD_MS;
+      if (isHolding) this.#idle = 0;
       if (judgement.type === 'refused') throw judgement.error;
       if (judgement.type === 'failed') {
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
         await this.#recover(attempt, judgement.reason);
+        quietSinceMs = performance.now();
         continue;
       }
       this.#failures = 0;
@@ -123,26 +139,53 @@ class Follower {
         this.#idle = 0;
         return changed;
       }
-      const isHolding = performance.now() - askedMs >= SHORT_HOLD_MS;
-      this.#idle = isHolding ? 0 : this.#idle + 1;
-      if (!isHolding) await this.#pause(this.#connection.pauseMs(this.#idle));
+      if (isHolding) continue;
+      this.#idle += 1;
+      // The read after a fail-over is always quick. A pause after it would delay the next change.
+      if (isWait || this.#idle > 1) await this.#pause(this.#connection.pauseMs(this.#idle));
     }
   }
 
+  /** Whether the next request is a wait. In doubt, a wait would miss that a new cluster has reached the same version. */
+  get #isWait(): boolean {
+    const readsAgain = this.#doubt === 'behind' || (this.#doubt === 'lost' && this.#text !== undefined);
+    return this.#version !== null && !readsAgain;
+  }
+
   /** A node ends a wait with `If-None-Match` when it is stale. So the other nodes are asked within seconds. */
-  async #ask(minVersion: number) {
-    const { signal, onFailure } = this.#options;
-    const first = await this.#connection.ask(this.#request(minVersion, { waits: true }), signal);
+  async #ask(minVersion: number, quietMs: number) {
+    const { signal, onFailure, jitterSeconds, spareAfterMs = DEFAULT_SPARE_AFTER_MS } = this.#options;
+    const read = this.#request(minVersion, { waits: false });
+    const judgeAttempt = (attempt: Attempt) =>
+      judge(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options);
+    const first = await this.#spare.ask({
+      outgoing: this.#request(minVersion, { waits: true }),
+      probe: this.#isWait ? read : null,
+      // With jitter, a healthy node may answer long after another one.
+      delayMs: jitterSeconds ? Number.POSITIVE_INFINITY : spareAfterMs - quietMs,
+      judge: (attempt) => this.#judgeSpare(attempt, judgeAttempt(attempt)),
+      signal,
+      onLeave: ({ url }) =>
+        onFailure?.({ endpoint: url.href, reason: 'is silent: another node answered first', retryMs: 0 }),
+    });
     if (isStale(first.result) && !this.#isStale)
       onFailure?.({ endpoint: first.node.url.href, reason: 'is stale: it may miss writes', retryMs: 0 });
     const judged = await preferCurrent(this.#connection, first, {
-      outgoing: this.#request(minVersion, { waits: false }),
-      judge: (attempt) => judge(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options),
+      outgoing: read,
+      judge: judgeAttempt,
       signal,
       deadlineMs: Number.POSITIVE_INFINITY,
     });
     this.#isStale = isStale(judged.attempt.result);
     return judged;
+  }
+
+  #judgeSpare(attempt: Attempt, judgement: Judgement<MetadataState | Unchanged>): SpareVerdict {
+    if (judgement.type !== 'done' || isStale(attempt.result)) return 'unusable';
+    // The watch needs the answer to a plain read even without a change: only then does it begin to wait.
+    if (!this.#isWait) return 'news';
+    const seen = judgement.value;
+    return 'unchanged' in seen || this.#isKnown(seen, textOf(seen, attempt)) ? 'unchanged' : 'news';
   }
 
   #request(minVersion: number, { waits }: { readonly waits: boolean }): Outgoing {
@@ -162,9 +205,7 @@ class Follower {
       return { method: 'GET', target, headers: accept, timeLimitMs: attemptTimeoutMs };
     }
     const headers = { ...accept, 'x-metad-version': String(minVersion) };
-    // A wait would miss that a new cluster has reached the same version, so read the state and compare it.
-    const readsAgain = this.#doubt === 'lost' && this.#text !== undefined;
-    if (this.#version === null || readsAgain) {
+    if (!this.#isWait) {
       const target = at({ consistency });
       return { method: 'GET', target, headers, timeLimitMs: attemptTimeoutMs };
     }
@@ -191,17 +232,21 @@ class Follower {
   }
 
   /** Remembers the state in an answer. Returns it if it differs from the last one, else null. */
-  #note(seen: MetadataState | Unchanged, { result }: Attempt): MetadataState | null {
+  #note(seen: MetadataState | Unchanged, attempt: Attempt): MetadataState | null {
+    const text = textOf(seen, attempt);
+    const isKnown = this.#isKnown(seen, text);
     this.#connection.noteVersion(seen.version);
-    const isNewer = this.#version === null || seen.version > this.#version;
-    if (isNewer) this.#version = seen.version;
+    this.#version = Math.max(this.#version ?? 0, seen.version);
     if ('unchanged' in seen) return null;
-    const text = seen.found && result.type === 'answer' ? result.text : null;
-    // A node may answer with an unchanged state: on a time-out, or when it no longer knows the changes since a version.
-    const isKnown = this.#text === undefined ? !isNewer : text === this.#text;
     // The 404 at the end of a host may have the version `since`, although the caller knows content at that version.
     if (!isKnown || text !== null) this.#text = text;
     return isKnown ? null : seen;
+  }
+
+  /** A node may answer with an unchanged state: on a time-out, or when it no longer knows the changes since a version. */
+  #isKnown({ version }: MetadataState | Unchanged, text: string | null): boolean {
+    if (this.#text !== undefined) return text === this.#text;
+    return this.#version !== null && version <= this.#version;
   }
 
   async #recover(attempt: Attempt, reason: string): Promise<void> {
@@ -216,6 +261,11 @@ class Follower {
   #pause(ms: number): Promise<void> {
     return pause(ms, this.#connection.signals(this.#options.signal));
   }
+}
+
+/** The body of a state. Null: no content. */
+function textOf(seen: MetadataState | Unchanged, { result }: Attempt): string | null {
+  return 'value' in seen && result.type === 'answer' ? result.text : null;
 }
 
 /** Whether the node answered, but lacks this version. */
