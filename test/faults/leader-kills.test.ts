@@ -52,10 +52,11 @@ async function round(name: string, { cause, repair }: LeaderFault, totals: Failo
     StrictLoad.during({ cluster, name, through, random, moreClients }, async (load) => {
       exchanges = load.exchanges;
       try {
+        // The learner asks the voters for tokens in turn, so it gets to the lost leader too.
         await load.hit(() => {
           faultAt = performance.now();
           return cause(leader, through);
-        });
+        }, VOTERS.length);
       } finally {
         // The load goes on, because the old leader returns with writes that the others have sent again.
         await repair(leader);

@@ -90,13 +90,13 @@ export class StrictLoad {
 
   /**
    * Causes a fault at a random moment while no client pauses, so that it hits requests in every stage. Then waits
-   * until each client has also finished a turn that began after the fault.
+   * until each client has also finished `turns` turns that began after the fault.
    */
-  async hit(fault: () => unknown): Promise<void> {
+  async hit(fault: () => unknown, turns = 1): Promise<void> {
     await this.#rush(async () => {
       await sleep(this.#options.random.below(MAX_RUSH_MS));
       await fault();
-      await this.progress(2);
+      await this.progress(1 + turns);
     });
   }
 
