@@ -22,6 +22,7 @@ const STOP_GRACE_MS = 5_000;
 /** A peer may refuse the new credentials, so a reload does not wait longer for its links. */
 const RENEWAL_WAIT_MS = 2_000;
 const RENEWAL_CHECK_MS = 10;
+const LOAD_DELAY_MS = 500;
 
 export interface DaemonOptions {
   readonly config: NodeConfig;
@@ -100,9 +101,8 @@ export class Daemon {
     parts.digests.start();
     parts.clocks.start();
     parts.peerDisks.start();
-    // Loading this code takes long, so the node first becomes part of its cluster.
-    node.onState(({ caughtUp }) => {
-      if (caughtUp) clusterApi.load();
+    node.onState(({ caughtUp }, last) => {
+      if (caughtUp && !last.caughtUp) void this.#loadClusterApi();
     });
     this.#ports.serveCluster({
       handle: clusterApi.handle,
@@ -110,6 +110,13 @@ export class Daemon {
     });
     await this.#serveHttp();
     parts.self.start();
+  }
+
+  /** Loading this code blocks the consensus thread, so the writes that have waited for the start go first. */
+  async #loadClusterApi(): Promise<void> {
+    const { node, clusterApi } = this.#parts;
+    await setTimeout(LOAD_DELAY_MS, undefined, { ref: false });
+    if (!node.isStopped) clusterApi.load();
   }
 
   #serveHttp(): Promise<void> {
