@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeCommand, writeOf } from '@metad/kv-store';
 import { TAGS_LEVEL } from '@metad/kv-store/internal';
 import { logIndex, type NodeId, term } from '@metad/raft-core';
@@ -137,8 +138,7 @@ describe('a forwarded write gets its real result and is applied once', () => {
   test.each(isLong ? [1, 2, 3, 4, 5, 6, 7, 8] : [1])('among random faults, seed %i', async (seed) => {
     await form();
     const random = new Random(seed);
-    const later = <T>(act: () => T) =>
-      new Promise<T>((resolve) => setTimeout(() => resolve(act()), random.below(60)));
+    const later = <T>(act: () => T | Promise<T>) => sleep(random.below(60)).then(act);
     const links: Link[] = [
       (deliver) => deliver(),
       (deliver) => deliver().then(() => BROKEN),

@@ -236,7 +236,15 @@ class Transport implements TcpTransport {
     const known = this.#peers.get(node);
     if (known) return known;
     const links = { dialled: null, accepted: null };
-    const peer: Peer = { node, record: null, dialer: null, links, linger: null, announced: null };
+    const peer: Peer = {
+      node,
+      record: null,
+      dialer: null,
+      links,
+      linger: null,
+      announced: null,
+      lostRun: null,
+    };
     this.#peers.set(node, peer);
     return peer;
   }
@@ -393,7 +401,11 @@ class Transport implements TcpTransport {
   /** Stops using a link for sending. */
   #detach(peer: Peer, link: PeerLink): void {
     peer.links[link.direction] = null;
-    if (link.direction === 'dialled') peer.dialer?.linkLost(link.wasStable);
+    if (link.direction === 'dialled') {
+      // A new process is no part of a loop of short links, so its crash is noticed as soon as any other.
+      peer.dialer?.linkLost(link.wasStable || link.peer.run !== peer.lostRun);
+      peer.lostRun = link.peer.run;
+    }
     this.#forgetIfUnused(peer);
   }
 
@@ -433,6 +445,8 @@ interface Peer {
   readonly links: Record<LinkDirection, PeerLink | null>;
   /** That of the last link that the peer has opened since this node began to dial it. */
   announced: LinkProof | null;
+  /** The process at the other end of the last dialled link that was closed. */
+  lostRun: string | null;
   /** Runs while links to a removed member stay open. */
   linger: NodeJS.Timeout | null;
 }
