@@ -177,6 +177,21 @@ describe('the maxLag of a network', () => {
     expect((await node.metadata(NAME, RED)).status).toBe(200);
   });
 
+  test('makes a read wait through an election, but not on a node that has been without a leader for longer', async () => {
+    const node = await startLimited(0);
+    const election = Promise.withResolvers<BarrierOutcome>();
+    const barriers = vi.spyOn(node.replica, 'readBarrier').mockReturnValue(election.promise);
+    node.replica.hasLeader = false;
+    await pass(node, 2);
+    const read = node.metadata(NAME, RED);
+    await settle();
+    await pass(node, 1);
+    expect((await node.metadata(NAME, RED)).status).toBe(503);
+    barriers.mockRestore();
+    election.resolve({ type: 'ready' });
+    expect((await read).status).toBe(200);
+  });
+
   test('applies to waits and streams that were open before it was set', async () => {
     const node = await startLimited(null);
     const changed = await node.hold(`${NAME}?wait=true&max_lag=600`, RED);

@@ -160,7 +160,8 @@ export class Freshness {
     if (problem !== null || maxLagMs === null) return problem;
     const oldest = this.#clock.now() - maxLagMs;
     if (this.#staleness.provenAt >= oldest) return null;
-    if (!this.#replica.status().hasLeader) return unavailable(`this node is more than ${maxLagMs} ms behind`);
+    if (!this.#replica.status().hasLeader && !this.#staleness.mayBeElecting)
+      return unavailable(`this node is more than ${maxLagMs} ms behind`);
     const barrier = this.#barrier;
     return (barrier !== null && barrier.begunAt >= oldest ? barrier : this.#beginBarrier()).outcome;
   }

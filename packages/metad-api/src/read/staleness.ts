@@ -4,6 +4,9 @@ import type { Clock } from '../wait/deadlines.ts';
 /** Four probes in a row may fail, as in an election, before the node is stale. */
 const PROBES_PER_BOUND = 5;
 
+/** An election ends within this many intervals after the last successful probe. */
+const PROBES_PER_ELECTION = 3;
+
 /** Probes overlap, so that a slow one does not delay the next. A stuck consensus thread ends none of them. */
 const MAX_OPEN_PROBES = 32;
 
@@ -44,6 +47,12 @@ export class Staleness {
   /** Hot path. It reads the clock, because a process that was paused may get a request before its timers run. */
   get isStale(): boolean {
     return this.ageMs > this.#staleAfterMs || !this.#replica.status().caughtUp;
+  }
+
+  /** Whether the last proof is so recent that a lost leader may have a successor soon. False without probes. */
+  get mayBeElecting(): boolean {
+    const electionMs = (PROBES_PER_ELECTION * this.#staleAfterMs) / PROBES_PER_BOUND;
+    return Number.isFinite(electionMs) && this.#clock.now() - this.#provenAt < electionMs;
   }
 
   /** A read barrier that began at this time has succeeded. */
