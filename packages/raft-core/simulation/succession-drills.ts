@@ -60,7 +60,12 @@ function leaderIsSucceeded(
   const [best] = others.toSorted(
     (a, b) => compareLogId(statusOf(b).lastLog, statusOf(a).lastLog) || a.id - b.id,
   );
-  if (what === 'crashes') for (const node of others) node.alarm(leader);
+  if (what === 'crashes') {
+    for (const node of others) if (node !== best) node.alarm(leader);
+    // The others wait for the rest of a heartbeat interval, and their next tick may come at once.
+    cluster.run((limits.heartbeatTicks - 1) / 2);
+    best?.alarm(leader);
+  }
   cluster.run((what === 'crashes' ? 0 : limits.electionTimeoutTicks) + limits.heartbeatTicks);
   const next = cluster.leader();
   if (ranking === 'all' && next?.status?.term !== term + 1)

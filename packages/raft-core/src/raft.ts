@@ -14,7 +14,7 @@ import type { MembershipChange, MembershipResult } from './membership-change.ts'
 import { MembershipLog } from './membership-log.ts';
 import { proposeMembership } from './membership-proposal.ts';
 import type { Message, ReadId } from './message.ts';
-import { beginReads, canBeginReads, forwardReads, readIndex } from './read-index.ts';
+import { beginReads, canBeginReads, dropForwardedReads, forwardReads, readIndex } from './read-index.ts';
 import type { HardState, Ready } from './ready.ts';
 import { hasAppendsDue, sendAppends } from './replication.ts';
 import { adoptTerm, followerState } from './role.ts';
@@ -150,6 +150,8 @@ export class Raft {
 
   /** Reports that the connection to a peer broke. Messages in flight were probably lost. */
   reportUnreachable(peer: NodeId): void {
+    const { role } = this.#state;
+    if (role.type === 'follower' && role.leader === peer) dropForwardedReads(this.#state, role);
     const progress = this.#progress(peer);
     if (progress?.flow.type === 'replicate') progress.becomeProbe(nextIndex(progress.matched), true);
   }

@@ -81,6 +81,12 @@ export function ageForwardedReads(state: RaftState, follower: FollowerState): vo
   }
 }
 
+/** Drops all reads that the leader has not answered. Their requests or responses may be lost. */
+export function dropForwardedReads(state: RaftState, follower: FollowerState): void {
+  for (const { id } of follower.forwardedReads.values()) state.outbox.droppedReads.push(id);
+  follower.forwardedReads.clear();
+}
+
 export function handleReadIndexRequest(state: RaftState, request: ReadIndexRequest): void {
   const refused: ReadId[] = [];
   for (const id of request.reads) {

@@ -188,7 +188,7 @@ class Transport implements TcpTransport {
   send(messages: readonly Message[]): void {
     for (const [to, batch] of groupByReceiver(messages)) {
       const peer = this.#peers.get(to);
-      const dropped = (peer && linkTo(peer)?.sendMessages(batch)) ?? 0;
+      const dropped = peer ? (linkTo(peer)?.sendMessages(batch) ?? batch.length) : 0;
       // Reported later, because the sender is in the middle of its turn.
       if (dropped > 0) queueMicrotask(() => this.#lost(to));
     }

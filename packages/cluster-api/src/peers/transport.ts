@@ -39,7 +39,7 @@ export interface PeerHandlers {
   notMember(without: LogId): void;
   /** A node of another cluster has answered at the address of this member. */
   otherCluster?(peer: NodeId): void;
-  /** A connection broke or could not be opened. The peer may have missed messages. */
+  /** A connection broke or could not be opened, or messages were dropped. The peer may have missed some. */
   unreachable(peer: NodeId): void;
   /** No link with the peer is left, and a dial has failed. Its process has probably ended. */
   down?(peer: NodeId): void;
