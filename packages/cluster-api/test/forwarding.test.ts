@@ -3,7 +3,7 @@ import { encodeCommand, writeOf } from '@metad/kv-store';
 import { TAGS_LEVEL } from '@metad/kv-store/internal';
 import { logIndex, type NodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import { CallRouter } from '../src/node/calls/call-router.ts';
 import { LeaderCalls } from '../src/node/calls/leader-calls.ts';
@@ -16,11 +16,13 @@ const BROKEN: CallOutcome = { type: 'unknown', message: 'the link broke' };
 const NEVER = new Promise<CallOutcome>(() => undefined);
 
 let cluster: NodeCluster;
+let usedBytes: number;
 let leaderCalls: Map<NodeId, LeaderCalls>;
 
 afterEach(() => cluster.close());
 
 async function form(level = TAGS_LEVEL, options: NodeClusterOptions = {}) {
+  usedBytes = 0;
   cluster = new NodeCluster(3, options);
   const leader = await cluster.leader();
   await leader.node.propose(encodeCommand({ type: 'setFeatureLevel', level }));
@@ -36,7 +38,7 @@ function callsOf({ node, store }: Member): LeaderCalls {
     transport: { identify: () => Promise.resolve({ type: 'failed', reason: 'not used' }) },
     clusterId: () => 'test',
     maxEntryBytes: 1000,
-    quota: new StateQuota({ maxBytes: 2 ** 30, usedBytes: () => 0 }),
+    quota: new StateQuota({ maxBytes: 2 ** 30, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
     shortOfRoom: () => [],
     currentLevel: () => store.state.featureLevel,
@@ -115,11 +117,10 @@ describe('a forwarded write gets its real result and is applied once', () => {
       held.push(deliver) === 1 ? Promise.resolve(BROKEN) : deliver(),
     );
     expect(resultOf(await router.execute(create('/a')))).toBe('applied');
-    const late = { type: 'refused', error: { type: 'conflict' } };
-    expect(await held[0]?.()).toMatchObject(late);
+    expect(await held[0]?.()).toMatchObject({ type: 'done', result: { type: 'applied' } });
     // The leader has forgotten the ticket now.
     expect(resultOf(await router.execute(create('/b')))).toBe('applied');
-    expect(await held[0]?.()).toMatchObject(late);
+    expect(await held[0]?.()).toMatchObject({ type: 'unknown' });
     expect(await writesInLog(leader)).toBe(2);
   });
 
@@ -133,6 +134,22 @@ describe('a forwarded write gets its real result and is applied once', () => {
     await other.node.transferLeadership(leader.id);
     expect(await held[0]?.()).toMatchObject({ type: 'refused', error: { type: 'forwardToLeader' } });
     expect(await writesInLog(leader)).toBe(1);
+  });
+
+  test('if it arrives between the first message of the next leader and the next turn', async () => {
+    const { leader, follower, other } = await form();
+    const router = routerOf(follower, (deliver, to) => (to === leader.id ? NEVER : deliver()));
+    const outcome = Promise.withResolvers<CallOutcome>();
+    const receive = follower.node.receive.bind(follower.node);
+    const spy = vi.spyOn(follower.node, 'receive').mockImplementation((messages) => {
+      const problem = receive(messages);
+      if (follower.node.status().term === follower.node.state.term) return problem;
+      spy.mockRestore();
+      outcome.resolve(router.execute(create('/a')));
+      return problem;
+    });
+    await leader.node.transferLeadership(other.id);
+    expect(resultOf(await outcome.promise)).toBe('applied');
   });
 
   test.each(isLong ? [1, 2, 3, 4, 5, 6, 7, 8] : [1])('among random faults, seed %i', async (seed) => {
@@ -165,6 +182,18 @@ describe('a forwarded write gets its real result and is applied once', () => {
     expect(results.filter((result) => result === 'preconditionFailed')).toHaveLength(2 * rounds * paths);
     expect(await writesInLog(await cluster.leader())).toBe(results.length);
   });
+});
+
+test.each([
+  ['the write', () => Promise.resolve(BROKEN)],
+  ['its refusal', (deliver) => deliver().then(() => BROKEN)],
+] as [string, Link][])('a refusal reaches the client although the link has lost %s', async (_, broken) => {
+  const { follower } = await form();
+  usedBytes = 2 ** 31;
+  const overloaded: Link = () => Promise.resolve({ type: 'refused', error: { type: 'overloaded' } });
+  const links = [broken, overloaded];
+  const router = routerOf(follower, (deliver, to) => links.shift()?.(deliver, to) ?? deliver());
+  expect(await router.execute(create('/a'))).toMatchObject({ type: 'refused', error: { type: 'stateFull' } });
 });
 
 test('a leader appends a write only in the term of its ticket', async () => {

@@ -31,7 +31,12 @@ export function preCampaign(state: RaftState, lostLeader: NodeId | null = null):
       electionTimeoutTicks + 2 * heartbeatTicks,
     );
   }
-  const preCandidate: PreCandidateState = { type: 'preCandidate', votes: new Map(), lostLeader };
+  const preCandidate: PreCandidateState = {
+    type: 'preCandidate',
+    votes: new Map(),
+    lostLeader,
+    hasGivenWay: false,
+  };
   changeRole(state, preCandidate);
   askForPreVotes(state, preCandidate);
   conclude(state, preCandidate);

@@ -58,6 +58,8 @@ export interface PreCandidateState {
   readonly votes: Map<NodeId, boolean>;
   /** The leader whose loss has started this pre-vote: see succession.ts. Null in an ordinary pre-vote. */
   readonly lostLeader: NodeId | null;
+  /** Whether this node has given up a round for a higher rank. */
+  hasGivenWay: boolean;
 }
 
 export interface CandidateState {

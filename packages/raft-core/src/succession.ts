@@ -10,9 +10,9 @@ import type { PreCandidateState, RaftState } from './state.ts';
  *
  * - A pre-candidate refuses the pre-vote of a lower rank, and asks that node for its own pre-vote.
  * - It starts the election when all voters except the lost leader agree. Only the highest rank gets there.
- * - If some stay silent, a quorum is enough after a heartbeat interval, unless a higher rank has asked meanwhile.
- *   Otherwise it asks again.
- * - At its election timeout it goes on with ordinary pre-votes, because the highest rank may lack a quorum.
+ * - It asks in rounds, one per heartbeat interval. If some stay silent, a quorum is enough at the end of a round.
+ * - It gives up one round for a higher rank, but no more: that node may lack a quorum.
+ * - At its election timeout it goes on with ordinary pre-votes.
  *
  * All of this only decides who starts an election, and when. So it cannot affect safety.
  */
@@ -36,13 +36,18 @@ export function tickSuccession(state: RaftState, role: PreCandidateState): void 
 
 /**
  * Returns whether this node outranks the sender of a request, and then asks it again. The sender may have ignored the
- * earlier request, because it still heard the leader. If the sender has the higher rank, this node gives up its round.
+ * earlier request, because it still heard the leader.
  */
 export function maybeOutrank(state: RaftState, { from, lastLog }: RequestPreVote): boolean {
   const { role, log, config } = state;
   if (role.type !== 'preCandidate' || role.lostLeader === null) return false;
   const outranks = (compareLogId(log.last, lastLog) || from - config.id) > 0;
   if (outranks) askForPreVote(state, from);
-  else role.votes.delete(config.id);
+  else giveWay(state, role);
   return outranks;
+}
+
+function giveWay({ config }: RaftState, role: PreCandidateState): void {
+  if (!role.hasGivenWay) role.votes.delete(config.id);
+  role.hasGivenWay = true;
 }

@@ -10,7 +10,7 @@ import { maybeOutrank } from './succession.ts';
  * grants no votes. It does not know its cluster yet, and may have the id of an old voter on a new disk.
  */
 
-/** Answers whether this node would grant the vote. This promises nothing and changes nothing. */
+/** Answers whether this node would grant the vote. This promises nothing, and changes neither term nor role. */
 export function handleRequestPreVote(state: RaftState, request: RequestPreVote): void {
   const granted = request.term > state.term && !maybeOutrank(state, request) && isUpToDate(state, request);
   sendPersisted(state, {

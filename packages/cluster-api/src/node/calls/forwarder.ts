@@ -1,6 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
-import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
 import type { ForwardedWrite } from '../consensus/forwarded-writes.ts';
 import type { Node } from '../consensus/node.ts';
 
@@ -48,13 +48,14 @@ export class Forwarder {
   /** Sends the write until the leader answers, or the log has settled it. The leader takes a ticket only once. */
   async #deliver(write: ForwardedWrite, send: () => Promise<CallOutcome>): Promise<void> {
     let answer = await send();
-    // Later refusals prove nothing: the leader may have taken the first copy.
-    if (answer.type === 'refused') write.end(answer);
-    while (write.isOpen() && isUnanswered(answer)) {
+    // No other copy exists yet, so any refusal is definite.
+    let isDefinite = answer.type !== 'unknown';
+    while (write.isOpen() && !isDefinite) {
       await this.#options.node.until(() => false, 1);
       if (write.isOpen()) answer = await send();
+      isDefinite = holdsForAllCopies(answer);
     }
-    if (write.isOpen() && answer.type === 'done') write.end(this.#onceApplied(answer));
+    if (write.isOpen()) write.end(this.#onceApplied(answer));
   }
 
   async #onceApplied(answer: CallOutcome): Promise<CallOutcome> {
@@ -85,7 +86,9 @@ export class Forwarder {
   }
 }
 
-/** Whether the write may not have reached the leader. */
-function isUnanswered(answer: CallOutcome): boolean {
-  return answer.type === 'unknown' || (answer.type === 'refused' && answer.error.type === 'noLink');
+/** These refusals also come from a link, or from a node that no longer leads. Both know nothing of earlier copies. */
+const OF_ONE_COPY: ReadonlySet<CallError['type']> = new Set(['forwardToLeader', 'noLink', 'overloaded']);
+
+function holdsForAllCopies(answer: CallOutcome): boolean {
+  return answer.type === 'done' || (answer.type === 'refused' && !OF_ONE_COPY.has(answer.error.type));
 }

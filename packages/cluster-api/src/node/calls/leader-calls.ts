@@ -84,11 +84,6 @@ export class LeaderCalls {
   executeForwarded(call: Call): Promise<CallOutcome> {
     if (call.type !== 'propose') return this.execute(call);
     const { id, state } = this.#options.node;
-    const { ticket } = call;
-    if (ticket && (state.leader !== id || state.term !== ticket.term))
-      return refuse({ type: 'forwardToLeader', leader: state.leader });
-    if (ticket && !this.#tickets.use(ticket))
-      return refuse({ type: 'conflict', message: 'the leader has received this write before' });
     const command = readCommand(call.command);
     if (command === null || tagOf(call.command) !== null) {
       return refuse({ type: 'conflict', message: `node ${id} can't read this command: upgrade that node` });
@@ -96,7 +91,11 @@ export class LeaderCalls {
     if (command.type === 'setFeatureLevel') {
       return refuse({ type: 'conflict', message: 'only the leader itself raises the feature level' });
     }
-    return this.execute(call);
+    const { ticket } = call;
+    if (ticket === undefined) return this.execute(call);
+    if (state.leader !== id || state.term !== ticket.term)
+      return refuse({ type: 'forwardToLeader', leader: state.leader });
+    return this.#tickets.once(ticket, () => this.execute(call));
   }
 
   /** For a preview on any node: the write as this node would append it as the leader, or why it would not. */

@@ -1,33 +1,36 @@
-import type { Ticket } from '../../peers/wire/call.ts';
+import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
 
 interface Sender {
   /** The sender no longer waits for its writes with lower serials. */
   oldest: number;
-  readonly used: Set<number>;
+  /** By serial. */
+  readonly outcomes: Map<number, Promise<CallOutcome>>;
 }
 
+const FORGOTTEN: CallOutcome = { type: 'unknown', message: 'the leader no longer remembers this write' };
+
 /**
- * The tickets that a leader has taken in its term. After a broken link a node sends its open writes again, and a write
- * may arrive twice. Memory is enough: a ticket is void in any other term, and a restart ends the term.
+ * The tickets that a leader has taken in its term. After a broken link a node sends its open writes again, so a write
+ * may arrive twice. They need no disk: a ticket is void in any other term, and a restart ends the term.
  */
 export class UsedTickets {
   readonly #senders = new Map<number, Sender>();
   #term = 0;
 
-  /** Returns false if the ticket may have been used before. */
-  use({ term, origin, serial, oldest }: Ticket): boolean {
-    if (term < this.#term) return false;
-    if (term > this.#term) this.#senders.clear();
+  /** Calls `execute` for the first copy of a write. Later copies get its outcome. The ticket must be of the current term. */
+  once({ term, origin, serial, oldest }: Ticket, execute: () => Promise<CallOutcome>): Promise<CallOutcome> {
+    if (term !== this.#term) this.#senders.clear();
     this.#term = term;
-    const sender = this.#senders.get(origin) ?? { oldest, used: new Set() };
+    const sender: Sender = this.#senders.get(origin) ?? { oldest, outcomes: new Map() };
     this.#senders.set(origin, sender);
     sender.oldest = Math.max(sender.oldest, oldest);
-    for (const earlier of sender.used) {
+    for (const earlier of sender.outcomes.keys()) {
       if (earlier >= sender.oldest) break;
-      sender.used.delete(earlier);
+      sender.outcomes.delete(earlier);
     }
-    if (serial < sender.oldest || sender.used.has(serial)) return false;
-    sender.used.add(serial);
-    return true;
+    if (serial < sender.oldest) return Promise.resolve(FORGOTTEN);
+    const outcome = sender.outcomes.get(serial) ?? execute();
+    sender.outcomes.set(serial, outcome);
+    return outcome;
   }
 }

@@ -32,7 +32,6 @@ export class ForwardedWrites {
   readonly #open = new Map<number, Watched>();
   #lastSerial = 0;
 
-  /** `term` must not be older than the last applied entry. */
   open(term: Term, deadlineTick: number): ForwardedWrite {
     this.#lastSerial += 1;
     const serial = this.#lastSerial;

@@ -15,6 +15,7 @@ import {
   Raft,
   type RaftConfig,
   type RaftStatus,
+  term,
   voters,
 } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -81,6 +82,8 @@ export class Node {
   #tick = 0;
   /** When the last successful read barrier began. */
   #provenAt = Number.NEGATIVE_INFINITY;
+  /** The last term whose leader this node has known. */
+  #lastLedTerm = 0;
   #ticker: NodeJS.Timeout | null = null;
 
   constructor(options: NodeOptions) {
@@ -303,10 +306,10 @@ export class Node {
     this.#loop.enter(() => this.#raft.forgetLeader(peer));
   }
 
-  /** Begins to look for a write that is about to be forwarded to the leader. Null while the cluster knows no tags. */
+  /** Begins to look for a write that is about to be forwarded to `state.leader`. Null while the cluster knows no tags. */
   watchForwarded(ticks: number): ForwardedWrite | null {
     if (this.#options.store.state.featureLevel < TAGS_LEVEL) return null;
-    return this.#proposals.forwarded.open(this.#raft.place().term, this.#tick + ticks);
+    return this.#proposals.watchForwarded(term(this.state.term), this.#tick + ticks);
   }
 
   /**
@@ -413,8 +416,9 @@ export class Node {
       this.#driver.retry();
       this.#raft.tick();
       if (this.#firstElection.isDue(this.#raft.place())) this.#raft.campaign();
-      // While a large entry is being applied, calls wait for this node and not for a quorum. They don't expire.
-      if (!this.#driver.isApplyingLarge) {
+      // While a large entry is being applied, calls wait for this node and not for a quorum. They don't expire,
+      // unless that entry waits for room on the disk.
+      if (!this.#driver.isApplyingLarge || this.#driver.lackOfRoom !== null) {
         this.#proposals.expire(this.#tick);
         this.#barriers.tick(this.#tick);
       }
@@ -445,7 +449,9 @@ export class Node {
   #leaderChanged(leader: NodeId | null): void {
     this.contact.clear();
     if (leader === null) return;
-    this.#options.metrics.leaderChanges.inc();
+    // After a false alarm this node follows the same leader again.
+    if (this.state.term > this.#lastLedTerm) this.#options.metrics.leaderChanges.inc();
+    this.#lastLedTerm = this.state.term;
     // Reads that found no leader ask again now.
     this.#loop.enter(() => this.#barriers.tick(this.#tick));
   }

@@ -12,7 +12,7 @@ import {
   unreachable,
 } from '@metad/raft-core';
 import type { CallError, CallOutcome } from '../../peers/wire/call.ts';
-import { ForwardedWrites, SKIPPED, TOO_LATE } from './forwarded-writes.ts';
+import { type ForwardedWrite, ForwardedWrites, SKIPPED, TOO_LATE } from './forwarded-writes.ts';
 
 interface Pending {
   /**
@@ -31,7 +31,7 @@ interface Pending {
  * refused, or `unknown` after a timeout or when the node stops.
  */
 export class Proposals {
-  readonly forwarded = new ForwardedWrites();
+  readonly #forwarded = new ForwardedWrites();
   readonly #entries = new Map<number, Pending>();
   readonly #changes: Pending[] = [];
   #appliedTerm = 0;
@@ -59,6 +59,13 @@ export class Proposals {
     });
   }
 
+  /** Looks for a write that this node forwards to the leader of `term`. */
+  watchForwarded(term: Term, deadlineTick: number): ForwardedWrite {
+    const write = this.#forwarded.open(term, deadlineTick);
+    if (term < this.#appliedTerm) write.end(superseded());
+    return write;
+  }
+
   /** Called for each entry in order, after the state machine has applied it. */
   settle(entry: Entry, result: WriteResult, membership: Membership): void {
     const pending = this.#entries.get(entry.index);
@@ -66,7 +73,7 @@ export class Proposals {
       this.#entries.delete(entry.index);
       pending.resolve(pending.logId.term === entry.term ? done(entry, result, membership) : superseded());
     }
-    this.forwarded.find(entry)?.end(done(entry, result, membership));
+    this.#forwarded.find(entry)?.end(done(entry, result, membership));
     if (this.#changes.length > 0) this.#settleChanges(entry, result);
     if (entry.term > this.#appliedTerm) this.#beginTerm(entry.term);
   }
@@ -74,7 +81,7 @@ export class Proposals {
   /** Terms never decrease along the log, so no entry of an earlier term can follow. */
   #beginTerm(term: Term): void {
     this.#appliedTerm = term;
-    this.forwarded.endBefore(term, superseded());
+    this.#forwarded.endBefore(term, superseded());
     for (const [index, pending] of this.#entries) {
       if (pending.logId.term >= term) continue;
       this.#entries.delete(index);
@@ -102,7 +109,7 @@ export class Proposals {
 
   /** Called when a snapshot has replaced the log up to `upTo`. The results of those entries are not known here. */
   skip(upTo: LogIndex): void {
-    this.forwarded.skip();
+    this.#forwarded.skip();
     for (const [index, pending] of this.#entries) {
       if (index > upTo) continue;
       this.#entries.delete(index);
@@ -115,7 +122,7 @@ export class Proposals {
 
   /** Ends the calls whose deadline has passed. Their entries may still be committed later. */
   expire(tick: number): void {
-    this.forwarded.expire(tick);
+    this.#forwarded.expire(tick);
     for (const [index, pending] of this.#entries) {
       if (pending.deadlineTick > tick) break; // the map is ordered by deadline
       this.#entries.delete(index);
@@ -129,7 +136,7 @@ export class Proposals {
   /** Ends all open calls, because the node stops. */
   abandon(): void {
     const stopped = unknown('this node stopped before a quorum confirmed the entry');
-    this.forwarded.abandon(stopped);
+    this.#forwarded.abandon(stopped);
     for (const pending of [...this.#entries.values(), ...this.#changes]) pending.resolve(stopped);
     this.#entries.clear();
     this.#changes.length = 0;
