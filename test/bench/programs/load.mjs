@@ -76,6 +76,7 @@ function connect(number) {
 }
 
 function report(startedAt) {
+  if (done + failed === 0 && job.seconds !== undefined) return void setTimeout(report, 10, startedAt);
   measuring = false;
   running = false;
   const seconds = (performance.now() - startedAt) / 1000;
