@@ -1,4 +1,4 @@
-import { version } from '@metad/kv-store';
+import { version, writeOf } from '@metad/kv-store';
 import { describe, expect, test } from 'vitest';
 import { settle, TestNode, versionOf } from './test-node.ts';
 import { TestStream } from './test-stream.ts';
@@ -145,6 +145,21 @@ describe('a client that reconnects', () => {
     const next = await TestStream.open(node, '/', from(stream.lastId ?? ''));
     expect(await next.data()).toEqual([]);
     expect(await stream.data()).toHaveLength(1);
+  });
+
+  test('gets no id past a change that an undelivered rule hides', async () => {
+    const node = await openNode();
+    const seen = String(node.replica.version());
+    await node.write('PUT', '/v1/data/other', 'missed');
+    node.replica.holdBack();
+    node.replica.applyAll([
+      writeOf([{ type: 'setRules', rules: [[CLIENT, [{ path: '/nodes', mode: 1 }]]] }]),
+    ]);
+    const stream = await TestStream.open(node, '/', from(seen));
+    node.clock.advance(16_000);
+    expect(stream.lastId).toBeUndefined();
+    node.replica.deliverHeldBack();
+    expect(await stream.events()).toMatchObject([{ id: String(node.replica.version()) }]);
   });
 });
 

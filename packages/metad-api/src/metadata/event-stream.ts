@@ -182,8 +182,8 @@ export class EventStream implements Timed {
   #newId(): Version | null {
     // Once the wait has ended, there may be a change that is not sent yet.
     if (this.#waiter?.state !== 'parked') return null;
-    const version = this.#streams.deliveredVersion;
-    if (this.#lastId !== null && version <= this.#lastId) return null;
+    const version = this.#streams.settledVersion;
+    if (version === null || (this.#lastId !== null && version <= this.#lastId)) return null;
     this.#lastId = version;
     return version;
   }
@@ -232,9 +232,13 @@ export class EventStreams {
     });
   }
 
-  /** All changes up to this version were delivered. */
-  get deliveredVersion(): Version {
-    return this.#feed.deliveredVersion;
+  /**
+   * The version of the state, or null until all its changes are delivered. Meanwhile a wait may have judged earlier changes
+   * by newer rules, and only the delivery of those rules ends it.
+   */
+  get settledVersion(): Version | null {
+    const { version, deliveredVersion } = this.#feed;
+    return deliveredVersion < version ? null : version;
   }
 
   add(stream: EventStream): void {
