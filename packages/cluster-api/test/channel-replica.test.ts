@@ -261,3 +261,17 @@ test('setWatched changes the shared memory at once, and requests the held batche
   replica.setWatched(false);
   expect(applied.isWatched).toBe(false);
 });
+
+test.each<ToHttp>([
+  { type: 'outcomes', batch: null, applied: [1, 0], others: [] },
+  { type: 'barrier', id: 1, outcome: { type: 'ready' }, clockOffsetMs: null },
+])('a read after $type shows what has made no version, such as a report', (message) => {
+  const level = () => replica.state.read((view) => view.featureLevel());
+  expect(level()).toBe(1);
+  const data = encodeCommand({ type: 'setFeatureLevel', level: 2 });
+  store.state.apply([
+    { term: term(1), leader: nodeId(1), index: logIndex(1), payload: { type: 'command', data } },
+  ]);
+  replica.receive(message);
+  expect(level()).toBe(2);
+});

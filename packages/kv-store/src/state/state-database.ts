@@ -83,6 +83,12 @@ export class StateDatabase implements StateSource {
     });
   }
 
+  /** Makes the next `readInTurn` see everything that is applied by now. Some writes, such as reports, make no version. */
+  renewTurn(): void {
+    assert(!this.#isReading, 'no read is under way');
+    namingFile(this.#connection.file, () => this.#endTransaction());
+  }
+
   /**
    * Opens a read transaction on a connection of its own, to page through many rows without blocking the thread. While
    * it is open, the write-ahead log grows with every write. So the caller must limit the time until `close`.

@@ -122,10 +122,12 @@ export class ChannelReplica implements Replica {
         this.#onReload(message);
         return;
       case 'outcomes':
+        this.#database.renewTurn();
         if (message.batch !== null) this.#takeBatch(message.batch);
         this.#takeOutcomes(message);
         return;
       case 'barrier':
+        this.#database.renewTurn();
         this.#clockOffsetMs = message.clockOffsetMs ?? this.#clockOffsetMs;
         settle(this.#barriers, message.id, message.outcome);
         return;
