@@ -262,9 +262,9 @@ test('setWatched changes the shared memory at once, and requests the held batche
   expect(applied.isWatched).toBe(false);
 });
 
-test.each<ToHttp>([
+test.for<ToHttp>([
   { type: 'outcomes', batch: null, applied: [1, 0], others: [] },
-  { type: 'barrier', id: 1, outcome: { type: 'ready' }, clockOffsetMs: null },
+  { type: 'barrier', id: 1, outcome: { type: 'ready' } },
 ])('a read after $type shows what has made no version, such as a report', (message) => {
   const level = () => replica.state.read((view) => view.featureLevel());
   expect(level()).toBe(1);

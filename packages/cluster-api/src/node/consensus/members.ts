@@ -94,7 +94,7 @@ export function linksOf(
 
 /** Whether this node and the nodes that it is connected with are a quorum. */
 export function reachesQuorum(
-  { id, membership }: RaftStatus,
+  { id, membership }: Pick<RaftStatus, 'id' | 'membership'>,
   transport: Pick<PeerTransport, 'linkedPeer'>,
 ): boolean {
   const isReached = (node: NodeId) => node === id || transport.linkedPeer(node) !== null;
