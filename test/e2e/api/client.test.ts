@@ -291,13 +291,15 @@ describe('a client with idempotency keys', () => {
   const ROUNDS = isLong ? 3 : 1;
   /** The clients pause only between kills: each kill must meet writes in flight. */
   let isPaced = false;
+  /** The leader that is killed next. It gets each first try, because a write through another node needs no retry. */
+  let victim: number | null = null;
 
   /** Puts a value with an idempotency key. Retries on all nodes until the write is acknowledged. */
   async function putOnce(path: string, value: string, key: string): Promise<{ reply: Reply; tries: number }> {
     let tries = 0;
     const reply = await waitUntil(async () => {
       const ids = cluster.runningIds;
-      const id = ids[tries % ids.length] ?? 1;
+      const id = (tries === 0 ? victim : null) ?? ids[tries % ids.length] ?? 1;
       tries += 1;
       const answer = await send({
         port: cluster.node(id).ports.manage,
@@ -347,13 +349,15 @@ describe('a client with idempotency keys', () => {
     const clients = Array.from({ length: CLIENTS }, (_, client) => alternate(client, () => isRunning));
     for (let round = 1; round <= ROUNDS; round += 1) {
       isPaced = false;
+      const killed = await cluster.leader();
+      victim = killed;
       const before = await cluster.version(cluster.runningIds[0] ?? 1);
       await waitUntil(
         async () => (await cluster.version(cluster.runningIds[0] ?? 1)) > before + CLIENTS * 5,
         'writes in flight',
       );
-      const killed = await cluster.leader();
       await cluster.kill9(killed);
+      victim = null;
       isPaced = true;
       const next = await cluster.leader(cluster.runningIds);
       expect(next).not.toBe(killed);
