@@ -1,5 +1,7 @@
 import type { Clients } from './clients.ts';
 
+const NO_ROOM_FOR_SNAPSHOT = /make room on it","msg":"could not take a snapshot"/;
+
 /** The totals of all rounds. */
 export class Totals {
   rounds = 0;
@@ -26,7 +28,7 @@ export class Totals {
   snapshotsTaken = 0;
   snapshotsInstalled = 0;
   compactions = 0;
-  /** Log lines of level error or fatal. None of the faults here should cause one. */
+  /** Log lines of level error or fatal. Only a full disk may cause one: it has no room for a snapshot. */
   readonly errors: string[] = [];
 
   add({ tally, reads, longestGapMs }: Clients, hadMajority: boolean): void {
@@ -43,7 +45,8 @@ export class Totals {
   readLog(log: string): void {
     this.snapshotsTaken += log.split('"took a snapshot"').length - 1;
     this.snapshotsInstalled += log.split('"installed a snapshot"').length - 1;
-    this.errors.push(...log.split('\n').filter((line) => /^\{"level":"(error|fatal)"/.test(line)));
+    const errors = log.split('\n').filter((line) => /^\{"level":"(error|fatal)"/.test(line));
+    this.errors.push(...errors.filter((line) => this.fullDisks === 0 || !NO_ROOM_FOR_SNAPSHOT.test(line)));
     this.compactions += log.split('"compacted the log"').length - 1;
   }
 
