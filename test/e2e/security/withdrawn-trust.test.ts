@@ -172,6 +172,11 @@ describe.for(Object.entries(ROTATIONS))('a new %s', ([name, stepsOf]) => {
       async () => (await cluster.manage(1, 'PUT', '/v1/data/secret', 'x')).status === 200,
       'a write',
     );
+    // If node 3 was the leader, it still appends writes until it steps down, and their outcome is unknown.
+    await waitUntil(
+      async () => (await cluster.manage(3, 'GET', '/ready')).text.includes('no leader is known'),
+      'node 3 to miss its leader',
+    );
     expect((await cluster.manage(3, 'PUT', '/v1/data/other', 'x')).status).toBe(503);
     expect(await cluster.version(3)).toBeLessThan(await cluster.version(1));
     for (const direction of ['dialled', 'accepted'])
