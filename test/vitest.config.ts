@@ -4,6 +4,9 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { isLong, isShortPass, SHORT_PASS } from './effort.ts';
 
+// A terminal that is set up for a cluster, as in the README, must not direct the tests to it.
+for (const name of Object.keys(process.env)) if (name.startsWith('METADCTL_')) delete process.env[name];
+
 const MEMORY = '/dev/shm';
 const MIN_MEMORY_BYTES = 4 * 1024 ** 3;
 
