@@ -144,7 +144,14 @@ test('a revocation cuts downloads', async () => {
   for (const part of [1, 2, 3, 4])
     await written(OWN, `PUT /v1/data/bulk/${part}`, values(70, 'x'.repeat(100_000)));
   for (const line of ['GET /v1/cluster/backup', 'GET /backup', 'GET /read-all']) {
-    const [response] = await once(open(await make('thief', { admin: true }), line).end(), 'response');
+    const token = await make('thief', { admin: true });
+    // A node makes one backup at a time, and needs a moment to clear away one that was cut.
+    const response = await waitUntil(async () => {
+      const [opened] = await once(open(token, line).end(), 'response');
+      if (opened.statusCode !== 503) return opened;
+      opened.resume();
+      return null;
+    }, 'the end of the last download');
     expect(response.statusCode).toBe(200);
     await revoke('thief');
     await expect(text(response).then(({ length }) => length)).rejects.toThrow('aborted');
