@@ -12,7 +12,8 @@ import { PATIENT, StrictLoad } from './load/strict-load.ts';
 // The election timeout is longer than any stall, and longer than a request may wait. So only crash detection
 // can start an election, and no test here needs a clock.
 
-const ELECTION_TIMEOUT = '60s';
+/** If the first election fails, the next takes up to twice this time. The start of the cluster must outlast that. */
+const ELECTION_TIMEOUT = '20s';
 const RESETS = isLong ? 30 : 4;
 const MAX_HOLD_MS = 50;
 
