@@ -1,4 +1,4 @@
-import type { NodeId } from './ids.ts';
+import type { NodeId, Term } from './ids.ts';
 import { voters } from './membership.ts';
 import type { RaftPlace } from './status.ts';
 
@@ -11,6 +11,8 @@ export class FirstElection {
   readonly #node: NodeId;
   readonly #ticks: number;
   #tick = 0;
+  #term: Term | null = null;
+  #pausedUntil = 0;
 
   /** After `ticks` ticks, only the election timeout starts elections. */
   constructor(node: NodeId, ticks: number) {
@@ -19,12 +21,15 @@ export class FirstElection {
   }
 
   /** Counts one tick. Returns true if the driver should call `Raft.campaign` now. */
-  isDue({ role, leader, membership }: RaftPlace): boolean {
+  isDue({ role, term, leader, membership }: RaftPlace): boolean {
     if (this.#tick >= this.#ticks) return false;
     this.#tick += 1;
     if (leader !== null) this.#tick = this.#ticks;
-    if (leader !== null || role === 'candidate') return false;
     const order = [...voters(membership.membership)].sort((a, b) => a - b);
+    // A new term has a candidate. Its voters hear no leader yet, so they would grant a pre-vote that deposes it.
+    if (term > (this.#term ?? term)) this.#pausedUntil = this.#tick + order.length;
+    this.#term = term;
+    if (leader !== null || role === 'candidate' || this.#tick < this.#pausedUntil) return false;
     return this.#tick % order.length === order.indexOf(this.#node);
   }
 }

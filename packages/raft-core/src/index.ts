@@ -43,7 +43,7 @@ export {
 } from './membership.ts';
 export type { MembershipChange, MembershipRefusal, MembershipResult } from './membership-change.ts';
 export type * from './message.ts';
-export { majority, spareVoters } from './quorum.ts';
+export { majority, spareVoters, voteResult } from './quorum.ts';
 export { Raft } from './raft.ts';
 export { type HardState, INITIAL_HARD_STATE, onDiskBefore, type Ready, type Role } from './ready.ts';
 export { checkReady } from './ready-invariants.ts';

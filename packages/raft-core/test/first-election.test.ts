@@ -36,6 +36,14 @@ test('there are no more elections once a leader is known, and none by candidates
   expect(turns(() => place(null, 'candidate'))).toEqual([[], [], []]);
 });
 
+test('after a new term, its candidate gets a whole round to win', () => {
+  expect(turns((tick) => ({ ...place(null), term: term(tick < 2 ? 1 : 2) }))).toEqual([
+    [6, 9],
+    [1, 7, 10],
+    [5, 8],
+  ]);
+});
+
 test('a learner never starts an election', () => {
   const first = new FirstElection(nodeId(4), 10);
   expect(ids.some(() => first.isDue(place(null, 'learner')))).toBe(false);

@@ -2,12 +2,12 @@ import { performance } from 'node:perf_hooks';
 import {
   type Membership,
   type Message,
-  majority,
   type NodeId,
   type RaftPlace,
   type RaftStatus,
   type StoredMembership,
   spareVoters,
+  voteResult,
 } from '@metad/raft-core';
 import { hostNameIn } from '../../base/config/address.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
@@ -98,9 +98,7 @@ export function reachesQuorum(
   transport: Pick<PeerTransport, 'linkedPeer'>,
 ): boolean {
   const isReached = (node: NodeId) => node === id || transport.linkedPeer(node) !== null;
-  return membership.membership.configs.every(
-    (config) => config.filter(isReached).length >= majority(config.length),
-  );
+  return voteResult(membership.membership.configs, isReached) === 'won';
 }
 
 /**
