@@ -11,6 +11,7 @@ import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureApply } from './suites/apply.ts';
 import { measureConsole } from './suites/console.ts';
+import { measureElections } from './suites/elections.ts';
 import { measureFailover } from './suites/failover.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureIdentity } from './suites/identity.ts';
@@ -41,6 +42,7 @@ const SUITES = {
   memory: measureMemory,
   learners: measureLearners,
   failover: measureFailover,
+  elections: measureElections,
   overwrites: measureOverwrites,
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
@@ -63,6 +65,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   learners    what 10 and 50 learners cost the leader; needs 8 GiB
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,
               compared with etcd (if it is on the PATH); 15 rounds per fault, or --passes if that is more
+  elections   needless elections in ten minutes of a flapping link, and in ten of busy loops, compared with the
+              last release and etcd (if it is on the PATH)
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone
 

@@ -26,6 +26,7 @@ const TABLES = {
   memory: ['hosts', '1000 hosts', 'goal'],
   learners: ['learners'],
   failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
+  elections: ['elections', 'a flapping link', 'busy loops'],
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'goal'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'goal'],

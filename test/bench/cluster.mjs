@@ -1,14 +1,15 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { end, freePorts, startServer } from './processes.mjs';
+import { end, freePorts, start, startServer } from './processes.mjs';
 
 const METAD = fileURLToPath(new URL('../../packages/cluster-api/bin/metad.js', import.meta.url));
 const READY_LIMIT_MS = 120_000;
 
 /**
  * Starts three durable nodes with default settings, and waits until all are ready. `options` are those of
- * startServer, `logLevel`, and `advertise`, which maps a cluster port to the port that peers connect to.
+ * startServer, `logLevel`, the `script` of an earlier release, and `advertise`,
+ * which maps a cluster port to the port that peers connect to.
  */
 export async function startCluster(dir, options) {
   const nodes = [];
@@ -45,9 +46,10 @@ async function makeNode(id, dir) {
 export function startNode(node, begin = []) {
   const ports = { listen: node.metadata, listen_manage: node.manage, listen_cluster: node.cluster };
   const listen = Object.entries(ports).flatMap(([flag, port]) => [`--${flag}`, `127.0.0.1:${port}`]);
-  const { logLevel = 'warn' } = node.options ?? {};
+  const { logLevel = 'warn', script } = node.options ?? {};
   const own = ['--id', String(node.id), '--data_dir', node.dir, '--xff', '--log_level', logLevel];
-  node.child = startServer([METAD, ...own, ...listen, ...begin], node.options);
+  const flags = [...own, ...listen, ...begin];
+  node.child = script ? start('sh', [script, ...flags]) : startServer([METAD, ...flags], node.options);
 }
 
 export function untilReady(node) {

@@ -16,6 +16,7 @@ export interface Write {
 
 interface Status {
   readonly leader: string;
+  readonly term: number;
   readonly applied: string;
 }
 
@@ -35,24 +36,37 @@ export type Product = (dir: string, advertise?: (port: number) => Promise<number
 type MetadProcess = { id: number; manage: number; cluster: number; child: ChildProcess };
 type EtcdProcess = { name: string; client: number; peer: number; child: ChildProcess };
 
-export const metad: Product = async (dir, advertise) => {
-  const { nodes } = await startCluster(dir, { advertise });
-  return (nodes as unknown as MetadProcess[]).map((node) => ({
-    id: String(node.id),
-    peerPort: node.cluster,
-    healthUrl: `http://127.0.0.1:${node.manage}/ready`,
-    child: () => node.child,
-    restart: () => startNode(node),
-    status: async () => {
-      const answer = await fetch(`http://127.0.0.1:${node.cluster}/metrics`);
-      const { Ok } = (await answer.json()) as {
-        Ok?: { current_leader: number | null; last_applied: { index: number } | null };
-      };
-      return { leader: String(Ok?.current_leader), applied: String(Ok?.last_applied?.index) };
-    },
-    write: (key) => ({ port: node.manage, method: 'PUT', path: `/v1/data/${key}`, body: `"${VALUE}"` }),
-  }));
-};
+/** `script` starts an earlier release instead of this one. */
+export const metadOf =
+  (script?: string): Product =>
+  async (dir, advertise) => {
+    const { nodes } = await startCluster(dir, { advertise, script });
+    return (nodes as unknown as MetadProcess[]).map((node) => ({
+      id: String(node.id),
+      peerPort: node.cluster,
+      healthUrl: `http://127.0.0.1:${node.manage}/ready`,
+      child: () => node.child,
+      restart: () => startNode(node),
+      status: async () => {
+        const answer = await fetch(`http://127.0.0.1:${node.cluster}/metrics`);
+        const { Ok } = (await answer.json()) as {
+          Ok?: {
+            current_leader: number | null;
+            current_term: number;
+            last_applied: { index: number } | null;
+          };
+        };
+        return {
+          leader: String(Ok?.current_leader),
+          term: Number(Ok?.current_term),
+          applied: String(Ok?.last_applied?.index),
+        };
+      },
+      write: (key) => ({ port: node.manage, method: 'PUT', path: `/v1/data/${key}`, body: `"${VALUE}"` }),
+    }));
+  };
+
+export const metad = metadOf();
 
 export const etcd: Product = async (dir, advertise) => {
   const { members } = await startEtcd(dir, advertise);
@@ -87,14 +101,20 @@ async function etcdStatus(port: number): Promise<Status & { id: string }> {
     method: 'POST',
     body: '{}',
   });
-  const { header, leader, raftAppliedIndex } = (await answer.json()) as {
+  const { header, leader, raftTerm, raftAppliedIndex } = (await answer.json()) as {
     header?: { member_id: string };
     leader?: string;
+    raftTerm: string;
     raftAppliedIndex: string;
   };
   // Ids are decimal here, but hexadecimal in requests between peers.
   const hex = (id = '0'): string => BigInt(id).toString(16);
-  return { id: hex(header?.member_id), leader: hex(leader), applied: raftAppliedIndex };
+  return {
+    id: hex(header?.member_id),
+    leader: hex(leader),
+    term: Number(raftTerm),
+    applied: raftAppliedIndex,
+  };
 }
 
 /** Waits until all nodes are healthy, follow one leader and have applied the same entries. Returns the leader. */

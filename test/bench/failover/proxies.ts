@@ -12,10 +12,11 @@ export interface Peer {
   readonly id: string;
 }
 
-/** Proxies between the nodes of one cluster. They can hold back all data between one node and its peers. */
+/** Proxies between the nodes of one cluster. They can hold back all data of one node, or between two. */
 export class Proxies {
   readonly #servers: net.Server[] = [];
-  #isolated: Peer | null = null;
+  #isCut: (sender: string | undefined, peerPort: number) => boolean = () => false;
+  readonly #resets = new Set<() => void>();
   #held: (() => void)[] = [];
 
   /** Starts a proxy for a node's peer port. Returns the port of the proxy. */
@@ -28,12 +29,23 @@ export class Proxies {
   }
 
   cut(peer: Peer): void {
-    this.#isolated = peer;
+    this.#isCut = (sender, peerPort) => peer.peerPort === peerPort || peer.id === sender;
+  }
+
+  cutBetween(one: Peer, other: Peer): void {
+    this.#isCut = (sender, peerPort) =>
+      (one.id === sender && other.peerPort === peerPort) ||
+      (other.id === sender && one.peerPort === peerPort);
+  }
+
+  /** Closes the connections that are cut. */
+  reset(): void {
+    for (const reset of this.#resets) reset();
   }
 
   /** Delivers everything that was held back, in its original order. */
   heal(): void {
-    this.#isolated = null;
+    this.#isCut = () => false;
     for (const deliver of this.#held.splice(0)) deliver();
   }
 
@@ -49,11 +61,14 @@ export class Proxies {
       sender ??= SENDER.exec(chunk.toString('latin1'))?.[1];
     });
     const pass = (deliver: () => void): void => {
-      const isolated = this.#isolated;
-      const isHeld = isolated !== null && (isolated.peerPort === peerPort || isolated.id === sender);
-      if (isHeld) this.#held.push(deliver);
+      if (this.#isCut(sender, peerPort)) this.#held.push(deliver);
       else deliver();
     };
+    const reset = (): void => {
+      if (this.#isCut(sender, peerPort)) for (const socket of [caller, target]) socket.destroy();
+    };
+    this.#resets.add(reset);
+    caller.on('close', () => this.#resets.delete(reset));
     const forward = (source: net.Socket, sink: net.Socket): void => {
       source.on('data', (chunk) => pass(() => sink.write(chunk)));
       source.on('close', () => pass(() => sink.destroySoon()));
