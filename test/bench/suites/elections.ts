@@ -18,6 +18,8 @@ const LOOPS_PER_CORE = 20;
 
 interface Trouble {
   readonly name: string;
+  /** They run in this process, so they must not carry the traffic of an overloaded machine. */
+  readonly needsProxies?: true;
   /** Starts what troubles all clusters of this machine. */
   readonly processes?: () => ReturnType<typeof start>[];
   /** Troubles one cluster for a moment. */
@@ -27,6 +29,7 @@ interface Trouble {
 const TROUBLES: readonly Trouble[] = [
   {
     name: 'a flapping link',
+    needsProxies: true,
     async step(nodes, leader, proxies) {
       proxies.cutBetween(leader, nodes.find((node) => node !== leader) ?? leader);
       await sleep(Math.random() * MAX_FLAP_MS);
@@ -58,7 +61,7 @@ export async function measureElections({ dir, scale }: SuiteOptions): Promise<vo
   for (const [index, trouble] of TROUBLES.entries()) {
     const clusters: Cluster[] = [];
     for (const [name, product] of Object.entries(products))
-      clusters.push(await startBehindProxies(product, join(dir, `${name}-${index}`)));
+      clusters.push(await startCluster(product, trouble, join(dir, `${name}-${index}`)));
     const processes = trouble.processes?.() ?? [];
     await Promise.all(clusters.map((cluster) => suffer(cluster, trouble, durationMs)));
     await Promise.all(processes.map((child) => end(child, 'SIGKILL')));
@@ -75,9 +78,9 @@ interface Cluster {
   readonly firstTerm: number;
 }
 
-async function startBehindProxies(product: Product, dir: string): Promise<Cluster> {
+async function startCluster(product: Product, trouble: Trouble, dir: string): Promise<Cluster> {
   const proxies = new Proxies();
-  const nodes = await product(dir, (port) => proxies.route(port));
+  const nodes = await product(dir, trouble.needsProxies && ((port) => proxies.route(port)));
   const leader = await untilSettled(nodes);
   return { nodes, leader, proxies, firstTerm: (await leader.status()).term };
 }
