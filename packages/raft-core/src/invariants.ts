@@ -151,6 +151,7 @@ function checkLeading(before: RaftStatus, after: RaftStatus): void {
   assert(after.lastLog.index >= before.lastLog.index, 'a leader must only append to its log (paper §5.3)');
   assert(after.persisted >= before.persisted, 'the persisted index of a leader must never decrease');
   for (const [node, { matched }] of before.peers) {
+    if (after.membership.membership.nodes.get(node)?.invitation !== undefined) continue;
     const peer = after.peers.get(node);
     if (peer !== undefined)
       assert(

@@ -62,12 +62,15 @@ export function changeMembership(present: Membership, change: MembershipChange):
 }
 
 function addLearner(present: Membership, node: NodeId, record: NodeRecord): ChangedMembership {
-  for (const [other, { addr }] of present.nodes) {
-    if (other !== node && addr === record.addr) {
+  const known = present.nodes.get(node);
+  if (known?.invitation !== undefined) return invited(node, 'has no address');
+  if (known !== undefined && record.invitation !== undefined)
+    return { type: 'conflict', message: `node ${node} is already a member` };
+  for (const [other, { addr, invitation }] of present.nodes) {
+    if (other !== node && addr === record.addr && (invitation ?? record.invitation) === undefined) {
       return { type: 'conflict', message: `${addr} is already the address of node ${other}` };
     }
   }
-  const known = present.nodes.get(node);
   if (known !== undefined) {
     const sameInstance = known.instance !== undefined && known.instance === record.instance;
     if (known.addr !== record.addr && !sameInstance) {
@@ -85,16 +88,22 @@ function moveNodes(present: Membership, addresses: ReadonlyMap<NodeId, string>):
   for (const [node, addr] of addresses) {
     const record = nodes.get(node);
     if (record === undefined) return { type: 'learnerNotFound', node };
+    if (record.invitation !== undefined) return invited(node, 'has no address');
     nodes.set(node, { ...record, addr });
   }
   const users = new Map<string, NodeId>();
-  for (const [node, { addr }] of nodes) {
+  for (const [node, { addr, invitation }] of nodes) {
+    if (invitation !== undefined) continue;
     const other = users.get(addr);
     if (other !== undefined)
       return { type: 'conflict', message: `${addr} would be the address of nodes ${other} and ${node}` };
     users.set(addr, node);
   }
   return { type: 'changed', membership: { configs: present.configs, nodes } };
+}
+
+function invited(node: NodeId, limit: string): MembershipRefusal {
+  return { type: 'conflict', message: `node ${node} is an invited learner, which ${limit}` };
 }
 
 function withNode(present: Membership, node: NodeId, record: NodeRecord): Membership {
@@ -113,7 +122,11 @@ function removeLearner(present: Membership, node: NodeId): ChangedMembership {
 function setVoters(present: Membership, voters: readonly NodeId[]): ChangedMembership {
   const next = [...new Set(voters)].sort((a, b) => a - b);
   if (next.length === 0) return { type: 'emptyMembership' };
-  for (const node of next) if (!present.nodes.has(node)) return { type: 'learnerNotFound', node };
+  for (const node of next) {
+    const record = present.nodes.get(node);
+    if (record === undefined) return { type: 'learnerNotFound', node };
+    if (record.invitation !== undefined) return invited(node, "can't vote");
+  }
   const [old = []] = present.configs;
   const same = old.length === next.length && next.every((node) => old.includes(node));
   return { type: 'changed', membership: { configs: same ? [next] : [old, next], nodes: present.nodes } };

@@ -6,6 +6,8 @@ export interface NodeRecord {
   readonly addr: string;
   /** The instance id of the member's data directory. Absent until the leader has learned it. */
   readonly instance?: string;
+  /** Set for a learner that joined by this invitation. It never votes, and its `addr` is only a name: nobody dials it. */
+  readonly invitation?: string;
 }
 
 /**

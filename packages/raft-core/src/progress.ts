@@ -34,7 +34,7 @@ export type Flow =
 export class Progress {
   /**
    * The last index up to which the peer's log on disk is known to equal the leader's. Never decreases within
-   * a term.
+   * a term, unless `resetLearner` starts afresh.
    */
   matched: LogIndex;
   /** The next entry to send. Invariant: matched < next <= last + 1. */

@@ -16,7 +16,7 @@ import { proposeMembership } from './membership-proposal.ts';
 import type { Message, ReadId } from './message.ts';
 import { beginReads, canBeginReads, dropForwardedReads, forwardReads, readIndex } from './read-index.ts';
 import type { HardState, Ready } from './ready.ts';
-import { hasAppendsDue, sendAppends } from './replication.ts';
+import { hasAppendsDue, resetLearner, sendAppends } from './replication.ts';
 import { adoptTerm, followerState } from './role.ts';
 import { knownLeader, type Outbox, type RaftState, resetElectionTimer } from './state.ts';
 import { placeOf, type RaftPlace, type RaftStatus, statusOf } from './status.ts';
@@ -154,6 +154,12 @@ export class Raft {
     if (role.type === 'follower' && role.leader === peer) dropForwardedReads(this.#state, role);
     const progress = this.#progress(peer);
     if (progress?.flow.type === 'replicate') progress.becomeProbe(nextIndex(progress.matched), true);
+  }
+
+  /** Reports a new connection of an invited learner. Its disk may have lost what it has acknowledged before. */
+  reportReconnected(learner: NodeId): void {
+    const { role } = this.#state;
+    if (role.type === 'leader') resetLearner(this.#state, role, learner);
   }
 
   /** Reports the result of an installSnapshot message. Until then, the peer gets no more entries. */

@@ -33,6 +33,13 @@ export function addNewPeers(state: RaftState, leader: LeaderState): void {
   }
 }
 
+/** Forgets what the leader knows of an invited learner's log. No quorum has counted on it. */
+export function resetLearner(state: RaftState, leader: LeaderState, node: NodeId): void {
+  if (effectiveMembership(state).nodes.get(node)?.invitation === undefined) return;
+  leader.peers.set(node, new Progress(nextIndex(state.log.last.index)));
+  leader.appendsDue = true;
+}
+
 /**
  * Forgets the peers that a committed membership has removed. Each gets a last append with the commit index,
  * so that most of them learn of their removal. If one misses it, pre-vote prevents disturbance.
