@@ -6,13 +6,15 @@
  */
 
 export { redatedKeys } from './apply/key-dates.ts';
-export { type KeySet, readKeySet } from './apply/key-set.ts';
+export { type KeySet, readKeySet, type SettingsReader } from './apply/key-set.ts';
+export { PASS_SETTING, readPass, readUses, USES_SETTING } from './apply/learner-passes.ts';
 export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
 export type { ConditionKind } from './commands/command.ts';
 export {
   CORRECTED_TIME_LEVEL,
   ERASES_HIDDEN_LEVEL,
   HOSTS_LEVEL,
+  INVITATIONS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LEASES_LEVEL,
   TAGS_LEVEL,
@@ -21,6 +23,7 @@ export * from './commands/issuer.ts';
 export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
+export { createDirectory } from './files/durable-file.ts';
 export type { Preview } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';

@@ -32,6 +32,7 @@ import { HostPlan } from './host-plan.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './kept-values.ts';
 import { settingsAfter, withdrawals } from './key-set.ts';
 import { LARGE_LIMITS, type LargeLimits } from './large-edits.ts';
+import { passesAfter } from './learner-passes.ts';
 import { type Effect, type Position, timeOfWrite } from './position.ts';
 import { Preconditions } from './preconditions.ts';
 import { HISTORY_ONLY, PriorValues } from './prior-values.ts';
@@ -170,8 +171,13 @@ export class CommandApplier {
     }
   }
 
-  /** Withdraws the keys of the nodes that a new membership has no more as voters. Those nodes may be gone for good. */
+  /**
+   * Keeps the passes of invited learners. Withdraws the keys of the nodes that a new membership has no more as voters: those
+   * nodes may be gone for good.
+   */
   applyMembership(membership: Membership, before: Position): Effect {
+    const step = { before: before.membership.membership, after: membership, index: before.applied.index + 1 };
+    this.#settings.apply([{ type: 'setSettings', settings: passesAfter(this.#settings.reader, step) }]);
     const staying: ReadonlySet<number> = voters(membership);
     const gone = this.#settings.keySet().keys.filter(({ node }) => !staying.has(node));
     return this.#setSettings(withdrawals(gone), VOTERS_CHANGED, { time: before.time, before });

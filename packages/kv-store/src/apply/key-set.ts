@@ -19,7 +19,7 @@ export interface KeySet {
   readonly keys: readonly SigningKey[];
 }
 
-interface SettingsReader {
+export interface SettingsReader {
   setting(name: string): string | undefined;
   settings(prefix: string): readonly Setting[];
 }

@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import type { ContentCommand, Setting } from '../commands/command.ts';
-import { type KeySet, readKeySet } from './key-set.ts';
+import { type KeySet, readKeySet, type SettingsReader } from './key-set.ts';
 
 export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;
 
@@ -27,11 +27,15 @@ export class SettingsTable {
     return this.#get.get(name) ?? '';
   }
 
-  keySet(): KeySet {
-    return readKeySet({
+  get reader(): SettingsReader {
+    return {
       setting: (name) => this.#get.get(name),
       settings: (prefix) => this.#range.all(prefix, `${prefix}\u{10ffff}`),
-    });
+    };
+  }
+
+  keySet(): KeySet {
+    return readKeySet(this.reader);
   }
 
   /** Applies commands in order. Returns whether any setting changed. */

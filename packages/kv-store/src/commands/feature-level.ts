@@ -34,6 +34,9 @@ export const CORRECTED_TIME_LEVEL = 4;
 /** A command may have a tag. */
 export const TAGS_LEVEL = 4;
 
+/** A membership may have invited learners. */
+export const INVITATIONS_LEVEL = 4;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 4;
 

@@ -16,7 +16,7 @@ import {
 /** A membership as JSON in files. */
 interface PlainMembership {
   readonly configs: readonly (readonly number[])[];
-  readonly nodes: { readonly [id: string]: { readonly addr: string; readonly instance?: string } };
+  readonly nodes: { readonly [id: string]: NodeRecord };
 }
 
 /** A row is not a valid entry or membership: the file is damaged. */
@@ -51,8 +51,12 @@ export const PAYLOAD_TYPE = { blank: 0, command: 1, membership: 2 } as const;
 export function encodeMembership(membership: Membership): PlainMembership {
   const nodes: Record<string, NodeRecord> = {};
   // Integer keys of an object are always in ascending order.
-  for (const [id, { addr, instance }] of membership.nodes) {
-    nodes[id] = instance === undefined ? { addr } : { addr, instance };
+  for (const [id, { addr, instance, invitation }] of membership.nodes) {
+    nodes[id] = {
+      addr,
+      ...(instance !== undefined && { instance }),
+      ...(invitation !== undefined && { invitation }),
+    };
   }
   return { configs: membership.configs.map((config) => [...config]), nodes };
 }
@@ -96,7 +100,10 @@ function decodeNode(value: unknown): NodeRecord {
     throw new EntryFormatError('a node must have an addr');
   if (value.instance === undefined) return { addr: value.addr };
   if (typeof value.instance !== 'string') throw new EntryFormatError("a node's instance must be a string");
-  return { addr: value.addr, instance: value.instance };
+  const { addr, instance, invitation } = value;
+  if (invitation === undefined) return { addr, instance };
+  if (typeof invitation !== 'string') throw new EntryFormatError("a node's invitation must be a string");
+  return { addr, instance, invitation };
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {
