@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { KeyPair, learnerIdOf } from '../../packages/cluster-api/src/base/invitations/key-pair.ts';
 import { send } from './http.ts';
 import { releasePorts, reservePorts } from './ports.ts';
 import { type Exit, METAD, ScriptProcess } from './script-process.ts';
@@ -16,6 +17,8 @@ export interface Node {
   /** `HOST:PORT` of the cluster port. */
   readonly addr: string;
   readonly flags: readonly string[];
+  /** Then `id` is only its name in the test, and it has no cluster port. */
+  readonly isInvited?: true;
 }
 
 /** Real `metad` processes on this machine, with their ports and directories. */
@@ -53,6 +56,26 @@ export class NodeSet {
     };
     this.#nodes.set(id, node);
     return node;
+  }
+
+  /** Like `add`, for an invited learner. Later calls with the same name only replace its invitation. */
+  async addInvited(name: number, invitation: string, ...flags: string[]): Promise<Node> {
+    writeFileSync(this.invitationFile(name), invitation, { mode: 0o600 });
+    const added =
+      this.#nodes.get(name) ??
+      (await this.add(name, '--invitation_file', this.invitationFile(name), ...flags));
+    this.#nodes.set(name, { ...added, isInvited: true });
+    return this.node(name);
+  }
+
+  invitationFile(name: number): string {
+    return join(this.#root, `invitation-${name}`);
+  }
+
+  /** The id that an invited learner has given itself at its first start. */
+  idOf(name: number): number {
+    const secret = readFileSync(join(this.node(name).dataDir, 'learner-key'), 'utf8').trim();
+    return learnerIdOf(new KeyPair(secret).publicKey);
   }
 
   /** Reserves ports for this test until `close`. */
@@ -94,12 +117,14 @@ export class NodeSet {
 
   /** The flags that start a node with its ports and its data. */
   args(id: number): string[] {
-    const { ports, dataDir, flags } = this.node(id);
+    const { ports, dataDir, flags, isInvited } = this.node(id);
     const listen = (port: number): string => `127.0.0.1:${port}`;
     return [
-      ...['--id', String(id), '--data_dir', dataDir, '--xff'],
+      ...(isInvited ? [] : ['--id', String(id)]),
+      ...['--data_dir', dataDir, '--xff'],
       ...['--listen', listen(ports.metadata), '--listen_manage', listen(ports.manage)],
-      ...['--listen_cluster', listen(ports.cluster), ...flags],
+      ...(isInvited ? [] : ['--listen_cluster', listen(ports.cluster)]),
+      ...flags,
     ];
   }
 

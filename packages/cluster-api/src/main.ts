@@ -18,6 +18,7 @@ import { reasonOf } from './base/process/reason.ts';
 import { Daemon } from './daemon/daemon.ts';
 import type { BoundPorts } from './daemon/node-ports.ts';
 import { Reloader } from './daemon/reload/reloader.ts';
+import { withLearnerId } from './node/learners/own-invitation.ts';
 import { QuarantineError } from './node/membership/data-directory.ts';
 import { describeNode } from './node/membership/describe-node.ts';
 import { IdentityError } from './node/membership/identity.ts';
@@ -37,11 +38,13 @@ async function main(args: readonly string[]): Promise<void> {
     process.exitCode = outcome.code;
     return;
   }
-  const { config, warnings } = outcome;
+  const { warnings } = outcome;
   if (outcome.isCheck) {
-    check(config, warnings);
+    orComplain(() => process.stdout.write(describeNode(outcome.config, warnings)));
     return;
   }
+  const config = orComplain(() => withLearnerId(outcome.config));
+  if (config === null) return;
   const logger = createLogger(config);
   logStandardError(logger);
   reportDroppedLines(logger);
@@ -51,14 +54,15 @@ async function main(args: readonly string[]): Promise<void> {
   await run({ args, config, logger });
 }
 
-/** `--check`: prints what the node would do, or why it would not start. */
-function check(config: NodeConfig, warnings: readonly string[]): void {
+/** For a step before the log begins. Prints an error that the operator can correct, and returns null then. */
+function orComplain<T>(step: () => T): T | null {
   try {
-    process.stdout.write(describeNode(config, warnings));
+    return step();
   } catch (error) {
     if (!EXPECTED_ERRORS.some((kind) => error instanceof kind)) throw error;
     process.stderr.write(`metad: ${reasonOf(error)}\n`);
     process.exitCode = FAILED_EXIT_CODE;
+    return null;
   }
 }
 
@@ -122,7 +126,7 @@ function announce(config: NodeConfig, bound: BoundPorts, logger: Logger): void {
   const addresses = {
     metadata: formatAddress({ ...config.listen, port: bound.metadata }),
     manage: formatAddress({ ...config.listenManage, port: bound.manage }),
-    cluster: formatAddress({ ...config.listenCluster, port: bound.cluster }),
+    ...(bound.cluster > 0 && { cluster: formatAddress({ ...config.listenCluster, port: bound.cluster }) }),
   };
   logger.info(addresses, 'metad is up');
 }

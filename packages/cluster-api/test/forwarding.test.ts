@@ -11,6 +11,7 @@ import { StateQuota } from '../src/node/calls/state-quota.ts';
 import { ConsensusMetrics } from '../src/node/metrics/consensus-metrics.ts';
 import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
 import { type Member, NodeCluster, type NodeClusterOptions } from './node-cluster.ts';
+import { withoutLearners } from './without-learners.ts';
 
 const BROKEN: CallOutcome = { type: 'unknown', message: 'the link broke' };
 const NEVER = new Promise<CallOutcome>(() => undefined);
@@ -46,6 +47,7 @@ function callsOf({ node, store }: Member): LeaderCalls {
     now: Date.now,
     identifyTimeoutMs: 100,
     membershipPatienceTicks: 50,
+    ...withoutLearners(node),
   });
 }
 

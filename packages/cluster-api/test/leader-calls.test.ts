@@ -6,6 +6,7 @@ import { StateQuota } from '../src/node/calls/state-quota.ts';
 import type { IdentifyOutcome } from '../src/peers/transport.ts';
 import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
+import { withoutLearners } from './without-learners.ts';
 
 let cluster: NodeCluster;
 let leader: Member;
@@ -63,6 +64,7 @@ function calls(on: Member): LeaderCalls {
     now: () => now,
     identifyTimeoutMs: 100,
     membershipPatienceTicks: 50,
+    ...withoutLearners(on.node),
   });
 }
 

@@ -223,6 +223,7 @@ const ERRORS: { readonly [T in CallError['type']]: Extract<CallError, { type: T 
   learnerNotFound: { type: 'learnerNotFound', node: nodeId(4) },
   conflict: { type: 'conflict', message: 'm' },
   unreachable: { type: 'unreachable', message: 'm' },
+  forbidden: { type: 'forbidden', message: 'm' },
 };
 
 const SNAPSHOT_FRAMES: { readonly [T in SnapshotFrame['type']]: Extract<SnapshotFrame, { type: T }> } = {

@@ -8,6 +8,8 @@ import { issueAuthority, issueNode } from '../src/base/certificates/issue.ts';
 import { loadConfig } from '../src/base/config/load-config.ts';
 import { metadSettings, type NodeConfig, raftConfig } from '../src/base/config/node-config.ts';
 import type { SettingName } from '../src/base/config/settings.ts';
+import { formatInvitation } from '../src/base/invitations/invitation-text.ts';
+import { newSecret } from '../src/base/invitations/key-pair.ts';
 
 // Checks that each setting reaches the configuration of the part that uses it. The effect on a running node is tested in
 // test/e2e/operation/settings*.test.ts.
@@ -21,6 +23,9 @@ const certFile = join(directory, 'node.crt');
 const keyFile = join(directory, 'node.key');
 writeFileSync(certFile, own.certificate.toString());
 writeFileSync(keyFile, own.key.export({ type: 'pkcs8', format: 'pem' }));
+const invitationFile = join(directory, 'invitation');
+const roster = { cluster: 'c', serial: 1, voters: [{ id: nodeId(1), addr: 'one:1', key: newSecret() }] };
+writeFileSync(invitationFile, formatInvitation({ secret: newSecret(), roster }));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 interface Example {
@@ -43,6 +48,8 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   listen_manage: { words: ['--listen_manage', '127.0.0.1:1'] },
   listen_cluster: { words: ['--listen_cluster', '127.0.0.1:2'] },
   advertise_cluster: { words: ['--advertise_cluster', 'one:3'], metad: { allowedHosts: ['one'] } },
+  invitation_file: { words: ['--invitation_file', invitationFile] },
+  leave_on_stop: { words: ['--invitation_file', invitationFile, '--leave_on_stop'] },
   standby: { words: ['--standby'] },
   join: { words: ['--join', 'one:4'] },
   initial_cluster: {

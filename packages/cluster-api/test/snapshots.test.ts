@@ -256,7 +256,7 @@ test('only a few snapshots are sent at the same time, and the other peers wait',
   let most = 0;
   cluster = new NodeCluster(5, {
     settings: SHORT_LOG,
-    limits: { maxTransfers: 1 },
+    limits: { maxTransfers: 1, slowMs: 600_000 },
     tamper: (frame) => {
       if (frame.type === 'offer') open += 1;
       if (frame.type === 'done') open -= 1;

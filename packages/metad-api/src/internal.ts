@@ -8,8 +8,11 @@
 export { translateNetwork } from './boot/network/translation.ts';
 export { admitWrite } from './credentials/write-admission.ts';
 export { readRange } from './hosts/range.ts';
+export { isStoredReport } from './hosts/report-body.ts';
+export { readReporter } from './hosts/reporter.ts';
 export { operatorOf } from './http/api-request.ts';
 export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './http/client-name.ts';
+export { readExpiry, readSpan } from './http/expiry.ts';
 export { NodeExchange } from './http/node-http.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';

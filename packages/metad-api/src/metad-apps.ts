@@ -23,7 +23,7 @@ import { Freshness } from './read/freshness.ts';
 import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
 import { clusterTimeOf, type Replica } from './replica.ts';
-import type { GuardOptions } from './routes/guard.ts';
+import type { Guard, GuardOptions } from './routes/guard.ts';
 import { OpenPasses } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
@@ -71,6 +71,8 @@ export interface MetadDependencies {
   readonly metrics?: MetricsPage;
   /** Returns the name in the verified certificate of a client of the manage port, or null. */
   readonly certificateOf?: GuardOptions['certificateOf'];
+  /** Identifies the clients of the manage port. Default: by its tokens and the credentials in the state. */
+  readonly guard?: Guard | undefined;
   /** Called after each answered request. Must not throw. */
   readonly onRequest?: (report: RequestReport) => void;
   /** Called for each request that failed with status 500. Default: logs the error to stderr. */
@@ -182,6 +184,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     observer,
     metrics: dependencies.metrics,
     certificateOf: dependencies.certificateOf,
+    guard: dependencies.guard,
   });
   const held = () => waits.used + catchUp.count + deliveries.count;
   return {

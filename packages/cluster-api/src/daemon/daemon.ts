@@ -9,6 +9,7 @@ import type { NodeConfig } from '../base/config/node-config.ts';
 import { withTokenLists } from '../base/config/single-tokens.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { HeldRoom } from '../node/disk/held-room.ts';
+import { withLearnerId } from '../node/learners/own-invitation.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';
 import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
@@ -45,7 +46,11 @@ export class Daemon {
 
   /** Rejects when any part of the node can't start; then everything is closed again. */
   static async start(given: DaemonOptions): Promise<Daemon> {
-    const options = { signal: new AbortController().signal, ...given, config: withTokenLists(given.config) };
+    const options = {
+      signal: new AbortController().signal,
+      ...given,
+      config: withLearnerId(withTokenLists(given.config)),
+    };
     const { config, onFault } = options;
     refuseQuarantined(config.dataDir);
     const credentials = new ClusterCredentials(config);
@@ -101,8 +106,9 @@ export class Daemon {
     parts.digests.start();
     parts.clocks.start();
     parts.peerDisks.start();
+    parts.startLearners();
     node.onState(({ caughtUp }, last) => {
-      if (caughtUp && !last.caughtUp) void this.#loadClusterApi();
+      if (caughtUp && !last.caughtUp && this.#config.start.type !== 'invited') void this.#loadClusterApi();
     });
     this.#ports.serveCluster({
       handle: clusterApi.handle,
@@ -177,6 +183,7 @@ export class Daemon {
     // Writes that arrive until the ports are closed are still executed.
     const httpClosed = this.#ports.closeHttp();
     await Promise.race([httpClosed, node.until(() => false, graceTicks)]);
+    await parts.stopLearners();
     // New calls get a definite refusal from now on. Later they would be cut off, with an unknown outcome.
     router.close();
     backups.stop();

@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { StateDatabase, type Store } from '@metad/kv-store';
-import { LostCommitError } from '@metad/raft-core';
+import { LostCommitError, type NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { Backups } from '../api/routes/backups.ts';
 import { ClusterApi } from '../api/routes/cluster-api.ts';
 import { type NodeConfig, raftConfig } from '../base/config/node-config.ts';
 import { entryBytesLimit, MAX_FRAME_BYTES } from '../base/config/wire-limits.ts';
+import type { KeyPair } from '../base/invitations/key-pair.ts';
 import { PACKAGE_VERSION } from '../base/process/program.ts';
 import { CallRouter } from '../node/calls/call-router.ts';
 import { FeatureLevels } from '../node/calls/feature-levels.ts';
@@ -21,6 +22,10 @@ import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
 import { SyncProbe } from '../node/disk/sync-probe.ts';
+import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
+import { OwnMembership } from '../node/learners/own-membership.ts';
+import type { Replicated } from '../node/learners/replicated.ts';
+import { Rosters } from '../node/learners/rosters.ts';
 import { admitPeer } from '../node/membership/admission.ts';
 import {
   lostCommitMessage,
@@ -31,7 +36,7 @@ import {
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import { Snapshots } from '../node/snapshots/snapshots.ts';
-import { type LinkDirection, PeerEventLog } from '../peers/events.ts';
+import { type LinkDirection, type PeerEvent, PeerEventLog } from '../peers/events.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
 import {
   type Admission,
@@ -45,6 +50,7 @@ import type { PeerHandlers } from '../peers/transport.ts';
 
 const IDENTIFY_TIMEOUT_MS = 3_000;
 const MEMBERSHIP_TIMEOUT_MS = 30_000;
+const LEARNERS_TICK_MS = 250;
 
 export interface NodePartsOptions {
   readonly config: NodeConfig;
@@ -74,6 +80,7 @@ export class NodeParts {
   readonly syncProbe: SyncProbe;
   readonly peerDisks: RememberedDisks;
   readonly node: Node;
+  readonly learners: InvitedLearners;
   readonly snapshots: Snapshots;
   readonly digests: DigestCheck;
   readonly clocks: ClockCheck;
@@ -84,7 +91,14 @@ export class NodeParts {
   readonly #strays = new Strays();
   readonly #run = randomUUID();
   readonly #levels: SupportedLevels;
+  readonly #key: KeyPair | null;
+  readonly #rosters: Rosters;
+  readonly #replicated: Replicated;
+  /** Null unless this node is an invited learner. */
+  readonly #ownMembership: OwnMembership | null;
+  readonly #features: FeatureLevels;
   readonly #leaderCalls: LeaderCalls;
+  #learnersTicker: NodeJS.Timeout | null = null;
 
   /** Creates the parts in order of dependency. A part that needs a later one gets a function that returns it. */
   constructor(options: NodePartsOptions) {
@@ -97,7 +111,15 @@ export class NodeParts {
       node: () => this.node,
       transport: () => this.transport,
     });
+    this.#key = config.start.type === 'invited' ? null : openNodeKey(config.dataDir);
     this.state = StateDatabase.open(store.stateFile);
+    this.#rosters = new Rosters(this.state, () => store.state.version);
+    this.#replicated = {
+      read: (look) => this.state.read(look),
+      membership: () => store.state.membership,
+      now: () => this.clocks.now() ?? Date.now(),
+      execute: (call) => this.router.execute(call),
+    };
     this.reserve = new DiskReserve({
       store,
       dataDir: config.dataDir,
@@ -106,7 +128,6 @@ export class NodeParts {
     this.backups = new Backups(store, config.dataDir, () => this.reserve.check().spareBytes);
     this.peerLog = new PeerEventLog(logger);
     this.moved = new MovedMembers(config.dataDir, logger);
-    this.transport = this.#createTransport();
     this.diskWatch = this.#createDiskWatch();
     this.syncProbe = new SyncProbe({
       dataDir: config.dataDir,
@@ -119,9 +140,13 @@ export class NodeParts {
       onFault: (error) => this.node.fail(error),
     });
     this.node = this.#createNode();
+    this.learners = this.#createLearners();
+    this.#ownMembership = this.#createOwnMembership();
+    this.transport = this.#ownMembership?.transport ?? this.#createTransport();
     this.snapshots = this.#createSnapshots();
     this.digests = this.#createDigestCheck();
     this.clocks = this.#createClockCheck();
+    this.#features = this.#createFeatureLevels();
     this.#leaderCalls = this.#createLeaderCalls();
     this.router = this.#createRouter();
     this.previews = new Previews(store, this.#leaderCalls);
@@ -135,29 +160,86 @@ export class NodeParts {
       security: this.#options.credentials,
       limits: { maxFrameBytes: MAX_FRAME_BYTES },
       locate: (node, recorded) => this.moved.locate(node, recorded),
-      onEvent: (event) => {
-        this.metrics.peerLinks.inc({ event: event.type });
-        this.peerLog.write(event);
-        this.#strays.note(event);
-      },
+      learners: this.learners.links,
+      onEvent: (event) => this.#notePeerEvent(event),
     });
+  }
+
+  #notePeerEvent(event: PeerEvent): void {
+    this.metrics.peerLinks.inc({ event: event.type });
+    this.peerLog.write(event);
+    this.#strays.note(event);
+  }
+
+  #createLearners(): InvitedLearners {
+    const { config, logger, signToken } = this.#options;
+    return new InvitedLearners({
+      node: this.node,
+      state: this.#replicated,
+      rosters: this.#rosters,
+      key: this.#key,
+      identity: () => this.#identity(),
+      keyOf: (member) => this.transport.linkedPeer(member)?.key,
+      requiredLevel: () => this.#features.required,
+      membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
+      leaderCalls: { executeForwarded: (call) => this.#leaderCalls.executeForwarded(call) },
+      signToken,
+      snapshot: (frame, channel) => this.snapshots.receive(frame, channel),
+      onEvent: (event) => this.#notePeerEvent(event),
+      logger,
+    });
+  }
+
+  #createOwnMembership(): OwnMembership | null {
+    const { config, logger } = this.#options;
+    if (config.start.type !== 'invited') return null;
+    return new OwnMembership({
+      start: config.start,
+      dataDir: config.dataDir,
+      node: this.node,
+      state: this.#replicated,
+      rosters: this.#rosters,
+      handlers: { ...this.#peerHandlers(), status: () => this.clusterApi.statusText() },
+      clusterId: () => this.self.current.cluster,
+      onEvent: (event) => this.#notePeerEvent(event),
+      logger,
+    });
+  }
+
+  /** Looks after the invited learners, or after this node's membership as one. */
+  startLearners(): void {
+    this.#learnersTicker = setInterval(() => {
+      try {
+        if (!this.node.isStopped) (this.#ownMembership ?? this.learners).tick();
+      } catch (error) {
+        this.node.fail(error);
+      }
+    }, LEARNERS_TICK_MS);
+  }
+
+  async stopLearners(): Promise<void> {
+    if (this.#learnersTicker) clearInterval(this.#learnersTicker);
+    await this.#ownMembership?.leaveIfAsked();
+  }
+
+  #identity(to?: NodeId): PeerIdentity {
+    const { logId } = this.node.status().committedMembership;
+    const { current, founding } = this.self;
+    const remembers = to === undefined ? undefined : this.peerDisks.of(to);
+    return {
+      ...current,
+      run: this.#run,
+      membership: logId,
+      levels: this.#levels,
+      ...(this.#key === null ? {} : { key: this.#key.publicKey }),
+      ...(founding === null ? {} : { founding }),
+      ...(remembers === undefined ? {} : { remembers }),
+    };
   }
 
   #peerHandlers(): PeerHandlers {
     return {
-      identity: (to) => {
-        const { logId } = this.node.status().committedMembership;
-        const { current, founding } = this.self;
-        const remembers = to === undefined ? undefined : this.peerDisks.of(to);
-        return {
-          ...current,
-          run: this.#run,
-          membership: logId,
-          levels: this.#levels,
-          ...(founding === null ? {} : { founding }),
-          ...(remembers === undefined ? {} : { remembers }),
-        };
-      },
+      identity: (to) => this.#identity(to),
       admit: (peer, direction) => this.#admit(peer, direction),
       receive: (messages, from) => {
         this.self.adopt(from.cluster);
@@ -229,7 +311,11 @@ export class NodeParts {
     const node = new Node({
       store: this.store,
       raft: raftConfig(config, this.self.current),
-      transport: this.peerDisks.wrapTransport(this.transport),
+      transport: this.peerDisks.wrapTransport({
+        setPeers: (...peers) => this.transport.setPeers(...peers),
+        send: (messages) => this.transport.send(messages),
+        sendDigests: (marks) => this.transport.sendDigests(marks),
+      }),
       sendSnapshot: (message) => this.snapshots.send(message),
       metrics: this.metrics,
       logger,
@@ -291,19 +377,24 @@ export class NodeParts {
     });
   }
 
-  #createLeaderCalls(): LeaderCalls {
-    const { config, logger } = this.#options;
-    const store = this.store;
-    const features = new FeatureLevels({
+  #createFeatureLevels(): FeatureLevels {
+    return new FeatureLevels({
       node: this.node,
-      currentLevel: () => store.state.featureLevel,
+      currentLevel: () => this.store.state.featureLevel,
       own: this.#levels,
       levelsOf: (peer) => this.transport.linkedPeer(peer)?.levels ?? null,
-      logger,
+      isAbsent: (peer) => this.learners.isAbsent(peer),
+      logger: this.#options.logger,
     });
+  }
+
+  #createLeaderCalls(): LeaderCalls {
+    const { config, store } = this.#options;
     return new LeaderCalls({
       currentLevel: () => store.state.featureLevel,
-      requiredLevel: () => features.required,
+      requiredLevel: () => this.#features.required,
+      admissions: this.learners.admissions,
+      rosters: this.learners.keeper,
       node: this.node,
       transport: this.transport,
       clusterId: () => this.self.current.cluster,
@@ -357,6 +448,10 @@ export class NodeParts {
       diskReports: this.diskWatch.reports,
       syncProbe: this.syncProbe,
       strays: this.#strays,
+      learners: this.learners,
+      replicated: this.#replicated,
+      rosters: this.#rosters,
+      tickMs: this.#options.config.heartbeatIntervalMs,
       security: this.#options.credentials,
     });
   }

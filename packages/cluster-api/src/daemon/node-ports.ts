@@ -19,6 +19,7 @@ export interface ClusterHandlers {
 
 /** The port numbers in use. They differ from the settings where a setting has port 0. */
 export interface BoundPorts extends HttpPorts {
+  /** 0 on an invited learner, which has none. */
   readonly cluster: number;
 }
 
@@ -31,7 +32,7 @@ export class NodePorts {
   readonly bound: BoundPorts;
   /** Connections to the cluster port. */
   readonly connections: Connections;
-  readonly #cluster: ServerPort;
+  readonly #cluster: ServerPort | null;
   #handlers: ClusterHandlers | null = null;
 
   /** Rejects with a ListenError when a port can't be opened; then the others are closed again. */
@@ -47,31 +48,37 @@ export class NodePorts {
     let ports: NodePorts | null = null;
     const handlers = () => (ports === null ? null : ports.#handlers);
     const connections = new Connections(config.limits.connections.cluster);
-    const cluster = await listen({
-      setting: 'listen_cluster',
-      connections,
-      address: config.listenCluster,
-      limits: config.limits,
-      tls: credentials.server,
-      handler: (request, response) => (handlers()?.handle ?? answerStarting)(request, response),
-      upgrades: {
-        accepts: (request) => handlers() !== null && offersPeerProtocol(request.headers.upgrade),
-        take: (request, socket, head) => handlers()?.handlePeer(request, socket, head),
-      },
-    });
+    const cluster =
+      config.start.type === 'invited'
+        ? null
+        : await listen({
+            setting: 'listen_cluster',
+            connections,
+            address: config.listenCluster,
+            limits: config.limits,
+            tls: credentials.server,
+            handler: (request, response) => (handlers()?.handle ?? answerStarting)(request, response),
+            upgrades: {
+              accepts: (request) => handlers() !== null && offersPeerProtocol(request.headers.upgrade),
+              take: (request, socket, head) => handlers()?.handlePeer(request, socket, head),
+            },
+          });
     const http = new HttpThread({ config, onFault });
     try {
       const { metadata, manage } = await http.listening();
-      ports = new NodePorts({ cluster, http, connections }, { metadata, manage, cluster: cluster.number });
+      ports = new NodePorts(
+        { cluster, http, connections },
+        { metadata, manage, cluster: cluster?.number ?? 0 },
+      );
       return ports;
     } catch (error) {
-      await Promise.all([http.stop(), cluster.close(0)]);
+      await Promise.all([http.stop(), cluster?.close(0)]);
       throw error;
     }
   }
 
   private constructor(
-    open: Pick<NodePorts, 'http' | 'connections'> & { readonly cluster: ServerPort },
+    open: Pick<NodePorts, 'http' | 'connections'> & { readonly cluster: ServerPort | null },
     bound: BoundPorts,
   ) {
     this.#cluster = open.cluster;
@@ -82,7 +89,7 @@ export class NodePorts {
 
   /** Applies what can change while the node runs: certificates, the manage token and the log level. */
   reload(settings: Reloaded, credentials: ClusterCredentials): void {
-    this.#cluster.reload(credentials.server);
+    this.#cluster?.reload(credentials.server);
     this.http.reload(settings);
   }
 
@@ -93,7 +100,7 @@ export class NodePorts {
   /** Goes on serving, but closes each connection after its next answer. */
   drain(): void {
     this.http.drain();
-    this.#cluster.drain();
+    this.#cluster?.drain();
   }
 
   /** Closes all ports at the same time. */
@@ -107,7 +114,7 @@ export class NodePorts {
   }
 
   /** Closes the cluster port. Open requests may take `graceMs` more. */
-  closeCluster(graceMs: number): Promise<void> {
-    return this.#cluster.close(graceMs);
+  async closeCluster(graceMs: number): Promise<void> {
+    await this.#cluster?.close(graceMs);
   }
 }

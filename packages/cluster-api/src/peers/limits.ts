@@ -2,6 +2,8 @@
 export interface PeerLimits {
   /** Maximum size of a frame, without its length prefix. */
   readonly maxFrameBytes: number;
+  /** A lower limit for the frames of the other end. */
+  readonly maxReceivedFrameBytes?: number;
   /**
    * Maximum size of the data that waits to be sent on one connection. Beyond it messages are dropped and calls
    * refused. Answers to the peer's calls may use the same amount again. An empty queue accepts a frame of any size.

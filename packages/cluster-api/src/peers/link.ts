@@ -24,6 +24,11 @@ import { messageBytesAtMost } from './wire/message-codec.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
+export type LinkHandlers = Pick<
+  PeerHandlers,
+  'receive' | 'call' | 'signToken' | 'status' | 'snapshot' | 'digests' | 'clock' | 'disk'
+>;
+
 export interface LinkOptions {
   readonly socket: Duplex;
   readonly direction: LinkDirection;
@@ -33,10 +38,7 @@ export interface LinkOptions {
   readonly protocol: number;
   readonly proof: LinkProof;
   readonly limits: PeerLimits;
-  readonly handlers: Pick<
-    PeerHandlers,
-    'receive' | 'call' | 'signToken' | 'snapshot' | 'digests' | 'clock' | 'disk'
-  >;
+  readonly handlers: LinkHandlers;
   readonly onEvent: (event: PeerEvent) => void;
   /** Called once, when the connection is closed. */
   readonly onClosed: (link: PeerLink, reason: string) => void;
@@ -57,6 +59,7 @@ export class PeerLink {
   readonly #parser: FrameParser;
   readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
   readonly #tokenCalls = new OpenCalls(unsigned);
+  readonly #statusCalls = new OpenCalls<string | null>(() => null);
   readonly #closeSignal = new AbortController();
   /** Number of the peer's calls that are being carried out. */
   #answering = 0;
@@ -74,7 +77,7 @@ export class PeerLink {
     this.proof = options.proof;
     this.#options = options;
     this.#socket = options.socket;
-    this.#parser = new FrameParser(options.limits.maxFrameBytes);
+    this.#parser = new FrameParser(options.limits.maxReceivedFrameBytes ?? options.limits.maxFrameBytes);
     this.snapshots = {
       peer: options.peer,
       closed: this.#closeSignal.signal,
@@ -156,6 +159,13 @@ export class PeerLink {
     return outcome;
   }
 
+  /** Asks an invited learner for its status. Null: it has not answered. */
+  askStatus(timeoutMs: number): Promise<string | null> {
+    const { id, outcome } = this.#statusCalls.expect(timeoutMs);
+    this.#sendIfRoom({ type: 'statusCall', id });
+    return outcome;
+  }
+
   /**
    * Called after each ping interval. It counts intervals, not time: after this process was stalled, they count as
    * one.
@@ -216,6 +226,7 @@ export class PeerLink {
     const reason = this.#closeReason ?? 'the connection broke';
     this.#calls.abandon(`the connection to node ${this.peer.node} broke: ${reason}`);
     this.#tokenCalls.abandon(reason);
+    this.#statusCalls.abandon(reason);
     this.#closeSignal.abort();
     this.#options.onClosed(this, reason);
   }
@@ -347,6 +358,14 @@ export class PeerLink {
         return;
       case 'tokenAnswer':
         this.#tokenCalls.settle(frame.id, frame.outcome);
+        return;
+      case 'statusCall':
+        void this.#options.handlers
+          .status?.()
+          .then((text) => this.#sendIfRoom({ type: 'statusAnswer', id: frame.id, text }));
+        return;
+      case 'statusAnswer':
+        this.#statusCalls.settle(frame.id, frame.text);
         return;
       case 'snapshot':
         this.#options.handlers.snapshot(frame.frame, this.snapshots);

@@ -164,7 +164,7 @@ const NOT_RUNNING: Refusal = {
   node: null,
 };
 
-function remoteOf(socket: Duplex): string {
+export function remoteOf(socket: Duplex): string {
   if (!(socket instanceof Socket) || socket.remoteAddress === undefined) return 'unknown';
   const { remoteAddress, remotePort } = socket;
   return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;

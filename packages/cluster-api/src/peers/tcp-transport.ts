@@ -1,14 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { TokenOrder } from '@metad/metad-api/internal';
-import {
-  assert,
-  type LogId,
-  type Message,
-  type NodeId,
-  type NodeRecord,
-  ZERO_LOG_ID,
-} from '@metad/raft-core';
+import { assert, type LogId, type NodeId, type NodeRecord, ZERO_LOG_ID } from '@metad/raft-core';
 import type { DialOutcome } from './dial.ts';
 import { type DialResult, PeerDialer } from './dialer.ts';
 import type { LinkDirection, PeerEvent } from './events.ts';
@@ -17,22 +10,26 @@ import type { ClusterToken } from './handshake/cluster-token.ts';
 import { isExpectedInstance, judgeRun } from './handshake/handshake.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
+import { isFromLearner } from './invited/encrypt.ts';
+import type { LearnerLinks } from './invited/learner-links.ts';
 import { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { PeerLink } from './link.ts';
+import { LinkRouting } from './link-routing.ts';
 import { LinkTrust, mayRenew } from './link-trust.ts';
 import { type AcceptedConnection, PeerListener } from './listener.ts';
 import { type DialledMember, MemberDials } from './member-dials.ts';
-import type { IdentifyOutcome, PeerHandlers, PeerTransport, SnapshotChannel } from './transport.ts';
-import type { Call, CallOutcome } from './wire/call.ts';
+import type { IdentifyOutcome, PeerHandlers, PeerTransport } from './transport.ts';
 import type { DigestMark } from './wire/frame.ts';
 import { type ProtocolRange, SUPPORTED_PROTOCOLS } from './wire/protocol.ts';
-import { type TokenOutcome, unsigned } from './wire/token-call.ts';
+import type { TokenOutcome } from './wire/token-call.ts';
 
 export interface TcpTransportOptions {
   readonly handlers: PeerHandlers;
   readonly token: ClusterToken;
   /** Default: plain connections. */
   readonly security?: LinkSecurity;
+  /** Default: this node takes no invited learners. */
+  readonly learners?: LearnerLinks;
   readonly limits?: Partial<PeerLimits>;
   /** The peer protocols of this release, unless given. */
   readonly protocols?: ProtocolRange;
@@ -68,7 +65,7 @@ export function createTcpTransport(options: TcpTransportOptions): TcpTransport {
   return new Transport(options);
 }
 
-class Transport implements TcpTransport {
+class Transport extends LinkRouting implements TcpTransport {
   readonly #handlers: PeerHandlers;
   readonly #limits: PeerLimits;
   readonly #onEvent: (event: PeerEvent) => void;
@@ -77,6 +74,7 @@ class Transport implements TcpTransport {
   readonly #listener: PeerListener;
   readonly #dials: MemberDials;
   readonly #trust: LinkTrust;
+  readonly #learners: LearnerLinks | null;
   readonly #peers = new Map<NodeId, Peer>();
   /** All links that are not closed yet, including those that are no longer used. */
   readonly #links = new Set<PeerLink>();
@@ -87,6 +85,8 @@ class Transport implements TcpTransport {
   #lastLinkClosed: (() => void) | null = null;
 
   constructor(options: TcpTransportOptions) {
+    super();
+    this.#learners = options.learners ?? null;
     this.#handlers = options.handlers;
     this.#limits = { ...DEFAULT_PEER_LIMITS, ...options.limits };
     this.#onEvent = options.onEvent ?? ((): void => undefined);
@@ -116,6 +116,7 @@ class Transport implements TcpTransport {
     assert(this.#state === 'new', 'a transport is started only once');
     this.#state = 'running';
     this.#listener.start();
+    this.#learners?.start();
     this.#pings = setInterval(() => {
       this.#closeDistrusted();
       for (const link of this.#links) link.tick();
@@ -126,6 +127,7 @@ class Transport implements TcpTransport {
   async stop(reason?: string): Promise<void> {
     this.#state = 'stopped';
     this.#listener.stop(reason);
+    this.#learners?.stop();
     if (this.#pings) clearInterval(this.#pings);
     this.#dials.stop();
     for (const peer of this.#peers.values()) {
@@ -144,7 +146,8 @@ class Transport implements TcpTransport {
   }
 
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    this.#listener.handle(request, socket, head);
+    if (this.#learners && isFromLearner(request)) this.#learners.accept(request, socket);
+    else this.#listener.handle(request, socket, head);
   }
 
   reviewLinks(): void {
@@ -185,47 +188,22 @@ class Transport implements TcpTransport {
     }
   }
 
-  send(messages: readonly Message[]): void {
-    for (const [to, batch] of groupByReceiver(messages)) {
-      const peer = this.#peers.get(to);
-      const dropped = peer ? (linkTo(peer)?.sendMessages(batch) ?? batch.length) : 0;
-      // Reported later, because the sender is in the middle of its turn.
-      if (dropped > 0) queueMicrotask(() => this.#lost(to));
-    }
+  protected linkTo(node: NodeId): PeerLink | null {
+    const peer = this.#peers.get(node);
+    return peer ? linkTo(peer) : (this.#learners?.linkTo(node) ?? null);
+  }
+
+  protected dropped(node: NodeId): void {
+    if (this.#peers.has(node) || this.#learners?.linkTo(node)) this.#lost(node);
   }
 
   sendDigests(marks: readonly DigestMark[]): void {
     for (const peer of this.#peers.values()) linkTo(peer)?.sendDigests(marks);
+    this.#learners?.sendDigests(marks);
   }
 
   sendWritableBytes(bytes: number): void {
     for (const peer of this.#peers.values()) linkTo(peer)?.sendWritableBytes(bytes);
-  }
-
-  call(to: NodeId, call: Call, timeoutMs: number): Promise<CallOutcome> {
-    const peer = this.#peers.get(to);
-    const link = peer && linkTo(peer);
-    if (link) return link.call(call, timeoutMs);
-    const message = `there is no connection to node ${to}`;
-    return Promise.resolve({ type: 'refused', error: { type: 'noLink', message } });
-  }
-
-  signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
-    const peer = this.#peers.get(to);
-    const link = peer && linkTo(peer);
-    return (
-      link?.signToken(order, timeoutMs) ?? Promise.resolve(unsigned(`there is no connection to node ${to}`))
-    );
-  }
-
-  linkedPeer(node: NodeId): PeerIdentity | null {
-    const peer = this.#peers.get(node);
-    return (peer && linkTo(peer)?.peer) ?? null;
-  }
-
-  snapshotChannel(to: NodeId): SnapshotChannel | null {
-    const peer = this.#peers.get(to);
-    return (peer && linkTo(peer)?.snapshots) ?? null;
   }
 
   identify(addr: string, timeoutMs: number): Promise<IdentifyOutcome> {
@@ -423,16 +401,6 @@ class Transport implements TcpTransport {
   #lost(node: NodeId): void {
     if (this.#state !== 'stopped') this.#handlers.unreachable(node);
   }
-}
-
-function groupByReceiver(messages: readonly Message[]): Map<NodeId, Message[]> {
-  const groups = new Map<NodeId, Message[]>();
-  for (const message of messages) {
-    const group = groups.get(message.to);
-    if (group) group.push(message);
-    else groups.set(message.to, [message]);
-  }
-  return groups;
 }
 
 /** The connections of this node with one other node. */

@@ -27,6 +27,8 @@ export interface PeerHandlers {
   call(call: Call, from: PeerIdentity): Promise<CallOutcome>;
   /** Signs an identity token for a peer. Never rejects. Default: refuses. */
   signToken?(order: TokenOrder): Promise<TokenOutcome>;
+  /** Returns the status of an invited learner, as JSON. Never rejects. Default: no answer. */
+  status?(): Promise<string>;
   /** Takes a frame of a snapshot transfer. Answers go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   /** Takes the digests of what a peer has applied. */

@@ -34,7 +34,15 @@ export {
   type ManagedRules,
   MetadManageClient,
 } from './manage-client.ts';
-export type { ClusterStatus, ManagedCluster, Silence } from './managed-cluster.ts';
+export type {
+  ClusterStatus,
+  Invitation,
+  InvitationTerms,
+  InvitedLearner,
+  ManagedCluster,
+  NewInvitation,
+  Silence,
+} from './managed-cluster.ts';
 export type {
   CredentialScopes,
   ManagedCredential,

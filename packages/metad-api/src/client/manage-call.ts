@@ -95,7 +95,7 @@ interface CallParts<T> extends Pick<Plan<T>, 'isWrite' | 'judge' | 'refusesAll'>
 }
 
 interface AskRequest {
-  readonly method: 'GET' | 'POST';
+  readonly method: 'GET' | 'POST' | 'DELETE';
   readonly target: string;
   readonly body?: unknown;
 }

@@ -71,9 +71,23 @@ export interface ClusterStatus {
   readonly left_behind?: boolean | null;
   /** Nodes of other clusters that have taken this node for a member of theirs in the last seconds. */
   readonly strays?: readonly { readonly id: number; readonly host: string }[] | null;
+  /** The members that joined by an invitation. */
+  readonly invited?: ById<InvitedLearner> | null;
   /** The members that gave no status. Only the node that answers `members` has it. */
   readonly silent?: ById<Silence> | null;
 }
+
+/** A learner that joined by an invitation, as one node sees it. */
+export type InvitedLearner = {
+  /** The id of its invitation. */
+  readonly invitation: string;
+  /** Whether that invitation would admit a new learner now. */
+  readonly admits: boolean;
+  /** How long this node has had no link with it. Null: it has one, or it is no voter. */
+  readonly absent_ms: number | null;
+  /** The leader removes it after an absence of this length. Null: never. */
+  readonly remove_after_ms: number | null;
+};
 
 /** Why a member gave no status. */
 export interface Silence {
@@ -81,6 +95,7 @@ export interface Silence {
    * - `down`: nothing listens at its address. `timeout`: no answer arrived in time. `failed`: see `detail`.
    * - `otherCluster`, `otherNode`, `otherDisk`: a node answers there, but it is not the member.
    * - `noToken`: the cluster has credentials but no cluster token. `noTls`: the token can't be sent safely.
+   * - `noLink`: it is an invited learner, and has no link with the node that asks. It has links with voters only.
    */
   readonly cause:
     | 'down'
@@ -90,7 +105,8 @@ export interface Silence {
     | 'otherNode'
     | 'otherDisk'
     | 'noToken'
-    | 'noTls';
+    | 'noTls'
+    | 'noLink';
   /** The error, or the id of the other node. */
   readonly detail?: string;
 }
@@ -99,6 +115,8 @@ type ById<T> = Readonly<Record<string, T>>;
 
 /** Longer than the nodes take for any change of the members. */
 const CHANGE_TIMEOUT_MS = 45_000;
+
+const INVITATIONS = '/v1/cluster/invitations';
 
 const SNAPSHOT_TIMEOUT_MS = 30 * 60_000;
 const SNAPSHOT_LIMITS = { timeoutMs: SNAPSHOT_TIMEOUT_MS, attemptTimeoutMs: SNAPSHOT_TIMEOUT_MS };
@@ -112,6 +130,44 @@ export interface Snapshot {
   readonly log_id: { readonly index: number };
   readonly version: number;
   readonly bytes: number;
+}
+
+/** What an invitation allows. Times are written like `30s`, `12h` or `90d`. Null means no limit. */
+export interface InvitationTerms {
+  /** How many learners may join. Default: 1. */
+  readonly uses?: number | null;
+  /** A time from now, or a date. Default: `1h`. */
+  readonly expires?: string | null;
+  /** How long a learner may be absent before it is removed. Default: `1d`. */
+  readonly removeAfter?: string | null;
+  /** Whether its learners pass on the reports of guests. Default: false. */
+  readonly reports?: boolean;
+  /** Whether its learners pass on requests for identity tokens. Default: false. */
+  readonly tokens?: boolean;
+}
+
+export interface Invitation {
+  readonly id: string;
+  /** Only a `valid` one admits new learners. */
+  readonly state: 'valid' | 'used' | 'expired' | 'revoked';
+  readonly author: string;
+  readonly created: string;
+  readonly expires: string | null;
+  readonly uses: number | null;
+  /** How many learners have joined by it. */
+  readonly used: number;
+  readonly removeAfterSeconds: number | null;
+  readonly reports: boolean;
+  readonly tokens: boolean;
+  /** Those of its learners that are members now. */
+  readonly learners: readonly number[];
+}
+
+export interface NewInvitation extends Invitation {
+  /** The secret for `--invitation_file`. It is never shown again. */
+  readonly invitation: string;
+  /** Where its learners look for the voters. */
+  readonly addresses: readonly string[];
 }
 
 /** The members and the leader of the cluster: `manage.cluster`. */
@@ -159,6 +215,25 @@ export class ManagedCluster {
       // An earlier attempt has removed it, and its answer was lost.
       if (!(error instanceof MetadError && error.kind === 'notFound' && error.mayHaveApplied)) throw error;
     }
+  }
+
+  /** Makes an invitation, with which learners join by themselves. Needs `admin` and feature level 4. */
+  async invite(terms: InvitationTerms = {}, options: CallOptions = {}): Promise<NewInvitation> {
+    const document = await this.#calls.ask({ method: 'POST', target: INVITATIONS, body: terms }, options);
+    return expectDocument(document, isNewInvitation, 'an invitation').Ok;
+  }
+
+  /** Lists the invitations, the oldest first, without their secrets. */
+  async invitations(options: CallOptions = {}): Promise<readonly Invitation[]> {
+    const document = await this.#calls.ask({ method: 'GET', target: INVITATIONS }, options);
+    return expectDocument(document, isInvitationList, 'a list of invitations').Ok;
+  }
+
+  /** Ends an invitation. The learners that have joined by it stay members. */
+  async revokeInvitation(id: string, options: CallOptions = {}): Promise<Invitation> {
+    const target = `${INVITATIONS}/${encodeURIComponent(id)}`;
+    const document = await this.#calls.ask({ method: 'DELETE', target }, options);
+    return expectDocument(document, isInvitation, 'an invitation').Ok;
   }
 
   /** Sets the members that vote. They must be members already. Members that no longer vote leave the cluster. */
@@ -212,6 +287,18 @@ export class ManagedCluster {
       attemptTimeoutMs: CHANGE_TIMEOUT_MS,
     });
   }
+}
+
+function isInvitation(document: unknown): document is { readonly Ok: Invitation } {
+  return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.id === 'string';
+}
+
+function isNewInvitation(document: unknown): document is { readonly Ok: NewInvitation } {
+  return isInvitation(document) && 'invitation' in document.Ok;
+}
+
+function isInvitationList(document: unknown): document is { readonly Ok: readonly Invitation[] } {
+  return isRecord(document) && Array.isArray(document.Ok);
 }
 
 function isSnapshot(document: unknown): document is { readonly Ok: Snapshot } {

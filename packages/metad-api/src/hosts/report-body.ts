@@ -1,3 +1,5 @@
+import type { ReportPart } from '@metad/kv-store/internal';
+import { z } from 'zod';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 
 // The bodies with which guests report back. Everything in them is the guest's choice.
@@ -55,6 +57,27 @@ export function readPasswordReport(body: string): Checked<SentReport> {
   const value = body.replace(/\s/g, '');
   if (value !== '' && isBase64(value)) return ok({ instanceId: null, value });
   return refuse(badRequest('expected the encrypted password in standard base64'));
+}
+
+/** Whether a guest can have caused this stored value. A voter checks what an untrusted node passes on. */
+export function isStoredReport(part: ReportPart, value: string): boolean {
+  if (part === 'password' && value.length > MAX_PASSWORD_BYTES) return false;
+  const again = part === 'boot' ? readBootReport(formOf(value)) : readPasswordReport(value);
+  return again.type === 'ok' && again.value.value === value;
+}
+
+const STORED_BOOT = z.object({ hostname: z.string(), fqdn: z.string(), keys: z.array(z.string()) });
+
+/** The form that gives a stored report; empty if the text is none, or the form would be too large. */
+function formOf(value: string): string {
+  try {
+    const { keys, ...names } = STORED_BOOT.parse(JSON.parse(value));
+    if (keys.join('').length > MAX_BOOT_BYTES) return '';
+    const fields = Object.fromEntries(keys.map((key, at) => [`pub_key_${at}`, key]));
+    return String(new URLSearchParams({ instance_id: 'any', ...names, ...fields }));
+  } catch {
+    return '';
+  }
 }
 
 function publicKeyIn(text: string): string | null {

@@ -13,6 +13,7 @@ import {
 } from '../credentials/credential.ts';
 import { type CredentialSetting, credentialsIn } from '../credentials/stored-credentials.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
+import { readExpiry } from '../http/expiry.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findPathProblem, findWrittenExcess } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
@@ -261,16 +262,6 @@ function readCredential(
 function nameProblem(name: string): string {
   const form = '1 to 64 letters, digits, dots, hyphens and underscores, the first a letter or digit';
   return `${JSON.stringify(name)} can't be the name of a credential; expected ${form}`;
-}
-
-const UNIT_MS = { m: 60_000, h: 3_600_000, d: 86_400_000, w: 7 * 86_400_000, y: 365 * 86_400_000 };
-
-/** Returns a time in ms since 1970, or NaN. A date stands for its first moment in UTC. */
-function readExpiry(text: string, now: number): number {
-  const [, count, unit] = /^(\d{1,6}(?=[mhdw])|\d{1,3})([mhdwy])$/.exec(text) ?? [];
-  if (count !== undefined) return now + Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
-  const at = z.union([z.iso.date(), z.iso.datetime()]).safeParse(text);
-  return at.success ? Date.parse(text) : Number.NaN;
 }
 
 /** Removes the expired credentials of the same name, so that they don't add up when tokens are changed regularly. */

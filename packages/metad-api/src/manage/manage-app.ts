@@ -6,7 +6,7 @@ import type { Transfers } from '../http/transfers.ts';
 import { createPortApp } from '../middleware/port-app.ts';
 import { clusterTimeOf } from '../replica.ts';
 import type { PortApp } from '../routes/context.ts';
-import { createGuard, type GuardOptions } from '../routes/guard.ts';
+import { createGuard, type Guard, type GuardOptions } from '../routes/guard.ts';
 import { nodeListener } from '../routes/node-listener.ts';
 import { batchRoute } from './batch.ts';
 import { clientRoutes } from './client-routes.ts';
@@ -49,6 +49,7 @@ export function createManageApp(options: {
   readonly observer: Observer;
   readonly metrics: MetricsPage | undefined;
   readonly certificateOf: GuardOptions['certificateOf'];
+  readonly guard?: Guard | undefined;
 }): ManageApp {
   const { parts, transfers, observer, metrics, certificateOf } = options;
   const { replica, feed, settings } = parts;
@@ -61,17 +62,20 @@ export function createManageApp(options: {
     limits: settings,
     transfers,
     problems: problemForm(feed),
-    guard: createGuard({
-      port: 'manage',
-      tokens: () => tokens,
-      ...storedCredentials({
-        state: replica.state,
-        version: () => replica.version(),
-        now: () => clusterTimeOf(replica),
+    guard:
+      options.guard ??
+      createGuard({
+        port: 'manage',
+        tokens: () => tokens,
+        ...storedCredentials({
+          state: replica.state,
+          version: () => replica.version(),
+          now: () => clusterTimeOf(replica),
+        }),
+        certificateOf,
+        isOwnName: (name) =>
+          allowedHosts.has(name) || (replica.status().memberHosts?.includes(name) ?? false),
       }),
-      certificateOf,
-      isOwnName: (name) => allowedHosts.has(name) || (replica.status().memberHosts?.includes(name) ?? false),
-    }),
   });
   treeRoutes(app, kinds.data, DATA_DOCUMENTS, parts);
   treeRoutes(app, kinds.mapping, MAPPING_DOCUMENTS, parts);

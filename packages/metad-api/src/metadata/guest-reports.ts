@@ -1,7 +1,7 @@
-import { type StateView, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
 import { networkNameOf, type ReportPart } from '@metad/kv-store/internal';
 import type { Caller, Callers } from '../hosts/callers.ts';
-import { type Networks, readNetwork } from '../hosts/networks.ts';
+import type { Networks } from '../hosts/networks.ts';
 import {
   MAX_BOOT_BYTES,
   MAX_PASSWORD_BYTES,
@@ -9,6 +9,7 @@ import {
   readPasswordReport,
   type SentReport,
 } from '../hosts/report-body.ts';
+import { type Reporter, readReporter } from '../hosts/reporter.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import {
   badRequest,
@@ -64,15 +65,8 @@ const REPORTED: Problem = {
   reason: 'conflict',
   message: 'this host has already reported; an operator can run metadctl host reset-report',
 };
+const NOT_PASSED_ON: Problem = { reason: 'forbidden', message: 'this node may not pass on reports' };
 const TOO_OFTEN = tooManyRequests(`a host can post a report every ${POST_INTERVAL_MS / 1000} seconds`);
-
-/** The machine that has an address in a network with reports. */
-export interface Reporter {
-  readonly host: string;
-  readonly address: string;
-  readonly tenure: string;
-  readonly instanceId: string;
-}
 
 interface ReportParts {
   readonly replica: Replica;
@@ -148,6 +142,7 @@ export class GuestReports {
       const outcome = await replica.propose(
         writeOf([{ type: 'addReport', address, tenure, instanceId, part, value }]),
       );
+      if (outcome.type === 'refused' && outcome.reason === 'forbidden') return NOT_PASSED_ON;
       // The reasons describe the cluster, which is none of a guest's business.
       if (outcome.type !== 'applied') return unavailable('the report may not be stored; send it again');
       stored = this.#readStored(request, reporter, part);
@@ -169,13 +164,4 @@ export class GuestReports {
       return isSame ? ok(view.registry().report(now.host)?.[part]?.value ?? null) : refuse(REASSIGNED);
     });
   }
-}
-
-function readReporter(view: StateView, address: string): Reporter | null {
-  const registry = view.registry();
-  const binding = registry.binding(address);
-  const host = binding && registry.host(binding.host);
-  if (binding === undefined || host === undefined || !readNetwork(view, networkNameOf(address))?.reports)
-    return null;
-  return { host: binding.host, address, tenure: binding.tenure, instanceId: registry.instanceIdOf(host) };
 }

@@ -9,13 +9,15 @@ import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import type { Connections } from '../server/connections.ts';
 import { RequestMetrics, sampleHttpBudgets } from '../server/metrics.ts';
 import type { ClusterParts } from './cluster-app.ts';
-import type { RunTask } from './operator-routes.ts';
+import type { InvitationDesk, InvitationTask } from './invitation-tasks.ts';
+import type { NodeTask } from './operator-routes.ts';
 
 export interface ClusterApiParts
   extends Omit<
-    ClusterParts,
-    'currentConfig' | 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'
-  > {
+      ClusterParts,
+      'currentConfig' | 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'
+    >,
+    Omit<InvitationDesk, 'node'> {
   readonly config: NodeConfig;
   readonly logger: Logger;
   /** The state can't be read. The process must end with this reason. */
@@ -64,12 +66,25 @@ export class ClusterApi {
   }
 
   /** Carries out a task that came through the manage port. */
-  async runTask(...[task, signal]: Parameters<RunTask>): Promise<Result> {
+  async runTask(task: NodeTask | InvitationTask, signal?: AbortSignal): Promise<Result> {
+    if (task.type === 'invitations') {
+      const { runInvitationTask } = await import('./invitation-tasks.ts');
+      return runInvitationTask(task, this.#parts);
+    }
     const [{ nodeTaskDepsOf }, { runNodeTask }] = await Promise.all([
       import('./cluster-app.ts'),
       import('./node-tasks.ts'),
     ]);
     return runNodeTask(task, nodeTaskDepsOf(this.#parts), signal);
+  }
+
+  /** The status of this node as JSON. It loads little code, because voters ask all their learners at once. */
+  async statusText(): Promise<string> {
+    const [{ metricsOf }, { stringifyBigJson }] = await Promise.all([
+      import('./node-status.ts'),
+      import('./openraft-json.ts'),
+    ]);
+    return this.#parts.node.isStopped ? '' : stringifyBigJson(metricsOf(this.#parts));
   }
 
   async #open(): Promise<RequestListener> {

@@ -15,15 +15,14 @@ import {
   unavailable,
 } from '@metad/metad-api';
 import { HEALTH, UP } from '@metad/metad-api/internal';
-import { findExposures } from '../../base/config/exposures.ts';
-import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
-import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { stuckThreads } from '../../base/process/vitals.ts';
 import { clientNameOf } from '../../base/tls/server.ts';
-import { faultTolerance, linksOf } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
 import type { DiskReports } from '../../node/disk/disk-watch.ts';
 import type { SyncProbe } from '../../node/disk/sync-probe.ts';
+import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { Strays } from '../../peers/strays.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
@@ -31,8 +30,9 @@ import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
 import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
+import { metricsOf } from './node-status.ts';
 import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
-import { type BigJson, clusterProblems, metricsAnswer } from './openraft-json.ts';
+import { clusterProblems } from './openraft-json.ts';
 import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
 
 export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>, NodeTaskDeps {
@@ -108,6 +108,7 @@ type PassedDeps = Pick<
 
 /** The parts of a running node that the API needs. */
 export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'security'> {
+  readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
   readonly node: Node;
   readonly store: Store;
   readonly identity: () => NodeIdentity;
@@ -159,88 +160,4 @@ async function shrink({ snapshots, store }: TaskParts): ReturnType<NodeTaskDeps[
 function addressOf(node: Node, id: number): string | null {
   const { nodes } = node.status().membership.membership;
   return [...nodes].find(([other]) => other === id)?.[1].addr ?? null;
-}
-
-type StatusParts = Pick<
-  ClusterParts,
-  | 'node'
-  | 'store'
-  | 'identity'
-  | 'transport'
-  | 'maxFeatureLevel'
-  | 'disk'
-  | 'diskReports'
-  | 'currentConfig'
-  | 'state'
-  | 'snapshots'
-  | 'syncProbe'
-  | 'strays'
-  | 'now'
->;
-
-/** The answer to `GET /metrics`. */
-export function metricsOf({
-  node,
-  store,
-  identity,
-  transport,
-  maxFeatureLevel,
-  disk,
-  diskReports,
-  currentConfig,
-  state: reader,
-  snapshots: { rewrites },
-  ...parts
-}: StatusParts): BigJson {
-  const { log, state, snapshots } = store;
-  const status = node.status();
-  const links = linksOf(status, transport);
-  return metricsAnswer({
-    status,
-    links,
-    faultTolerance: faultTolerance(status, links),
-    identity: identity(),
-    applied: state.applied,
-    snapshot: snapshots.newest?.last ?? null,
-    logIdOf: (index) => (index === log.compacted.index ? log.compacted : log.logId(index)),
-    contact: node.contact,
-    isRemoved: node.state.isRemoved,
-    waitsFor: node.state.waitsFor,
-    isQuarantined: node.state.quarantine !== null,
-    featureLevel: { present: state.featureLevel, max: maxFeatureLevel },
-    disk: disk.room,
-    writableBytes: diskReports.writableBytes,
-    version: node.version,
-    erasure: { erased: state.erasedVersion, cleared: log.clearedVersion, progress: rewrites.progress },
-    stuckThreads: stuckThreads(),
-    droppedLogLines: droppedLogLines(),
-    exposures: findExposures(currentConfig(), {
-      hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
-      hasPeers: status.membership.membership.nodes.size > 1,
-    }),
-    health: healthOf({ ...parts, node, store }, currentConfig()),
-  });
-}
-
-function healthOf(
-  {
-    node,
-    store,
-    syncProbe,
-    strays,
-    now,
-  }: Pick<StatusParts, 'node' | 'store' | 'syncProbe' | 'strays' | 'now'>,
-  config: NodeConfig,
-): Record<string, BigJson> {
-  const time = now();
-  return {
-    // The same barriers and the same bound as in `/current`.
-    stale: !node.state.caughtUp || node.proofAgeMs > staleAfterMs(config),
-    sync_fault: syncProbe.fault,
-    state_bytes: store.state.bytes,
-    max_state_bytes: config.limits.maxStateBytes,
-    clock_skew_ms: time === null ? null : Date.now() - time,
-    left_behind: node.isLeftBehind,
-    strays: strays.list(),
-  };
 }

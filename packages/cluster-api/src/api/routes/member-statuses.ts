@@ -1,13 +1,15 @@
 import { FIRST_FEATURE_LEVEL } from '@metad/kv-store';
 import type { Silence } from '@metad/metad-api/client';
-import { isVoter, type NodeId } from '@metad/raft-core';
+import { isVoter, type NodeId, type NodeRecord } from '@metad/raft-core';
 import { reasonOf } from '../../base/process/reason.ts';
 import type { Node } from '../../node/consensus/node.ts';
+import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import { HeadersTimeoutError, readStart, sendRequest } from '../../peers/client-request.ts';
 import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts';
 import type { ClusterToken } from '../../peers/handshake/cluster-token.ts';
 import { printable, TOKEN_ADVICE } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
+import { readLearnerStatus } from './learner-status.ts';
 import type { BigJson } from './openraft-json.ts';
 
 /** A member that takes longer is shown without its own status. */
@@ -24,7 +26,7 @@ const DOWN: ReadonlySet<unknown> = new Set([
   'ENOTFOUND',
 ]);
 
-type Status = { readonly [name: string]: BigJson };
+export type Status = { readonly [name: string]: BigJson };
 type Answer = { readonly status: Status } | Silence;
 
 function isRecord(value: BigJson | undefined): value is Status {
@@ -59,6 +61,7 @@ export interface MemberStatusesParts {
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly clusterToken: Pick<ClusterToken, 'value'>;
   readonly security: Pick<LinkSecurity, 'waysTo'>;
+  readonly learners: Pick<InvitedLearners, 'links'>;
 }
 
 /**
@@ -68,17 +71,25 @@ export interface MemberStatusesParts {
 export async function readMemberStatuses(parts: MemberStatusesParts, own: BigJson): Promise<BigJson[]> {
   if (!isRecord(own)) return [];
   const { node, transport, clusterToken } = parts;
-  const ask = async (id: NodeId, addr: string): Promise<Answer> => {
+  const ask = async (id: NodeId, { addr, invitation }: NodeRecord): Promise<Answer> => {
+    if (invitation !== undefined) return await askLearner(id, own, parts);
     const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
     if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, own, parts);
     const answer = await readStatus(id, addr, parts);
     return ('status' in answer ? findImpostor(answer.status, id, own) : null) ?? answer;
   };
   const others = [...node.status().membership.membership.nodes].filter(([id]) => id !== node.id);
-  const answers = await Promise.all(others.map(async ([id, { addr }]) => [id, await ask(id, addr)] as const));
+  const answers = await Promise.all(others.map(async ([id, record]) => [id, await ask(id, record)] as const));
   const silent = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, { ...answer }]]));
   const statuses = answers.flatMap(([, answer]) => ('status' in answer ? [answer.status] : []));
   return [{ ...own, silent: Object.fromEntries(silent) }, ...statuses];
+}
+
+async function askLearner(id: NodeId, own: Status, { node, learners }: MemberStatusesParts): Promise<Answer> {
+  const text = await learners.links.linkTo(id)?.askStatus(PATIENCE_MS);
+  if (typeof text !== 'string') return { cause: text === null ? 'timeout' : 'noLink' };
+  const status = readLearnerStatus(text, { id, own, membership: node.status().membership.membership });
+  return status === null ? { cause: 'failed', detail: 'its status is malformed' } : { status };
 }
 
 /** Returns why the node that has answered at the address of a member is not that member, or null. */

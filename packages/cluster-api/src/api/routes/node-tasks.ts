@@ -45,7 +45,7 @@ export async function runNodeTask(
     case 'moved': {
       const unknown = deps.moved.accept(new Map(task.addresses));
       if (unknown === null) return jsonAnswer({ Ok: null });
-      return { reason: 'learnerNotFound', message: `node ${unknown} is not a member` };
+      return { reason: 'learnerNotFound', message: `node ${unknown} is not a member, or has no address` };
     }
     case 'found': {
       const message = deps.allowFounding(task.without);

@@ -21,6 +21,7 @@ import type {
 import type { TokenOrder } from '@metad/metad-api/internal';
 import { ThreadWatch } from '../../base/process/vitals.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
+import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { AppliedVersion } from './applied-version.ts';
 import {
@@ -215,7 +216,7 @@ export class ChannelReplica implements Replica {
   }
 
   /** Lets the consensus thread carry out a task. Rejects when it fails because of a bug or a fault. */
-  async runTask(task: NodeTask, signal?: AbortSignal): Promise<Result> {
+  async runTask(task: NodeTask | InvitationTask, signal?: AbortSignal): Promise<Result> {
     const result = await this.#ask(this.#tasks, (id) => {
       signal?.addEventListener('abort', () => this.#post({ type: 'abortTask', id }));
       return { type: 'task', id, task };

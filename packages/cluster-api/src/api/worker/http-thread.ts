@@ -18,6 +18,7 @@ import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import type { ClusterApi } from '../routes/cluster-api.ts';
+import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import { ListenError } from '../server/server-port.ts';
 import { AppliedVersion } from './applied-version.ts';
@@ -249,7 +250,7 @@ export class HttpThread {
     });
   }
 
-  async #runTask(id: number, task: NodeTask): Promise<void> {
+  async #runTask(id: number, task: NodeTask | InvitationTask): Promise<void> {
     const client = new AbortController();
     this.#tasks.set(id, client);
     const result = await this.#service.clusterApi
@@ -287,7 +288,7 @@ export class HttpThread {
 
 function replicaStatus(node: Node): ReplicaStatus {
   const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfRoom, quarantine } = node.state;
-  const removal = isRemoved ? removalMessage(node.id, node.isLeftBehind) : null;
+  const removal = isRemoved ? (node.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
   const votes = isVoter(node.status().membership.membership, node.id);

@@ -22,6 +22,7 @@ import { unsigned } from '../../peers/wire/token-call.ts';
 import { ClientMistakes } from '../server/client-mistakes.ts';
 import { Connections } from '../server/connections.ts';
 import { withConsole } from '../server/console-files.ts';
+import { MONITOR, onlyMonitoring } from '../server/learner-port.ts';
 import { listen, type PortOptions } from '../server/listener.ts';
 import { HttpMetrics } from '../server/metrics.ts';
 import { answerStarting, resetWhileStarting } from '../server/refusals.ts';
@@ -32,6 +33,7 @@ import { cacheMetrics } from './cache-metrics.ts';
 import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
+import { invitationRoutes } from './invitation-routes.ts';
 import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
@@ -210,12 +212,15 @@ function serveNode(
     networks: new Map(
       config.networkListen?.map(({ network }) => [network, reading(apps.networkListener(network))]),
     ),
-    manage: demand.noting(
-      config.console === false ? apps.manage.listener : withConsole(apps.manage.listener),
-    ),
+    manage: demand.noting(manageListener(apps, replica, config)),
     claimants: apps.claimants,
     receive: (message) => replica.receive(message),
   };
+}
+
+function manageListener({ manage }: MetadApps, replica: ChannelReplica, config: NodeConfig): RequestListener {
+  if (config.start.type === 'invited') return onlyMonitoring(manage.listener, replica);
+  return config.console === false ? manage.listener : withConsole(manage.listener);
 }
 
 function startSigner(
@@ -271,6 +276,7 @@ function createApps(
       ];
       return { contentType: metrics.contentType, body: parts.join('') };
     },
+    guard: config.start.type === 'invited' ? () => MONITOR : undefined,
     certificateOf: ({ socket }) => clientNameOf(socket),
     onRequest: (request) => {
       metrics.observe(request);
@@ -290,6 +296,7 @@ function createApps(
   });
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
+  invitationRoutes(apps.manage.app, replica);
   return apps;
 }
 

@@ -2,6 +2,7 @@ import type { BarrierOutcome, PreviewOutcome, ProposeOutcome, ReplicaStatus, Res
 import type { TokenOrder } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import type { TokenOutcome } from '../../peers/wire/token-call.ts';
+import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
 
@@ -38,7 +39,7 @@ export type ToConsensus =
   | { readonly type: 'preview'; readonly id: number; readonly command: Uint8Array }
   | { readonly type: 'barrier'; readonly id: number }
   | { readonly type: 'metrics'; readonly id: number }
-  | { readonly type: 'task'; readonly id: number; readonly task: NodeTask }
+  | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask }
   /** Lets another node sign an identity token. */
   | { readonly type: 'forwardToken'; readonly id: number; readonly to: number; readonly order: TokenOrder }
   | TokenDone

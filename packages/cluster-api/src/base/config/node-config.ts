@@ -2,6 +2,7 @@ import type { NodeIdentity } from '@metad/kv-store';
 import type { MetadSettings } from '@metad/metad-api';
 import { DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
 import { DEFAULT_RAFT_LIMITS, type NodeId, type RaftConfig } from '@metad/raft-core';
+import type { Invitation } from '../invitations/invitation-text.ts';
 import type { ListenAddress, NetworkListener } from './address.ts';
 import { cacheSizes } from './cache-sizes.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
@@ -16,8 +17,19 @@ export type Start =
   | { readonly type: 'standby' }
   /** Asks these members (`HOST:PORT`) to add it as a learner. */
   | { readonly type: 'join'; readonly members: readonly string[] }
+  | InvitedStart
   /** Founds a cluster with these members. This node is one of them. */
   | { readonly type: 'initialCluster'; readonly members: ReadonlyMap<NodeId, string> };
+
+/** A learner that joins by an invitation, or has done so. Its id follows from its key; see `withLearnerId`. */
+export interface InvitedStart {
+  readonly type: 'invited';
+  /** Null: it can only continue as the member that it is. */
+  readonly invitation: Invitation | null;
+  /** `HOST:PORT` at which it looks for voters, besides their own addresses. */
+  readonly addresses: readonly string[];
+  readonly leavesOnStop: boolean;
+}
 
 export type LogLevel = Settings['log_level'];
 

@@ -80,7 +80,7 @@ function findLosses(running: NodeConfig, wanted: NodeConfig): string[] {
   const hosts = addresses.flatMap((address) => address?.host ?? []);
   const lostHost = hosts.find((host) => isFor(host, before.manage) && !isFor(host, after.manage));
   const losses = {
-    [`change the id to ${wanted.id}`]: wanted.id !== running.id,
+    [`change the id to ${wanted.id}`]: wanted.id !== running.id && running.start.type !== 'invited',
     'remove the manage token': running.manageTokens.length > 0 && wanted.manageTokens.length === 0,
     'remove or weaken the cluster token':
       isEnough(running.clusterTokens, running) && !isEnough(wanted.clusterTokens, running),

@@ -15,6 +15,7 @@ import {
   waitersWithin,
 } from './connection-limits.ts';
 import { findExposures, GUARDED_PORTS, type GuardedPort } from './exposures.ts';
+import { chooseInvitedStart } from './invited-start.ts';
 import type { NodeConfig, Start } from './node-config.ts';
 import { describeOpenDirectory, isStrongToken, readTokens, TOKEN_FILES } from './secrets.ts';
 import type { Settings } from './settings.ts';
@@ -58,16 +59,17 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   checkSizes(check);
   checkLog(check);
   checkProxies(check);
-  checkPorts(check);
+  const invited = chooseInvitedStart(check);
+  checkPorts(check, invited === null);
   checkDirectory(check);
   const connections = checkOpenFiles(check);
   const clusterTokens = readTokens(check, 'cluster_token');
   const manageTokens = readTokens(check, 'manage_token');
   const neutronSecrets = readTokens(check, 'neutron_secret');
   const tls = readTls(check, clusterTokens.length > 0);
-  const start = chooseStart(check);
-  const advertiseCluster = chooseAdvertised(check, start);
-  const restore = chooseRestore(check, advertiseCluster);
+  const start = invited ?? chooseStart(check);
+  const advertiseCluster = invited === null ? chooseAdvertised(check, start) : null;
+  const restore = invited === null ? chooseRestore(check, advertiseCluster) : null;
   const derived = {
     connections,
     start,
@@ -79,7 +81,8 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
     tls,
   };
   const config = nodeConfig(settings, derived);
-  for (const port of GUARDED_PORTS) checkExposure(check, port, config);
+  // An invited learner has no cluster port, and only probes and metrics on its manage port.
+  if (invited === null) for (const port of GUARDED_PORTS) checkExposure(check, port, config);
   return { errors, warnings, config };
 }
 
@@ -124,12 +127,11 @@ function checkLog({ settings, named, fail }: Check): void {
   );
 }
 
-function checkPorts({ settings, named, fail }: Check): void {
+function checkPorts({ settings, named, fail }: Check, hasClusterPort: boolean): void {
   const ports = [
-    ...(['listen', 'listen_manage', 'listen_cluster'] as const).map((name) => ({
-      name,
-      address: settings[name],
-    })),
+    ...(['listen', 'listen_manage', 'listen_cluster'] as const)
+      .filter((name) => hasClusterPort || name !== 'listen_cluster')
+      .map((name) => ({ name, address: settings[name] })),
     ...(settings.network_listen ?? []).map(({ address }) => ({ name: 'network_listen' as const, address })),
   ];
   for (const [i, { name, address }] of ports.entries()) {

@@ -102,12 +102,19 @@ export const SETTINGS = z.object({
     'Address at which other nodes reach this node. Default: its address in initial_cluster, else listen_cluster',
   ),
 
+  invitation_file: cluster(
+    path().nullable(),
+    '<path>',
+    null,
+    'Join a cluster as a learner, by the invitation in this file. See metadctl member invite',
+  ),
+  leave_on_stop: cluster(flag(), null, 'false', 'Let an invited learner leave its cluster when it stops'),
   standby: cluster(flag(), null, 'false', 'If the data directory is empty, wait to be added to a cluster'),
   join: cluster(
     nodeAddresses().nullable(),
     '<addresses>',
     null,
-    'If the data directory is empty, ask these members of a cluster to add this node: HOST:PORT,...',
+    'If the data directory is empty, ask these members of a cluster to add this node: HOST:PORT,... An invited learner also looks for voters there',
   ),
   initial_cluster: cluster(
     members().nullable(),

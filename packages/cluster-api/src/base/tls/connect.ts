@@ -116,7 +116,7 @@ function explain(
   });
 }
 
-function sharedKeyOptions({ name, key }: SharedKey): ConnectionOptions {
+export function sharedKeyOptions({ name, key }: SharedKey): ConnectionOptions {
   return {
     minVersion: 'TLSv1.3',
     ciphers: SHARED_KEY_SUITES,

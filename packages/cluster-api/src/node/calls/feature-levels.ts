@@ -11,6 +11,8 @@ export interface FeatureLevelsOptions {
   readonly own: SupportedLevels;
   /** The levels that a connected peer has reported. null: the peer is not connected. */
   readonly levelsOf: (peer: NodeId) => SupportedLevels | null;
+  /** Whether the peer is an invited learner that has been away for some time. Default: none is. */
+  readonly isAbsent?: (peer: NodeId) => boolean;
   readonly logger: Logger;
 }
 
@@ -19,7 +21,8 @@ const PATIENCE_TICKS = 100;
 
 /**
  * Raises the cluster's feature level. The leader proposes the highest level that all members, including learners,
- * allow. A member that is not connected holds the level back, because it could come back with an older release.
+ * allow. A member that is not connected holds the level back, because it could come back with an older release. An
+ * absent invited learner does not: it would be refused then.
  */
 export class FeatureLevels {
   readonly #options: FeatureLevelsOptions;
@@ -111,14 +114,14 @@ export class FeatureLevels {
 
   /** A member that is being removed counts until that is committed. */
   #others(): { readonly peer: NodeId; readonly levels: SupportedLevels | null }[] {
-    const { node, levelsOf } = this.#options;
+    const { node, levelsOf, isAbsent } = this.#options;
     const { membership, committedMembership } = node.status();
     const members = new Set([
       ...membership.membership.nodes.keys(),
       ...committedMembership.membership.nodes.keys(),
     ]);
     members.delete(node.id);
-    return [...members].map((peer) => ({ peer, levels: levelsOf(peer) }));
+    return [...members].filter((peer) => !isAbsent?.(peer)).map((peer) => ({ peer, levels: levelsOf(peer) }));
   }
 
   /** Logs which members hold the level back, unless `logged` is the same text. Returns the text. */

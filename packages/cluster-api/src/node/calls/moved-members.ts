@@ -5,6 +5,7 @@ import { assert, type Membership, type NodeId, nodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { writeDurably } from '../../base/process/text-file.ts';
+import { trustedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import type { CallRouter } from './call-router.ts';
 import { problemOf } from './problem.ts';
@@ -45,11 +46,11 @@ export class MovedMembers {
     void this.#ask({ node, router });
   }
 
-  /** Takes new addresses. If one of the nodes is not a member, returns its id and accepts none of them. */
+  /** Takes new addresses. If one of the nodes is not a member with an address, returns its id and accepts none of them. */
   accept(addresses: ReadonlyMap<NodeId, string>): NodeId | null {
     assert(this.#running !== null, 'requests come only while the node is running');
     const { membership } = this.#running.node.status().membership;
-    for (const id of addresses.keys()) if (!membership.nodes.has(id)) return id;
+    for (const id of addresses.keys()) if (!trustedNodes(membership).has(id)) return id;
     this.#addresses.add(addresses, membership);
     this.#logger.info({ addresses: Object.fromEntries(addresses) }, 'received new addresses of members');
     void this.#ask(this.#running);

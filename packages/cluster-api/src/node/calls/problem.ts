@@ -7,6 +7,10 @@ export function problemOf(outcome: Exclude<CallOutcome, { type: 'done' }>): Prob
   return outcome.type === 'unknown' ? unknownOutcome(outcome.message) : refusalProblem(outcome.error);
 }
 
+export function refuse(error: CallError): Promise<CallOutcome> {
+  return Promise.resolve({ type: 'refused', error });
+}
+
 function refusalProblem(error: CallError): Problem {
   switch (error.type) {
     case 'forwardToLeader': {
@@ -51,6 +55,7 @@ function refusalProblem(error: CallError): Problem {
     case 'noLink':
       return { reason: 'unavailable', message: error.message };
     case 'conflict':
+    case 'forbidden':
     case 'unreachable':
       return { reason: error.type, message: error.message };
     default:

@@ -1,8 +1,10 @@
 import { performance } from 'node:perf_hooks';
 import {
+  isVoter,
   type Membership,
   type Message,
   type NodeId,
+  type NodeRecord,
   type RaftPlace,
   type RaftStatus,
   type StoredMembership,
@@ -12,7 +14,16 @@ import {
 import { hostNameIn } from '../../base/config/address.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 
-/** Gives the transport the list of nodes to stay connected with. */
+/** The members that have a cluster port: all but the invited learners. */
+export function trustedNodes({ nodes }: Membership): ReadonlyMap<NodeId, NodeRecord> {
+  return new Map([...nodes].filter(([, { invitation }]) => invitation === undefined));
+}
+
+export function invitedNodes({ nodes }: Membership): ReadonlyMap<NodeId, NodeRecord> {
+  return new Map([...nodes].filter(([, { invitation }]) => invitation !== undefined));
+}
+
+/** Gives the transport the list of nodes to dial. */
 export class PeerList {
   readonly #transport: Pick<PeerTransport, 'setPeers'>;
   /** The host names in the members' addresses, in lower case. */
@@ -30,8 +41,10 @@ export class PeerList {
   follow({ membership, committedMembership }: RaftPlace): boolean {
     if (membership === this.#last?.membership && committedMembership === this.#last.committed) return false;
     this.#last = { membership, committed: committedMembership };
-    const { nodes } = membership.membership;
-    const peers = new Map([...committedMembership.membership.nodes, ...nodes]);
+    const peers = new Map([
+      ...trustedNodes(committedMembership.membership),
+      ...trustedNodes(membership.membership),
+    ]);
     this.hosts = new Set([...peers.values()].map(({ addr }) => hostNameIn(addr)));
     this.#transport.setPeers(peers, membership.logId);
     return true;
@@ -83,12 +96,15 @@ export function wallClockNanos(): bigint {
   return BigInt(whole) * 1_000_000n + BigInt(Math.trunc((millis - whole) * 1_000_000));
 }
 
-/** For each other member, whether this node is connected with it. */
+/** For each other member that should have a link with this node, whether it has. Invited learners link to voters only. */
 export function linksOf(
-  { id, membership }: RaftStatus,
+  { id, membership: { membership } }: RaftStatus,
   transport: Pick<PeerTransport, 'linkedPeer'>,
 ): ReadonlyMap<NodeId, boolean> {
-  const others = [...membership.membership.nodes.keys()].filter((node) => node !== id);
+  const isInvited = (node: NodeId) => membership.nodes.get(node)?.invitation !== undefined;
+  const votes = (node: NodeId) => isVoter(membership, node);
+  const isDue = (node: NodeId) => votes(id) || votes(node) || !(isInvited(id) || isInvited(node));
+  const others = [...membership.nodes.keys()].filter((node) => node !== id && isDue(node));
   return new Map(others.map((node) => [node, transport.linkedPeer(node) !== null]));
 }
 

@@ -80,6 +80,11 @@ export class StateTracker {
     return this.#removal.isLeftBehind;
   }
 
+  /** See {@link Removal.refusal}. */
+  get refusal(): string | null {
+    return this.#removal.refusal;
+  }
+
   /** Calls `listener` after each change. */
   listen(listener: StateListener): void {
     this.#listeners.add(listener);
@@ -115,6 +120,10 @@ export class StateTracker {
   /** See {@link Removal.learn}. */
   learnRemoval(without: LogId): void {
     this.#removal.learn(without);
+  }
+
+  learnRefusal(reason: string): void {
+    this.#removal.refusal = reason;
   }
 
   /** See {@link Removal.learnOtherCluster}. */
@@ -197,6 +206,8 @@ export function removalMessage(node: NodeId, isLeftBehind = false): string {
  * A node that a restore has left behind counts as removed, too. Its data would never be current again.
  */
 export class Removal {
+  /** Why the cluster has refused this invited learner. It counts as removed until it hears a leader again. */
+  refusal: string | null = null;
   #without: LogId = ZERO_LOG_ID;
   /** The members at whose addresses another cluster has answered, since this node last had a leader. */
   readonly #foreign = new Set<NodeId>();
@@ -217,6 +228,8 @@ export class Removal {
   }
 
   isIn({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
+    if (leader !== null) this.refusal = null;
+    if (this.refusal !== null) return true;
     if (leader !== null && this.#foreign.size > 0) this.#foreign.clear();
     const areForeign = (voters: readonly NodeId[]) =>
       2 * voters.filter((voter) => this.#foreign.has(voter)).length > voters.length;

@@ -133,6 +133,11 @@ export class Node {
     return this.#state.isLeftBehind;
   }
 
+  /** See {@link Removal.refusal}. */
+  get refusal(): string | null {
+    return this.#state.refusal;
+  }
+
   /** Whether the node has ended, by a request or a fault. */
   get isStopped(): boolean {
     return this.#loop.isStopped;
@@ -290,6 +295,20 @@ export class Node {
   /** A member has refused this node, because the committed membership at `without` does not contain it. */
   reportNotMember(without: LogId): void {
     this.#loop.enter(() => this.#state.learnRemoval(without));
+  }
+
+  /** The cluster has refused this invited learner, and its links are closed. */
+  reportRefusal(reason: string): void {
+    this.#loop.enter(() => {
+      const { leader } = this.#raft.place();
+      if (leader !== null) this.#raft.forgetLeader(leader);
+      this.#state.learnRefusal(reason);
+    });
+  }
+
+  /** See `Raft.reportReconnected`. */
+  reportReconnected(learner: NodeId): void {
+    this.#loop.enter(() => this.#raft.reportReconnected(learner));
   }
 
   /** A node of another cluster has answered at the address of this member. */

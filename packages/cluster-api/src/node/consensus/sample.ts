@@ -7,7 +7,7 @@ import { supportedLevels } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { DiskRoom } from '../disk/disk-reserve.ts';
 import { MetricRegistry } from '../metrics/metric-registry.ts';
-import { faultTolerance, linksOf } from './members.ts';
+import { faultTolerance, invitedNodes, linksOf } from './members.ts';
 import type { Node } from './node.ts';
 
 export interface Sampled {
@@ -123,9 +123,16 @@ function samplePeers(sample: MetricRegistry, { node, transport }: Sampled): void
     'On the leader: index of the last entry that is known to be on the disk of each peer.',
   );
   const lag = gauge('metad_peer_lag_entries', 'On the leader: how many entries each peer is behind.');
-  for (const [peer, isLinked] of linksOf(status, transport)) link.set({ peer }, Number(isLinked));
+  // Invited learners come and go, so they have no series of their own.
+  const invited = invitedNodes(status.membership.membership);
+  const links = [...linksOf(status, transport)];
+  for (const [peer, isLinked] of links) if (!invited.has(peer)) link.set({ peer }, Number(isLinked));
+  sample.gauge('metad_invited_learners', 'Learners that joined by an invitation.').set(invited.size);
+  sample
+    .gauge('metad_invited_learners_absent', 'On a voter: the invited learners that have no link with it.')
+    .set(links.filter(([peer, isLinked]) => invited.has(peer) && !isLinked).length);
   for (const [peer, { matched }] of status.peers) {
-    if (peer === status.id) continue;
+    if (peer === status.id || invited.has(peer)) continue;
     index.set({ peer }, matched);
     lag.set({ peer }, status.lastLog.index - matched);
   }

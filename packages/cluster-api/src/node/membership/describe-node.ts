@@ -2,6 +2,7 @@ import { type NodeIdentity, readIdentity } from '@metad/kv-store';
 import { formatAddress, localAddress } from '../../base/config/address.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import type { TlsMode } from '../../base/config/tls.ts';
+import { firstRoster } from '../learners/own-invitation.ts';
 import { refuseExistingData, refuseQuarantined } from './data-directory.ts';
 import { describeStart, foundingMembers, refuseOtherNode, waitsToBeAdded } from './identity.ts';
 
@@ -20,11 +21,23 @@ export function describeNode(config: NodeConfig, warnings: readonly string[]): s
       'metadata port',
       `${formatAddress(address)}, for the network ${network}`,
     ]),
-    ['manage port', `${formatAddress(listenManage)}, ${tokenText(manageTokens)}, ${TLS[ports.manage.mode]}`],
-    [
-      'cluster port',
-      `${formatAddress(listenCluster)}, ${tokenText(clusterTokens)}, ${TLS[ports.cluster.mode]}`,
-    ],
+    ...(config.start.type === 'invited'
+      ? [
+          [
+            'manage port',
+            `${formatAddress(listenManage)}, only probes and metrics, ${TLS[ports.manage.mode]}`,
+          ],
+        ]
+      : [
+          [
+            'manage port',
+            `${formatAddress(listenManage)}, ${tokenText(manageTokens)}, ${TLS[ports.manage.mode]}`,
+          ],
+          [
+            'cluster port',
+            `${formatAddress(listenCluster)}, ${tokenText(clusterTokens)}, ${TLS[ports.cluster.mode]}`,
+          ],
+        ]),
     ...warnings.map((warning) => ['warning', warning]),
   ];
   return rows.map(([name = '', text]) => `${name.padEnd(15)}${text}\n`).join('');
@@ -49,6 +62,11 @@ function planOf(config: NodeConfig): string {
     return `node ${id} restores ${restore.file} to a new cluster`;
   }
   const remembered = readIdentity(dataDir);
+  if (start.type === 'invited') {
+    const { voters, cluster } = firstRoster(dataDir, start.invitation, remembered?.cluster ?? null);
+    const action = remembered?.cluster ? `node ${remembered.node} continues in` : 'this node joins';
+    return `${action} the cluster ${cluster} as an invited learner; it dials ${voters.map(({ addr }) => addr).join(', ')}`;
+  }
   const identity = remembered ?? { node: id, instance: '', cluster: null };
   refuseOtherNode(identity, config);
   const advertise = config.advertiseCluster ?? localAddress(config.listenCluster);

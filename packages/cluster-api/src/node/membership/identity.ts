@@ -7,6 +7,7 @@ import type { ClusterCredentials } from '../../peers/handshake/cluster-credentia
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
 import { ALL_MOVED } from '../../peers/handshake/repair-advice.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
+import { trustedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import { FoundingLoop } from '../founding/founding-loop.ts';
 import { JoinLoop } from './join-loop.ts';
@@ -155,7 +156,7 @@ export function establishIdentity(store: Store, config: NodeConfig): NodeIdentit
 }
 
 export function waitsToBeAdded({ type }: Start): boolean {
-  return type === 'standby' || type === 'join';
+  return type === 'standby' || type === 'join' || type === 'invited';
 }
 
 /** Throws an {@link IdentityError} if the data directory belongs to another node. */
@@ -191,7 +192,8 @@ export function describeStart({ node, cluster }: NodeIdentity, isFounding: boole
 }
 
 /** Returns a warning about a setting that has no effect because the node already has a cluster, or null. */
-export function describeIgnoredStart(start: Start, { nodes }: Membership): string | null {
+export function describeIgnoredStart(start: Start, membership: Membership): string | null {
+  const nodes = trustedNodes(membership);
   if (start.type === 'join') return 'join has no effect, because this node already belongs to a cluster';
   if (start.type !== 'initialCluster') return null;
   const present = [...nodes].map(([node, { addr }]) => `${node}=${addr}`).join(',');
@@ -217,7 +219,7 @@ export function startWarnings(
   const ignored = cluster === null ? null : describeIgnoredStart(config.start, membership);
   const warnings = ignored === null ? [] : [ignored];
   const recorded = membership.nodes.get(node)?.addr;
-  if (recorded === undefined || recorded === advertise) return warnings;
+  if (recorded === undefined || recorded === advertise || config.start.type === 'invited') return warnings;
   const command = `metadctl member move ${node}=${advertise} ${ALL_MOVED}`;
   return [
     ...warnings,

@@ -5,11 +5,13 @@ import type { LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { Node } from '../consensus/node.ts';
 import type { LogUpkeep } from './log-upkeep.ts';
+import type { SnapshotSender } from './sender.ts';
 
 export interface FileRewritesOptions {
   readonly store: Store;
   readonly node: Pick<Node, 'adoptCopy' | 'betweenTurns' | 'fail' | 'isStopped'>;
   readonly upkeep: Pick<LogUpkeep, 'compactAll'>;
+  readonly sender: Pick<SnapshotSender, 'endInvitedBefore'>;
   /** Free room on the disk for a copy of the state, in bytes. */
   readonly spareBytes: () => number;
   /** Removes the state files that nobody reads any more. */
@@ -126,9 +128,10 @@ export class FileRewrites {
   }
 
   async #removeOldFiles(index: LogIndex): Promise<void> {
-    const { store, removeReplaced } = this.#options;
+    const { store, sender, removeReplaced } = this.#options;
     this.progress = 'waiting for the transfer of a snapshot, or for readers of the old state';
     while (!(await store.removeFilesBefore(index))) {
+      sender.endInvitedBefore(index);
       await this.#pause();
       removeReplaced();
     }

@@ -1,7 +1,11 @@
 /** Limits for the snapshots that a node takes, sends and receives. */
 export interface SnapshotLimits {
-  /** Maximum number of peers that receive a snapshot at the same time. Other peers wait. */
+  /** The number of voters that receive a snapshot at the same time. Other voters wait. */
   readonly maxTransfers: number;
+  /** The same for learners. They also wait for the voters. */
+  readonly maxLearnerTransfers: number;
+  /** A transfer that advances by less than `chunksAhead` chunks in this time goes on, but no longer makes others wait. */
+  readonly slowMs: number;
   /** Size of a chunk, which is also the smallest window. A heartbeat waits behind at most one window of data. */
   readonly chunkBytes: number;
   /** Number of chunks that are read in advance, so that several can be sent in one turn of the event loop. */
@@ -35,6 +39,8 @@ const GIB = 1024 ** 3;
 
 export const DEFAULT_SNAPSHOT_LIMITS: SnapshotLimits = {
   maxTransfers: 2,
+  maxLearnerTransfers: 4,
+  slowMs: 2_000,
   chunkBytes: 256 * KIB,
   chunksAhead: 4,
   maxWindowBytes: 4 * MIB,

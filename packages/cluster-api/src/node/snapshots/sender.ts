@@ -1,6 +1,14 @@
-import type { InstallSnapshot, LogIndex, NodeId } from '@metad/raft-core';
+import {
+  type InstallSnapshot,
+  isVoter,
+  type LogIndex,
+  logIndex,
+  type Membership,
+  type NodeId,
+} from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../base/process/reason.ts';
+import { printable } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
@@ -11,6 +19,7 @@ import { SnapshotTransfer, type TransferOutcome } from './transfer.ts';
 export interface SnapshotSenderOptions {
   readonly builds: Pick<SnapshotBuilds, 'open' | 'doubt'>;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
+  readonly membership: () => Membership;
   /** The last entry that was removed from the log. A snapshot must contain it. */
   readonly compacted: () => LogIndex;
   /** Called once for each peer that `send` was called for, with the result. */
@@ -22,6 +31,9 @@ export interface SnapshotSenderOptions {
 
 /** A peer that needs a snapshot. */
 interface Task {
+  readonly votes: boolean;
+  readonly isInvited: boolean;
+  readonly abort: AbortController;
   /** The last message of the core for this peer. */
   message: InstallSnapshot;
   /** Entries after this one must stay in the log for the peer. null while it waits. */
@@ -33,7 +45,7 @@ interface Task {
   } | null;
 }
 
-/** Sends snapshots to the peers that need one, to a few at the same time. */
+/** Sends snapshots to the peers that need one, to a few at the same time, and to voters first. */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #tasks = new Map<NodeId, Task>();
@@ -43,7 +55,10 @@ export class SnapshotSender {
   readonly #stopping = new AbortController();
   /** Number of consecutive failures of each peer. */
   readonly #failures = new Map<NodeId, number>();
-  #active = 0;
+  /** The tasks that make others wait. */
+  readonly #active = new Set<Task>();
+  /** See `endInvitedBefore`. */
+  #oldestForInvited = logIndex(0);
   #lastId = 0;
 
   constructor(options: SnapshotSenderOptions) {
@@ -68,7 +83,15 @@ export class SnapshotSender {
       current.message = message;
       return;
     }
-    const task: Task = { message, needed: null, running: null };
+    const membership = this.#options.membership();
+    const task: Task = {
+      votes: isVoter(membership, message.to),
+      isInvited: membership.nodes.get(message.to)?.invitation !== undefined,
+      abort: new AbortController(),
+      message,
+      needed: null,
+      running: null,
+    };
     this.#tasks.set(message.to, task);
     this.#waiting.push(task);
     this.#startNext();
@@ -80,24 +103,53 @@ export class SnapshotSender {
     if (running?.channel === channel && running.id === answer.id) running.transfer.receive(answer);
   }
 
+  /** Sends invited learners no more snapshots without this entry. They could keep a transfer open, and with it an erased value. */
+  endInvitedBefore(index: LogIndex): void {
+    this.#oldestForInvited = index;
+    for (const { isInvited, running, needed, abort } of this.#tasks.values())
+      if (isInvited && running !== null && (needed ?? index) < index)
+        abort.abort('its file is being replaced');
+  }
+
   stop(): void {
-    this.#stopping.abort();
+    this.#stopping.abort('this node is stopping');
     this.#waiting.length = 0;
   }
 
   #startNext(): void {
-    if (this.#active >= this.#options.limits.maxTransfers || this.#stopping.signal.aborted) return;
-    const task = this.#waiting.shift();
-    if (!task) return;
-    this.#active += 1;
-    void this.#carryOut(task);
+    for (let task = this.#next(); task !== undefined; task = this.#next()) {
+      this.#waiting.splice(this.#waiting.indexOf(task), 1);
+      this.#active.add(task);
+      void this.#carryOut(task);
+    }
+  }
+
+  #next(): Task | undefined {
+    if (this.#stopping.signal.aborted) return undefined;
+    const { maxTransfers, maxLearnerTransfers } = this.#options.limits;
+    const toVoters = [...this.#active].filter(({ votes }) => votes).length;
+    const voter = this.#waiting.find(({ votes }) => votes);
+    if (voter !== undefined) return toVoters < maxTransfers ? voter : undefined;
+    return toVoters === 0 && this.#active.size < maxLearnerTransfers ? this.#waiting[0] : undefined;
+  }
+
+  /** Lets the next task start when this one is slow. Returns a function that ends the watch. */
+  #watchSpeed(task: Task, transfer: SnapshotTransfer): () => void {
+    const { slowMs, chunkBytes, chunksAhead } = this.#options.limits;
+    let last = 0;
+    const timer = setInterval(() => {
+      if (transfer.confirmed - last < chunkBytes * chunksAhead && this.#active.delete(task))
+        this.#startNext();
+      last = transfer.confirmed;
+    }, slowMs);
+    return () => clearInterval(timer);
   }
 
   async #carryOut(task: Task): Promise<void> {
     const peer = task.message.to;
     const { builds, logger, metrics, limits, report } = this.#options;
     const outcome = await this.#attempt(task);
-    this.#active -= 1;
+    this.#active.delete(task);
     if (this.#stopping.signal.aborted) return;
     metrics.snapshots.inc({ event: outcome.type === 'sent' ? 'sent' : 'notSent' });
     this.#startNext();
@@ -108,7 +160,7 @@ export class SnapshotSender {
       if (task.needed !== null) {
         this.#resumable.set(peer, { needed: task.needed, until: performance.now() + limits.resumeMs });
       }
-      const reason = outcome.type === 'broken' ? 'the connection is closed' : outcome.reason;
+      const reason = outcome.type === 'broken' ? 'the connection is closed' : printable(outcome.reason);
       logger.warn({ peer, reason }, `could not send a snapshot to node ${peer}`);
     }
     if (outcome.type === 'refused') builds.doubt();
@@ -119,10 +171,15 @@ export class SnapshotSender {
   }
 
   async #attempt(task: Task): Promise<TransferOutcome> {
+    // An absent learner is not worth a new snapshot.
+    if (task.isInvited && this.#options.transport.snapshotChannel(task.message.to) === null)
+      return { type: 'broken' };
     const compacted = this.#options.compacted();
     task.needed = compacted;
     try {
-      const reader = await this.#options.builds.open(compacted);
+      const reader = await this.#options.builds.open(
+        logIndex(Math.max(compacted, task.isInvited ? this.#oldestForInvited : 0)),
+      );
       try {
         task.needed = reader.manifest.meta.last.index;
         return await this.#transfer(task, reader);
@@ -149,12 +206,12 @@ export class SnapshotSender {
       limits,
       message: () => task.message,
       onSent: (count) => metrics.snapshotSentBytes.inc(count),
-      signal: this.#stopping.signal,
+      signal: AbortSignal.any([this.#stopping.signal, task.abort.signal]),
     });
     task.running = { channel, transfer, id: this.#lastId };
     const started = performance.now();
     logger.info({ peer, index: meta.last.index, bytes }, `sending a snapshot to node ${peer}`);
-    const outcome = await transfer.run();
+    const outcome = await transfer.run().finally(this.#watchSpeed(task, transfer));
     const ms = Math.round(performance.now() - started);
     if (outcome.type === 'sent')
       logger.info({ peer, index: meta.last.index, bytes, ms }, `sent a snapshot to node ${peer}`);

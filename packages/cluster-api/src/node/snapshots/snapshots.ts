@@ -50,6 +50,7 @@ export class Snapshots {
     this.#sender = new SnapshotSender({
       builds: this.#builds,
       transport,
+      membership: () => status().membership.membership,
       compacted: () => store.log.compacted.index,
       report: (peer, result) => node.reportSnapshot(peer, result),
       limits,
@@ -82,6 +83,7 @@ export class Snapshots {
       upkeep: this.#upkeep,
       spareBytes,
       removeReplaced: onEnd,
+      sender: this.#sender,
       logger,
     });
   }

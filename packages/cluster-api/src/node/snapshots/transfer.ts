@@ -22,7 +22,7 @@ export interface TransferOptions {
   /** Returns the newest message of the core, which the peer steps after it has received everything. */
   readonly message: () => InstallSnapshot;
   readonly onSent: (bytes: number) => void;
-  /** Aborts the transfer. */
+  /** Aborts the transfer. Its reason is a text. */
   readonly signal: AbortSignal;
 }
 
@@ -36,7 +36,6 @@ export class SnapshotTransfer {
   #wake: (() => void) | null = null;
   /** Offset of the next chunk. */
   #next = 0;
-  /** Offset up to which the peer has confirmed the data. */
   #confirmed = 0;
   #isFinished = false;
 
@@ -45,6 +44,11 @@ export class SnapshotTransfer {
     this.#window = new SendWindow(options.limits);
     this.#chunks = new ReadAhead(options.reader, options.limits);
     this.#ends = AbortSignal.any([options.channel.closed, options.signal]);
+  }
+
+  /** The offset up to which the peer has confirmed the data. It can go back. */
+  get confirmed(): number {
+    return this.#confirmed;
   }
 
   /** Takes an answer of the peer to this transfer. */
@@ -63,11 +67,11 @@ export class SnapshotTransfer {
   }
 
   async #run(): Promise<TransferOutcome> {
-    const { id, channel, reader, message } = this.#options;
+    const { id, channel, reader, message, signal } = this.#options;
     const { meta, bytes, checksum } = reader.manifest;
     channel.send({ type: 'offer', id, term: message().term, meta, bytes, checksum });
     let isOpen = false;
-    for (;;) {
+    while (!signal.aborted) {
       const answer = this.#answers.shift();
       if (answer?.type === 'done') return { type: 'sent' };
       if (answer?.type === 'refused') return { type: 'refused', reason: answer.reason };
@@ -86,6 +90,7 @@ export class SnapshotTransfer {
         if (end !== null) return end;
       }
     }
+    return { type: 'failed', reason: String(signal.reason) };
   }
 
   #begin(offset: number): boolean {
@@ -136,7 +141,7 @@ export class SnapshotTransfer {
     if (this.#answers.length > 0) return null;
     if (channel.closed.aborted) return { type: 'broken' };
     const silence = `the peer has not answered for ${limits.stallMs} ms`;
-    return { type: 'failed', reason: signal.aborted ? 'this node is stopping' : silence };
+    return { type: 'failed', reason: signal.aborted ? String(signal.reason) : silence };
   }
 
   #answered(): Promise<void> {

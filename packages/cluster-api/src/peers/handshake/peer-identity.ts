@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { FIRST_FEATURE_LEVEL, MAX_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store';
 import { type LogId, logIndex, type NodeId, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
+import { KEY } from '../../base/invitations/key-pair.ts';
 import { decodeFoundingView, encodeFoundingView, type FoundingView } from './founding-view.ts';
 
 export const NODE = 'x-metad-node';
@@ -11,6 +12,7 @@ const MEMBERSHIP = 'x-metad-membership';
 const FOUNDING = 'x-metad-founding';
 const KNOWN_LEVEL = 'x-metad-known-level';
 const ALLOWED_LEVEL = 'x-metad-allowed-level';
+const PUBLIC_KEY = 'x-metad-key';
 const REMEMBERS = 'x-metad-remembers';
 
 /** The identity of a node. Both ends of a peer connection exchange it before any frame is read. */
@@ -27,6 +29,8 @@ export interface PeerIdentity {
   /** The log id of the last membership that the node knows to be committed, or ZERO_LOG_ID. */
   readonly membership: LogId;
   readonly levels: SupportedLevels;
+  /** The public key by which invited learners know this node. Absent before release 0.4.0. */
+  readonly key?: string;
   /** Present while the node founds a cluster. */
   readonly founding?: FoundingView;
   /** What this node remembers of the other node's disk. */
@@ -64,7 +68,7 @@ export interface RefusedPeer {
 }
 
 export function identityHeaders(identity: PeerIdentity): Record<string, string> {
-  const { node, instance, run, cluster, membership, levels, founding, remembers } = identity;
+  const { node, instance, run, cluster, membership, levels, key, founding, remembers } = identity;
   const headers: Record<string, string> = {
     [NODE]: String(node),
     [INSTANCE]: instance,
@@ -74,6 +78,7 @@ export function identityHeaders(identity: PeerIdentity): Record<string, string> 
     [ALLOWED_LEVEL]: String(levels.allowed),
   };
   if (cluster !== null) headers[CLUSTER] = cluster;
+  if (key !== undefined) headers[PUBLIC_KEY] = key;
   if (founding !== undefined) headers[FOUNDING] = encodeFoundingView(founding);
   if (remembers !== undefined) headers[REMEMBERS] = peerDiskText(remembers);
   return headers;
@@ -91,8 +96,10 @@ export function readIdentity(headers: IncomingHttpHeaders): PeerIdentity | null 
   const identity = { node, instance, run, cluster, membership, levels: readLevels(headers) };
   const founding = decodeFoundingView(headers[FOUNDING]);
   const remembers = readPeerDiskText(headers[REMEMBERS]);
+  const key = KEY.safeParse(headers[PUBLIC_KEY]).data;
   return {
     ...identity,
+    ...(key === undefined ? {} : { key }),
     ...(founding === null ? {} : { founding }),
     ...(remembers === null ? {} : { remembers }),
   };

@@ -24,10 +24,24 @@ export interface Ticket extends Tag {
   readonly oldest: number;
 }
 
+/** What a learner has proved to a voter, and what it says of itself. */
+export interface LearnerClaim {
+  /** Its public key. */
+  readonly key: string;
+  /** The public key of its invitation; empty if it has shown none. */
+  readonly invitationKey: string;
+  /** For people: `NAME@ADDRESS`. */
+  readonly label: string;
+  /** The highest feature level that its release knows. */
+  readonly level: number;
+}
+
 /** A request to the leader. Any node may forward one for its clients. */
 export type Call =
   | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly addr: string }
+  /** Needs feature level 4. */
+  | ({ readonly type: 'admitLearner' } & LearnerClaim)
   | { readonly type: 'removeLearner'; readonly node: NodeId }
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
   /** New addresses of members. */
@@ -66,6 +80,8 @@ export type CallError =
   | { readonly type: 'learnerNotFound'; readonly node: NodeId }
   /** The request contradicts the membership or the state of the other node. The message says what to do. */
   | { readonly type: 'conflict'; readonly message: string }
+  /** An invited learner may not do this, or a learner may not join. Needs feature level 4. */
+  | { readonly type: 'forbidden'; readonly message: string }
   /** The node to add or promote could not be reached, or does not catch up. */
   | { readonly type: 'unreachable'; readonly message: string };
 
@@ -80,6 +96,8 @@ export function writeCall(call: Call): unknown[] {
     }
     case 'addLearner':
       return [call.type, call.node, call.addr];
+    case 'admitLearner':
+      return [call.type, call.key, call.invitationKey, call.label, call.level];
     case 'removeLearner':
       return [call.type, call.node];
     case 'changeMembership':
@@ -100,6 +118,10 @@ export function readCall(reader: WireReader): Call {
   if (type === 'propose' && fields === 5)
     return { type, command: reader.binary(), ticket: readTicket(reader) };
   if (type === 'addLearner' && fields === 2) return { type, node: readNodeId(reader), addr: reader.string() };
+  if (type === 'admitLearner' && fields === 4) {
+    const [key, invitationKey, label] = [reader.string(), reader.string(), reader.string()];
+    return { type, key, invitationKey, label, level: reader.integer() };
+  }
   if (type === 'removeLearner' && fields === 1) return { type, node: readNodeId(reader) };
   if (type === 'changeMembership' && fields === 1) {
     return { type, voters: readList(reader, () => readNodeId(reader)) };
@@ -249,6 +271,7 @@ function writeCallError(error: CallError): unknown[] {
       return [error.type, error.node];
     case 'noLink':
     case 'conflict':
+    case 'forbidden':
     case 'unreachable':
       return [error.type, error.message];
     default:
@@ -275,6 +298,7 @@ function readCallError(reader: WireReader): CallError {
         return { type, node: readNodeId(reader) };
       case 'noLink':
       case 'conflict':
+      case 'forbidden':
       case 'unreachable':
         return { type, message: reader.string() };
     }

@@ -36,6 +36,9 @@ export type PeerFrame =
   /** Like `call` and `answer`, with ids of their own. */
   | { readonly type: 'tokenCall'; readonly id: number; readonly order: TokenOrder }
   | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
+  /** A voter asks an invited learner for its status. The answer is JSON. */
+  | { readonly type: 'statusCall'; readonly id: number }
+  | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
   /** A frame of a snapshot transfer, in either direction. */
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */
@@ -100,6 +103,8 @@ const PONG = 6;
 const DISK = 7;
 const TOKEN_CALL = 8;
 const TOKEN_ANSWER = 9;
+const STATUS_CALL = 10;
+const STATUS_ANSWER = 11;
 
 function writeFrame(frame: PeerFrame): unknown[] {
   switch (frame.type) {
@@ -113,6 +118,10 @@ function writeFrame(frame: PeerFrame): unknown[] {
       return [TOKEN_CALL, frame.id, writeTokenOrder(frame.order)];
     case 'tokenAnswer':
       return [TOKEN_ANSWER, frame.id, writeTokenOutcome(frame.outcome)];
+    case 'statusCall':
+      return [STATUS_CALL, frame.id];
+    case 'statusAnswer':
+      return [STATUS_ANSWER, frame.id, frame.text];
     case 'ping':
       return frame.sentAt === null ? [PING] : [PING, frame.sentAt];
     case 'pong':
@@ -142,6 +151,9 @@ function readFrame(reader: WireReader): PeerFrame {
     return { type: 'tokenCall', id: reader.integer(), order: readTokenOrder(reader) };
   if (kind === TOKEN_ANSWER && fields === 3)
     return { type: 'tokenAnswer', id: reader.integer(), outcome: readTokenOutcome(reader) };
+  if (kind === STATUS_CALL && fields === 2) return { type: 'statusCall', id: reader.integer() };
+  if (kind === STATUS_ANSWER && fields === 3)
+    return { type: 'statusAnswer', id: reader.integer(), text: reader.string() };
   if (kind === PING && fields === 1) return { type: 'ping', sentAt: null };
   if (kind === PING && fields === 2) return { type: 'ping', sentAt: reader.integer() };
   if (kind === PONG && fields === 3)

@@ -61,7 +61,7 @@ export function readEntries(reader: WireReader, previous: LogId): Entry[] {
   });
 }
 
-/** Encodes a membership in the form of the cluster API: `{configs, nodes: {id: {addr, instance?}}}`. */
+/** Encodes a membership in the form of the cluster API: `{configs, nodes: {id: {addr, instance?, invitation?}}}`. */
 export function writeMembership(membership: Membership): unknown {
   return { configs: membership.configs, nodes: Object.fromEntries(membership.nodes) };
 }
@@ -84,8 +84,8 @@ export function readMembership(reader: WireReader): Membership {
 export function membershipBytesAtMost(membership: Membership): number {
   let bytes = 64;
   for (const config of membership.configs) bytes += 8 + 9 * config.length;
-  for (const { addr, instance = '' } of membership.nodes.values())
-    bytes += 64 + 3 * (addr.length + instance.length);
+  for (const { addr, instance = '', invitation = '' } of membership.nodes.values())
+    bytes += 80 + 3 * (addr.length + instance.length + invitation.length);
   return bytes;
 }
 
@@ -100,16 +100,16 @@ function readNodes(reader: WireReader): Map<NodeId, NodeRecord> {
 }
 
 function readNodeRecord(reader: WireReader): NodeRecord {
-  let addr: string | undefined;
-  let instance: string | undefined;
+  const record: { addr?: string; instance?: string; invitation?: string } = {};
   for (let fields = reader.map(); fields > 0; fields -= 1) {
     const name = reader.string();
-    if (name === 'addr' && addr === undefined) addr = reader.string();
-    else if (name === 'instance' && instance === undefined) instance = reader.string();
-    else throw new WireError(`a node record has an unknown or repeated field: ${name.slice(0, 40)}`);
+    if ((name !== 'addr' && name !== 'instance' && name !== 'invitation') || name in record)
+      throw new WireError(`a node record has an unknown or repeated field: ${name.slice(0, 40)}`);
+    record[name] = reader.string();
   }
+  const { addr, ...others } = record;
   if (addr === undefined) throw new WireError('a node record lacks its addr');
-  return instance === undefined ? { addr } : { addr, instance };
+  return { addr, ...others };
 }
 
 /** Reads the leader of a log id. 0 means no node. */

@@ -1,0 +1,19 @@
+import type { RequestListener } from 'node:http';
+import type { Identity, Replica } from '@metad/metad-api';
+import { tellProblem } from './refusals.ts';
+
+const SERVED = /^\/(?:health|ready|current|metrics)(?:\?|$)/;
+
+/** Every client of an invited learner's manage port. No token is read there, so nobody has a reason to send one. */
+export const MONITOR: Identity = { name: null, scopes: { metrics: ['/'] } };
+
+/** The manage port of an invited learner: probes and metrics. All other requests are told where to go. */
+export function onlyMonitoring(manage: RequestListener, replica: Pick<Replica, 'status'>): RequestListener {
+  return (request, response) => {
+    if (SERVED.test(request.url ?? '')) return manage(request, response);
+    const hosts = replica.status().memberHosts ?? [];
+    const where = hosts.length === 0 ? '' : `, on ${hosts.join(' or ')}`;
+    const message = `this node is an invited learner, and serves only metadata, probes and metrics; use the manage port of a voter${where}`;
+    return tellProblem(request, response, { reason: 'forbidden', message });
+  };
+}

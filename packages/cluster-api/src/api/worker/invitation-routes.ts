@@ -1,0 +1,127 @@
+import { createRoute } from '@hono/zod-openapi';
+import {
+  authorOf,
+  needs,
+  type PortApp,
+  type Replica,
+  type Result,
+  respond,
+  unavailable,
+} from '@metad/metad-api';
+import {
+  FEW_VALUES,
+  jsonBody,
+  type RequestVariables,
+  readExpiry,
+  readSpan,
+  response,
+  WRITE_HEADERS,
+} from '@metad/metad-api/internal';
+import { z } from 'zod';
+import type { InvitationTask } from '../routes/invitation-tasks.ts';
+
+const PATH = '/v1/cluster/invitations';
+const MAX_USES = 1_000_000;
+
+const USES = `expected a number from 1 to ${MAX_USES}, or null`;
+const EXPIRES = 'expected a time such as "1h" or "90d", a date such as "2027-01-31", or null';
+const SPAN = 'expected a time such as "10m" or "1d", or null';
+const TERMS = z.strictObject({
+  uses: z
+    .int(USES)
+    .min(1, USES)
+    .max(MAX_USES, USES)
+    .nullable()
+    .default(1)
+    .describe('How many learners may join'),
+  expires: z
+    .string(EXPIRES)
+    .refine((text) => !Number.isNaN(readExpiry(text, 0)), EXPIRES)
+    .nullable()
+    .default('1h'),
+  removeAfter: z
+    .string(SPAN)
+    .refine((text) => readSpan(text) > 0, SPAN)
+    .nullable()
+    .default('1d')
+    .describe('How long a learner may be absent before it is removed'),
+  reports: z.boolean().default(false).describe("Whether its learners pass on guests' reports"),
+  tokens: z.boolean().default(false).describe('Whether its learners pass on requests for identity tokens'),
+});
+
+const INVITATION = z
+  .object({
+    id: z.string(),
+    state: z.enum(['valid', 'used', 'expired', 'revoked']),
+    author: z.string(),
+    created: z.iso.datetime(),
+    expires: z.iso.datetime().nullable(),
+    uses: z.int().nullable(),
+    used: z.int(),
+    removeAfterSeconds: z.int().nullable(),
+    reports: z.boolean(),
+    tokens: z.boolean(),
+    learners: z.array(z.int()),
+  })
+  .meta({ id: 'Invitation' });
+
+const AUTHOR = WRITE_HEADERS.pick({ 'x-metad-author': true });
+const ID = z.object({ id: z.string().regex(/^[\da-f]{12}$/, 'expected the 12 hex digits of an invitation') });
+
+const okWith = (description: string, schema: z.ZodType) => ({
+  200: response(description, { 'application/json': z.object({ Ok: schema }) }),
+});
+
+/** `/v1/cluster/invitations`: lets learners join by themselves. */
+export function invitationRoutes(
+  app: PortApp,
+  replica: Pick<Replica, 'readBarrier'> & { runTask(task: InvitationTask): Promise<Result> },
+): void {
+  /** An invitation outlasts the credential that made it, so this node must first learn of a revocation. */
+  const run = async ({ findWithdrawal }: RequestVariables, task: InvitationTask): Promise<Result> => {
+    const barrier = await replica.readBarrier();
+    if (barrier.type === 'unavailable') return unavailable(barrier.message);
+    return findWithdrawal() ?? (await replica.runTask(task));
+  };
+  const common = { path: PATH, tags: ['members'], ...needs(['admin']) };
+  const list = createRoute({
+    ...common,
+    method: 'get',
+    operationId: 'listInvitations',
+    summary: 'List the invitations for learners, without their secrets',
+    responses: okWith('The oldest first', z.array(INVITATION)),
+  });
+  app.openapi(list, async (c) => respond(c, await run(c.var, { type: 'invitations', action: 'list' })));
+  const make = createRoute({
+    ...common,
+    method: 'post',
+    operationId: 'createInvitation',
+    summary: 'Make an invitation, with which learners join by themselves',
+    request: { headers: AUTHOR, body: jsonBody(TERMS) },
+    'x-max-body-values': FEW_VALUES,
+    responses: okWith(
+      'The invitation. Its secret is never shown again',
+      INVITATION.extend({ invitation: z.string(), addresses: z.array(z.string()) }),
+    ),
+  });
+  app.openapi(make, async (c) => {
+    const { removeAfter, ...given } = c.req.valid('json');
+    const terms = { ...given, removeAfterMs: removeAfter === null ? null : readSpan(removeAfter) };
+    const author = authorOf(c.var, c.req.valid('header')['x-metad-author']);
+    return respond(c, await run(c.var, { type: 'invitations', action: 'make', terms, author }));
+  });
+  const revoke = createRoute({
+    ...common,
+    method: 'delete',
+    path: `${PATH}/:id`,
+    operationId: 'revokeInvitation',
+    summary: 'Revoke an invitation. Its learners stay members',
+    request: { headers: AUTHOR, params: ID },
+    responses: okWith('The revoked invitation', INVITATION),
+  });
+  app.openapi(revoke, async (c) => {
+    const author = authorOf(c.var, c.req.valid('header')['x-metad-author']);
+    const { id } = c.req.valid('param');
+    return respond(c, await run(c.var, { type: 'invitations', action: 'revoke', id, author }));
+  });
+}

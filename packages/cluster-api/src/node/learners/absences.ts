@@ -1,0 +1,54 @@
+import type { NodeId } from '@metad/raft-core';
+
+export interface AbsencesOptions {
+  /** The invited learners, each with how long it may be absent. Null: for ever. */
+  readonly learners: () => ReadonlyMap<NodeId, number | null>;
+  readonly isLinked: (learner: NodeId) => boolean;
+  /** The term in which this node leads. Null: it does not. */
+  readonly ledTerm: () => number | null;
+  readonly remove: (learner: NodeId) => void;
+  /** A clock that nobody can set, in milliseconds. */
+  readonly now: () => number;
+}
+
+/** A partition looks like many deaths. So the leader removes one learner in this time, or in that learner's shorter one. */
+const REMOVAL_PAUSE_MS = 60_000;
+
+/** Knows how long each invited learner has had no link with this node. On the leader, it removes those that stay away. */
+export class Absences {
+  readonly #options: AbsencesOptions;
+  /** When this node last had a link with each learner, or first knew of it. */
+  readonly #seenAt = new Map<NodeId, number>();
+  #led: { readonly term: number | null; readonly since: number } = { term: null, since: 0 };
+  #pausedUntil = 0;
+
+  constructor(options: AbsencesOptions) {
+    this.#options = options;
+  }
+
+  /** Null while the learner has a link. */
+  lengthMs(learner: NodeId): number | null {
+    const { isLinked, now } = this.#options;
+    const at = now();
+    return isLinked(learner) ? null : at - (this.#seenAt.get(learner) ?? at);
+  }
+
+  /** Call it a few times a second. */
+  tick(): void {
+    const { isLinked, ledTerm, remove } = this.#options;
+    const [learners, now, term] = [this.#options.learners(), this.#options.now(), ledTerm()];
+    for (const learner of this.#seenAt.keys()) if (!learners.has(learner)) this.#seenAt.delete(learner);
+    for (const learner of learners.keys())
+      if (isLinked(learner) || !this.#seenAt.has(learner)) this.#seenAt.set(learner, now);
+    if (term !== this.#led.term) this.#led = { term, since: now };
+    if (term === null || now < this.#pausedUntil) return;
+    for (const [learner, limitMs] of learners) {
+      // Before its election, this node may have been the one that was cut off.
+      if (limitMs === null || Math.min(this.lengthMs(learner) ?? 0, now - this.#led.since) < limitMs)
+        continue;
+      this.#pausedUntil = now + Math.min(limitMs, REMOVAL_PAUSE_MS);
+      remove(learner);
+      return;
+    }
+  }
+}

@@ -1,0 +1,126 @@
+import { encodeCommand, type StateView, writeOf } from '@metad/kv-store';
+import type { ReportCommand } from '@metad/kv-store/internal';
+import { isStoredReport, readReporter, type TokenOrder } from '@metad/metad-api/internal';
+import type { Message, NodeId } from '@metad/raft-core';
+import type { LinkHandlers } from '../../peers/link.ts';
+import type { PeerHandlers } from '../../peers/transport.ts';
+import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+import { isSnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
+import type { TokenOutcome } from '../../peers/wire/token-call.ts';
+import { type LeaderCalls, readCommand } from '../calls/leader-calls.ts';
+import { refuse } from '../calls/problem.ts';
+import type { Node } from '../consensus/node.ts';
+import type { Admissions } from './admissions.ts';
+import { readInvitation } from './invitations.ts';
+import type { Replicated } from './replicated.ts';
+
+export interface RightsOptions {
+  readonly node: Pick<Node, 'state' | 'receive' | 'sendCommitIndex'>;
+  readonly state: Replicated;
+  readonly admissions: Pick<Admissions, 'release'>;
+  readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
+  readonly signToken: (order: TokenOrder) => Promise<TokenOutcome>;
+  readonly snapshot: PeerHandlers['snapshot'];
+}
+
+/** A learner asks at most once in each turn of its loop. More would crowd out the reads of other nodes. */
+const MAX_READS_PER_SECOND = 10_000;
+
+/** All that a voter accepts from an invited learner. The link has checked the sender and the receiver of each message. */
+export class LearnerRights implements LinkHandlers {
+  readonly #learner: NodeId;
+  readonly #options: RightsOptions;
+  #reads = { second: 0, count: 0 };
+
+  constructor(learner: NodeId, options: RightsOptions) {
+    this.#learner = learner;
+    this.#options = options;
+  }
+
+  receive(messages: readonly Message[]): string | null {
+    const { node } = this.#options;
+    const forbidden = messages.find(({ type }) => !ALLOWED.has(type));
+    if (forbidden !== undefined) return `an invited learner may not send a ${forbidden.type}`;
+    // An honest learner has a higher term only if this voter is behind, and then a leader will tell it.
+    return node.receive(
+      messages.filter((message) => message.term <= node.state.term && this.#hasRoomFor(message)),
+    );
+  }
+
+  #hasRoomFor(message: Message): boolean {
+    if (message.type !== 'readIndexRequest') return true;
+    const second = Math.floor(performance.now() / 1000);
+    if (second !== this.#reads.second) this.#reads = { second, count: 0 };
+    this.#reads.count += message.reads.length;
+    return this.#reads.count <= MAX_READS_PER_SECOND;
+  }
+
+  call(call: Call): Promise<CallOutcome> {
+    if (call.type === 'removeLearner' && call.node === this.#learner)
+      return this.#options.admissions.release(call.node, 'left');
+    const command = call.type === 'propose' ? readCommand(call.command) : null;
+    const [report] = command?.type === 'write' ? command.operations : [];
+    if (report?.type === 'addReport') return this.#addReport(report);
+    return refuse({ type: 'forbidden', message: 'an invited learner may not do this' });
+  }
+
+  /** The command is built anew. A learner's tag could make another node take this entry for its own write. */
+  async #addReport({ address, tenure, instanceId, part, value }: GuestReport): Promise<CallOutcome> {
+    const { node, state, leaderCalls } = this.#options;
+    if (!this.#may('reports'))
+      return refuse({ type: 'forbidden', message: 'the invitation of this learner does not allow reports' });
+    const report = { type: 'addReport', address, tenure, instanceId, part, value } as const;
+    if (!isStoredReport(part, value) || !state.read((view) => isDue(view, report)))
+      return refuse({ type: 'conflict', message: 'no guest can send this report now' });
+    const outcome = await leaderCalls.executeForwarded({
+      type: 'propose',
+      command: encodeCommand(writeOf([report])),
+    });
+    node.sendCommitIndex();
+    return outcome;
+  }
+
+  /** Signing passes a read barrier. After that this voter knows if the learner was removed. */
+  async signToken(order: TokenOrder): Promise<TokenOutcome> {
+    const outcome = this.#may('tokens') ? await this.#options.signToken(order) : NO_TOKENS;
+    return this.#may('tokens') ? outcome : NO_TOKENS;
+  }
+
+  snapshot(...[frame, channel]: Parameters<PeerHandlers['snapshot']>): void {
+    if (isSnapshotRequest(frame)) channel.destroy('an invited learner may not send a snapshot');
+    else this.#options.snapshot(frame, channel);
+  }
+
+  // By these, nodes judge themselves, the cluster's time and the room for writes.
+  readonly digests = ignore;
+  readonly clock = ignore;
+  readonly disk = ignore;
+
+  #may(right: 'reports' | 'tokens'): boolean {
+    const { state } = this.#options;
+    const id = state.membership().membership.nodes.get(this.#learner)?.invitation;
+    return state.read((stored) => readInvitation(stored, id))?.[right] === true;
+  }
+}
+
+const ALLOWED: ReadonlySet<Message['type']> = new Set([
+  'appendEntriesResponse',
+  'heartbeatResponse',
+  'readIndexRequest',
+]);
+
+const ignore = (): void => undefined;
+
+const NO_TOKENS: TokenOutcome = {
+  type: 'problem',
+  problem: { reason: 'forbidden', message: 'this node may not pass on requests for identity tokens' },
+};
+
+type GuestReport = Extract<ReportCommand, { type: 'addReport' }>;
+
+/** Whether the report would be stored. Any other must not get into the log. */
+function isDue(view: StateView, { address, tenure, instanceId, part }: GuestReport): boolean {
+  const reporter = readReporter(view, address);
+  if (reporter?.tenure !== tenure || reporter.instanceId !== instanceId) return false;
+  return view.registry().report(reporter.host)?.[part] === undefined;
+}

@@ -1,0 +1,100 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import type { InvitedStart } from '../../base/config/node-config.ts';
+import { KeyPair } from '../../base/invitations/key-pair.ts';
+import type { PeerEvent } from '../../peers/events.ts';
+import { VoterLinks } from '../../peers/invited/voter-links.ts';
+import type { PeerHandlers } from '../../peers/transport.ts';
+import { problemOf } from '../calls/problem.ts';
+import type { Node } from '../consensus/node.ts';
+import { IdentityError } from '../membership/identity.ts';
+import { firstRoster, openLearnerKey, SavedRoster } from './own-invitation.ts';
+import type { Replicated } from './replicated.ts';
+import type { Rosters } from './rosters.ts';
+
+export interface OwnMembershipOptions {
+  readonly start: InvitedStart;
+  readonly dataDir: string;
+  readonly node: Node;
+  readonly state: Pick<Replicated, 'execute'>;
+  readonly rosters: Pick<Rosters, 'last'>;
+  readonly handlers: PeerHandlers;
+  /** Null until a leader has sent this node anything. */
+  readonly clusterId: () => string | null;
+  readonly onEvent: (event: PeerEvent) => void;
+  readonly logger: Logger;
+}
+
+/** After this time a stopping learner gives up. It is removed for its absence then. */
+const LEAVE_TIMEOUT_MS = 5_000;
+
+/** All that an invited learner does to become a member, to stay one, and to leave. */
+export class OwnMembership {
+  readonly transport: VoterLinks;
+  readonly #options: OwnMembershipOptions;
+  readonly #trust: SavedRoster;
+  /** The last problem that was logged for each address. */
+  readonly #problems = new Map<string, string>();
+
+  /** Throws an IdentityError or a StoreError. */
+  constructor(options: OwnMembershipOptions) {
+    const { dataDir, start, clusterId } = options;
+    const { invitation, addresses } = start;
+    this.#options = options;
+    const first = firstRoster(dataDir, invitation, clusterId());
+    this.#trust = new SavedRoster(dataDir, first, () => this.transport.reviewLinks());
+    this.transport = new VoterLinks({
+      ...options,
+      trust: this.#trust,
+      key: openLearnerKey(dataDir),
+      invitation: invitation && new KeyPair(invitation.secret),
+      addresses,
+      onDial: (addr, problem) => this.#logDial(addr, problem),
+      onRefused: (reason) => this.#takeRefusal(reason),
+    });
+  }
+
+  /** Call it a few times a second. Throws a StoreError. */
+  tick(): void {
+    // This one needs no signature, as it has come from a voter.
+    const { last } = this.#options.rosters;
+    if (last !== undefined) this.#trust.follow(last);
+    this.#trust.save();
+  }
+
+  async leaveIfAsked(): Promise<void> {
+    const { start, node, state, clusterId, logger } = this.#options;
+    if (!start.leavesOnStop || node.state.isRemoved || clusterId() === null) return;
+    this.transport.stopDialling();
+    const outcome = await Promise.race([
+      state.execute({ type: 'removeLearner', node: node.id }),
+      setTimeout(LEAVE_TIMEOUT_MS, { type: 'unknown', message: 'the leader has not answered' } as const, {
+        ref: false,
+      }),
+    ]);
+    if (outcome.type === 'done') logger.info('left the cluster');
+    else logger.warn(`this node may still be a member: ${problemOf(outcome).message}`);
+  }
+
+  #logDial(addr: string, problem: string | null): void {
+    const { logger } = this.#options;
+    if (problem === null) {
+      if (this.#problems.delete(addr)) logger.info(`connected with the voter at ${addr}`);
+    } else if (this.#problems.get(addr) !== problem) {
+      this.#problems.set(addr, problem);
+      logger.warn(`no link with the voter at ${addr}: ${problem}`);
+    }
+  }
+
+  /** A node that has never joined ends, so that whoever started it sees why. Any other stays up to say why it serves nothing. */
+  #takeRefusal(reason: string): void {
+    const { node, clusterId, logger } = this.#options;
+    if (clusterId() === null) {
+      node.fail(new IdentityError(`the cluster refuses this node: ${reason}`));
+      return;
+    }
+    if (node.refusal !== reason)
+      logger.error(`the cluster refuses this node, so it serves nothing: ${reason}`);
+    node.reportRefusal(reason);
+  }
+}

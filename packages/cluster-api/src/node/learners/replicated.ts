@@ -1,0 +1,22 @@
+import { type ContentCommand, encodeCommand, type StateView, writeOf } from '@metad/kv-store';
+import type { StoredMembership } from '@metad/raft-core';
+import type { Call, CallOutcome } from '../../peers/wire/call.ts';
+
+/** The state of this node, for the code that looks after invited learners in the consensus thread. */
+export interface Replicated {
+  read<T>(look: (view: StateView) => T): T;
+  /** The last one that `read` has applied. */
+  membership(): StoredMembership;
+  /** The cluster's time. */
+  now(): number;
+  /** Sends a call to the leader, which may be this node. */
+  execute(call: Call): Promise<CallOutcome>;
+}
+
+export function write(
+  state: Replicated,
+  operations: readonly ContentCommand[],
+  author: string,
+): Promise<CallOutcome> {
+  return state.execute({ type: 'propose', command: encodeCommand(writeOf(operations, { author })) });
+}

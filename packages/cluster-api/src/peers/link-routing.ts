@@ -1,0 +1,54 @@
+import type { TokenOrder } from '@metad/metad-api/internal';
+import type { Message, NodeId } from '@metad/raft-core';
+import type { PeerIdentity } from './handshake/peer-identity.ts';
+import type { PeerLink } from './link.ts';
+import type { SnapshotChannel } from './transport.ts';
+import type { Call, CallOutcome } from './wire/call.ts';
+import { type TokenOutcome, unsigned } from './wire/token-call.ts';
+
+/** The part of a transport that sends to one node, over whichever link is open. */
+export abstract class LinkRouting {
+  protected abstract linkTo(node: NodeId): PeerLink | null;
+  /** Messages for this node were dropped. */
+  protected abstract dropped(node: NodeId): void;
+
+  send(messages: readonly Message[]): void {
+    for (const [to, batch] of groupByReceiver(messages)) {
+      // Reported later, because the sender is in the middle of its turn.
+      if (this.linkTo(to)?.sendMessages(batch) !== 0) queueMicrotask(() => this.dropped(to));
+    }
+  }
+
+  call(to: NodeId, call: Call, timeoutMs: number): Promise<CallOutcome> {
+    return (
+      this.linkTo(to)?.call(call, timeoutMs) ??
+      Promise.resolve({ type: 'refused', error: { type: 'noLink', message: noLink(to) } })
+    );
+  }
+
+  signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
+    return this.linkTo(to)?.signToken(order, timeoutMs) ?? Promise.resolve(unsigned(noLink(to)));
+  }
+
+  linkedPeer(node: NodeId): PeerIdentity | null {
+    return this.linkTo(node)?.peer ?? null;
+  }
+
+  snapshotChannel(to: NodeId): SnapshotChannel | null {
+    return this.linkTo(to)?.snapshots ?? null;
+  }
+}
+
+function noLink(node: NodeId): string {
+  return `there is no connection to node ${node}`;
+}
+
+function groupByReceiver(messages: readonly Message[]): Map<NodeId, Message[]> {
+  const groups = new Map<NodeId, Message[]>();
+  for (const message of messages) {
+    const group = groups.get(message.to);
+    if (group) group.push(message);
+    else groups.set(message.to, [message]);
+  }
+  return groups;
+}
