@@ -18,10 +18,10 @@ import { reasonOf } from './base/process/reason.ts';
 import { Daemon } from './daemon/daemon.ts';
 import type { BoundPorts } from './daemon/node-ports.ts';
 import { Reloader } from './daemon/reload/reloader.ts';
-import { withLearnerId } from './node/learners/own-invitation.ts';
 import { QuarantineError } from './node/membership/data-directory.ts';
 import { describeNode } from './node/membership/describe-node.ts';
 import { IdentityError } from './node/membership/identity.ts';
+import { withLearnerId } from './node/membership/own-invitation.ts';
 
 const FAILED_EXIT_CODE = 1;
 /** How long a stopped node waits for calls that can't be cancelled, such as a DNS lookup or a `stat` on a hung mount. */

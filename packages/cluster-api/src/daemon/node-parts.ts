@@ -23,7 +23,6 @@ import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
 import { SyncProbe } from '../node/disk/sync-probe.ts';
 import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
-import { OwnMembership } from '../node/learners/own-membership.ts';
 import type { Replicated } from '../node/learners/replicated.ts';
 import { Rosters } from '../node/learners/rosters.ts';
 import { admitPeer } from '../node/membership/admission.ts';
@@ -34,6 +33,7 @@ import {
   writeQuarantine,
 } from '../node/membership/data-directory.ts';
 import { OwnIdentity } from '../node/membership/identity.ts';
+import { OwnMembership } from '../node/membership/own-membership.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import { Snapshots } from '../node/snapshots/snapshots.ts';
 import { type LinkDirection, type PeerEvent, PeerEventLog } from '../peers/events.ts';

@@ -1,10 +1,23 @@
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
 import type { TokenOrder } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLink } from './link.ts';
 import type { SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
+import type { DigestMark } from './wire/frame.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
+
+/** The links that invited learners open with this node. */
+export interface LearnerPort {
+  start(): void;
+  stop(): void;
+  /** Takes an Upgrade request of the cluster port. Returns false if it is not a learner's. Never throws. */
+  take(request: IncomingMessage, socket: Duplex): boolean;
+  linkTo(node: NodeId): PeerLink | null;
+  sendDigests(marks: readonly DigestMark[]): void;
+}
 
 /** The part of a transport that sends to one node, over whichever link is open. */
 export abstract class LinkRouting {

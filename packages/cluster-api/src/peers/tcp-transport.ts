@@ -10,11 +10,9 @@ import type { ClusterToken } from './handshake/cluster-token.ts';
 import { isExpectedInstance, judgeRun } from './handshake/handshake.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
-import { isFromLearner } from './invited/encrypt.ts';
-import type { LearnerLinks } from './invited/learner-links.ts';
 import { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { PeerLink } from './link.ts';
-import { LinkRouting } from './link-routing.ts';
+import { type LearnerPort, LinkRouting } from './link-routing.ts';
 import { LinkTrust, mayRenew } from './link-trust.ts';
 import { type AcceptedConnection, PeerListener } from './listener.ts';
 import { type DialledMember, MemberDials } from './member-dials.ts';
@@ -29,7 +27,7 @@ export interface TcpTransportOptions {
   /** Default: plain connections. */
   readonly security?: LinkSecurity;
   /** Default: this node takes no invited learners. */
-  readonly learners?: LearnerLinks;
+  readonly learners?: LearnerPort;
   readonly limits?: Partial<PeerLimits>;
   /** The peer protocols of this release, unless given. */
   readonly protocols?: ProtocolRange;
@@ -74,7 +72,7 @@ class Transport extends LinkRouting implements TcpTransport {
   readonly #listener: PeerListener;
   readonly #dials: MemberDials;
   readonly #trust: LinkTrust;
-  readonly #learners: LearnerLinks | null;
+  readonly #learners: LearnerPort | null;
   readonly #peers = new Map<NodeId, Peer>();
   /** All links that are not closed yet, including those that are no longer used. */
   readonly #links = new Set<PeerLink>();
@@ -146,8 +144,7 @@ class Transport extends LinkRouting implements TcpTransport {
   }
 
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    if (this.#learners && isFromLearner(request)) this.#learners.accept(request, socket);
-    else this.#listener.handle(request, socket, head);
+    if (!this.#learners?.take(request, socket)) this.#listener.handle(request, socket, head);
   }
 
   reviewLinks(): void {

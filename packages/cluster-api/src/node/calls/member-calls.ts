@@ -10,11 +10,11 @@ import { readNodeAddress } from '../../base/config/address.ts';
 import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-identity.ts';
 import { NEW_DIRECTORY_ADVICE, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
-import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
+import type { Call, CallError, CallOutcome, LearnerClaim } from '../../peers/wire/call.ts';
 import type { Node } from '../consensus/node.ts';
-import type { Admissions } from '../learners/admissions.ts';
-import type { RosterKeeper } from '../learners/roster-keeper.ts';
 import { refuse } from './problem.ts';
+
+type Change = () => Promise<CallOutcome>;
 
 export interface MemberCallsOptions {
   readonly node: Node;
@@ -25,8 +25,14 @@ export interface MemberCallsOptions {
   readonly identifyTimeoutMs: number;
   /** Time limit of a membership change, in ticks. New voters catch up in that time. */
   readonly membershipPatienceTicks: number;
-  readonly admissions: Pick<Admissions, 'admit' | 'remove' | 'holdBack'>;
-  readonly rosters: Pick<RosterKeeper, 'announcing'>;
+  /** See `Admissions`. */
+  readonly admissions: {
+    admit(claim: LearnerClaim): Promise<CallOutcome>;
+    remove(learner: NodeId): Promise<CallOutcome>;
+    holdBack(change: Change): Promise<CallOutcome>;
+  };
+  /** See `RosterKeeper`. */
+  readonly rosters: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
 }
 
 /** Carries out the calls that change the members or the leader. */

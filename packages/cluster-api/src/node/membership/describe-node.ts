@@ -2,9 +2,9 @@ import { type NodeIdentity, readIdentity } from '@metad/kv-store';
 import { formatAddress, localAddress } from '../../base/config/address.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import type { TlsMode } from '../../base/config/tls.ts';
-import { firstRoster } from '../learners/own-invitation.ts';
 import { refuseExistingData, refuseQuarantined } from './data-directory.ts';
 import { describeStart, foundingMembers, refuseOtherNode, waitsToBeAdded } from './identity.ts';
+import { firstRoster } from './own-invitation.ts';
 
 /**
  * Describes what a node would do with this configuration, for `metad --check`. Changes nothing. Throws the error that would end

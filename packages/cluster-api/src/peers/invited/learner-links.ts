@@ -9,6 +9,7 @@ import { printable } from '../handshake/handshake.ts';
 import type { PeerIdentity } from '../handshake/peer-identity.ts';
 import { DEFAULT_PEER_LIMITS, type PeerLimits } from '../limits.ts';
 import { type LinkHandlers, PeerLink } from '../link.ts';
+import type { LearnerPort } from '../link-routing.ts';
 import { remoteOf } from '../listener.ts';
 import type { LearnerClaim } from '../wire/call.ts';
 import type { DigestMark } from '../wire/frame.ts';
@@ -22,7 +23,7 @@ import {
   type Verdict,
   VOTER,
 } from './dialogue.ts';
-import { acceptEncrypted, decline, type Encrypted } from './encrypt.ts';
+import { acceptEncrypted, decline, type Encrypted, isFromLearner } from './encrypt.ts';
 
 export interface LearnerLinksOptions {
   readonly identity: () => PeerIdentity;
@@ -52,7 +53,7 @@ const MAX_HANDSHAKES_PER_ADDRESS = 32;
 const MAX_LINE_BYTES = 4096;
 
 /** A voter's end of the links with invited learners. */
-export class LearnerLinks {
+export class LearnerLinks implements LearnerPort {
   readonly #options: LearnerLinksOptions;
   readonly #links = new Map<NodeId, PeerLink>();
   /** The connections without a link, with the addresses of their clients. */
@@ -90,8 +91,13 @@ export class LearnerLinks {
       if (!this.#options.isMember(node, link.peer.instance)) link.end('the node is no longer a member');
   }
 
-  /** Takes an Upgrade request of the cluster port. Never throws. */
-  accept(request: IncomingMessage, socket: Duplex): void {
+  take(request: IncomingMessage, socket: Duplex): boolean {
+    if (!isFromLearner(request)) return false;
+    this.#accept(request, socket);
+    return true;
+  }
+
+  #accept(request: IncomingMessage, socket: Duplex): void {
     socket.on('error', () => socket.destroy());
     const remote = remoteOf(socket);
     const address = remote.replace(/:\d+$/, '').replace(/^\[::ffff:(.*)\]$/, '$1');

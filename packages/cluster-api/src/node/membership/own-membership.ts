@@ -7,10 +7,10 @@ import { VoterLinks } from '../../peers/invited/voter-links.ts';
 import type { PeerHandlers } from '../../peers/transport.ts';
 import { problemOf } from '../calls/problem.ts';
 import type { Node } from '../consensus/node.ts';
-import { IdentityError } from '../membership/identity.ts';
+import type { Replicated } from '../learners/replicated.ts';
+import type { Rosters } from '../learners/rosters.ts';
+import { IdentityError } from './identity.ts';
 import { firstRoster, openLearnerKey, SavedRoster } from './own-invitation.ts';
-import type { Replicated } from './replicated.ts';
-import type { Rosters } from './rosters.ts';
 
 export interface OwnMembershipOptions {
   readonly start: InvitedStart;

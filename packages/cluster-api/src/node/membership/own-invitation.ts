@@ -9,7 +9,7 @@ import { KeyPair, learnerIdOf } from '../../base/invitations/key-pair.ts';
 import { ROSTER, type Roster } from '../../base/invitations/roster.ts';
 import { writeDurably } from '../../base/process/text-file.ts';
 import type { Trust } from '../../peers/invited/greet-voter.ts';
-import { IdentityError } from '../membership/identity.ts';
+import { IdentityError } from './identity.ts';
 
 const ROSTER_FILE = 'voters.json';
 
