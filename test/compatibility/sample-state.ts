@@ -62,6 +62,8 @@ export async function writeSample(node: Node): Promise<string | null> {
   await write('PUT', '/v1/sessions', { clients: { [GUARDED_CLIENT]: 'required' } });
   const created = await write('PUT', `/v1/credentials/${CLIENT}`, { scopes: { read: true } });
   if ((await manage(node, 'GET', '/v1/hosts')).status !== 404) await writeHosts(node);
+  if ((await manage(node, 'GET', '/v1/cluster/invitations')).status === 200)
+    await write('POST', '/v1/cluster/invitations', { uses: null, expires: null });
   return (json(created) as { token: string }).token;
 }
 

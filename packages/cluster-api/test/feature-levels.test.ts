@@ -34,11 +34,12 @@ function say(...levels: readonly (SupportedLevels | null)[]): void {
   said = new Map(levels.flatMap((level, at) => (level ? [[nodeId(at + 1), level]] : [])));
 }
 
-function watch({ node, store }: Member, own = NEWEST): FeatureLevels {
+function watch({ node, store }: Member, own = NEWEST, isAbsent = (_peer: NodeId) => false): FeatureLevels {
   return new FeatureLevels({
     node,
     currentLevel: () => store.state.featureLevel,
     own,
+    isAbsent,
     levelsOf: (peer) => said.get(peer) ?? null,
     logger: pino({ level: 'info' }, { write: (line: string) => lines.push(JSON.parse(line).msg) }),
   });
@@ -117,6 +118,21 @@ test('a learner holds it back too', async () => {
   await told(/node 2 is not connected/);
   expect(store.state.featureLevel).toBe(1);
   said.set(nodeId(2), NEWEST);
+  await allAt(3);
+});
+
+test('an invited learner holds it back until it counts as absent', async () => {
+  cluster = new NodeCluster(1);
+  said = new Map();
+  lines = [];
+  const { node } = await cluster.leader();
+  await node.readBarrier();
+  const record = { addr: 'name', instance: 'key', invitation: 'first' };
+  await node.changeMembership({ type: 'addLearner', node: nodeId(2), record }, 500);
+  let isAbsent = false;
+  watch(cluster.member(1), NEWEST, () => isAbsent);
+  await told(/node 2 is not connected/);
+  isAbsent = true;
   await allAt(3);
 });
 

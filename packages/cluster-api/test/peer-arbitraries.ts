@@ -48,7 +48,11 @@ export const memberships: fc.Arbitrary<Membership> = fc.record({
       fc.tuple(
         nodeIds,
         fc.record(
-          { addr: fc.string({ unit: 'binary', maxLength: 30 }), instance: fc.string({ maxLength: 40 }) },
+          {
+            addr: fc.string({ unit: 'binary', maxLength: 30 }),
+            instance: fc.string({ maxLength: 40 }),
+            invitation: fc.string({ maxLength: 12 }),
+          },
           { requiredKeys: ['addr'] },
         ),
       ),

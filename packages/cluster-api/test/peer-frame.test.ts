@@ -131,6 +131,26 @@ test('the wire format changes only together with its version', () => {
   });
 });
 
+test('the frames for invited learners keep their bytes', () => {
+  const claim = { key: 'k', invitationKey: 'i', label: 'l', level: 4 };
+  const frames: PeerFrame[] = [
+    { type: 'call', id: 1, call: { type: 'admitLearner', ...claim } },
+    { type: 'answer', id: 1, outcome: { type: 'refused', error: { type: 'forbidden', message: 'm' } } },
+    { type: 'statusCall', id: 2 },
+    { type: 'statusAnswer', id: 2, text: 't' },
+  ];
+  const bodies = frames.map((frame) => encodeFrame(frame).subarray(FRAME_HEADER_BYTES));
+  expect(bodies.map((body) => decodeFrame(body))).toEqual(frames);
+  expect(bodies.map((body) => body.toString('hex'))).toMatchInlineSnapshot(`
+    [
+      "93010195ac61646d69744c6561726e6572a16ba169a16c04",
+      "93020192a77265667573656492a9666f7262696464656ea16d",
+      "920a02",
+      "930b02a174",
+    ]
+  `);
+});
+
 test('release 0.1.0 gets only frames that it can read', () => {
   const result = { type: 'applied', version: version(8), isFinal: true } as const;
   const outcome = { type: 'done', logId: LOG_ID, result, membership: MEMBERSHIP } as const;
@@ -210,7 +230,7 @@ const MESSAGES: { readonly [T in Message['type']]: readonly Extract<Message, { t
   ],
 };
 
-const ERRORS: { readonly [T in CallError['type']]: Extract<CallError, { type: T }> } = {
+const ERRORS: { readonly [T in Exclude<CallError['type'], 'forbidden'>]: Extract<CallError, { type: T }> } = {
   forwardToLeader: { type: 'forwardToLeader', leader: null },
   noLink: { type: 'noLink', message: 'm' },
   overloaded: { type: 'overloaded' },
@@ -223,7 +243,6 @@ const ERRORS: { readonly [T in CallError['type']]: Extract<CallError, { type: T 
   learnerNotFound: { type: 'learnerNotFound', node: nodeId(4) },
   conflict: { type: 'conflict', message: 'm' },
   unreachable: { type: 'unreachable', message: 'm' },
-  forbidden: { type: 'forbidden', message: 'm' },
 };
 
 const SNAPSHOT_FRAMES: { readonly [T in SnapshotFrame['type']]: Extract<SnapshotFrame, { type: T }> } = {
