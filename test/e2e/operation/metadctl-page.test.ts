@@ -157,6 +157,8 @@ function normalize(text: string): string {
     )
     .replace(/\bh-[0-9a-f]{24}\b/g, 'h-5c1e0b7a93d24f68a0b1c2d3')
     .replace(/\bi-[0-9a-f]{17}\b/g, 'i-0a1b2c3d4e5f67890')
+    .replace(/(?<=^|invitation )[0-9a-f]{12}\b/gm, '3f9a1c07be52')
+    .replace(/^The voters have loopback addresses.*\n/m, '')
     .replace(/metad_[\w-]{20,}/g, 'metad_SECRET')
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, '0f8fad5b-d9cb-469f-a165-70867728950e');
 }

@@ -178,6 +178,13 @@ export const STUCK: Ailment = {
   }),
 };
 
+/** A clock with NTP is far better than this. */
+const LARGE_SKEW_MS = 5_000;
+
+export function hasWrongClock({ status }: Pick<Member, 'status'>): boolean {
+  return Math.abs(status?.clock_skew_ms ?? 0) > LARGE_SKEW_MS;
+}
+
 const WAIT_OR_LOOK = (nodes: string): string =>
   `wait, if ${nodes} has just started. Otherwise check the disk of ${nodes}, and its network to the leader`;
 

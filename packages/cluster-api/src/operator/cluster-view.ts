@@ -1,4 +1,4 @@
-import type { ClusterStatus, Silence } from '@metad/metad-api/client';
+import type { ClusterStatus, InvitedLearner, Silence } from '@metad/metad-api/client';
 
 export interface Member {
   readonly id: number;
@@ -20,13 +20,29 @@ export interface Member {
   readonly isWorking: boolean;
 }
 
+/** A learner that joined by an invitation. It has links with voters only, so `isConnected` is the opposite of `isAbsent`. */
+export interface InvitedMember extends Member {
+  readonly invitation: string;
+  /** Whether its invitation would admit a new learner now. */
+  readonly admits: boolean;
+  /** Whether it has no link with the leader. Without the leader's status, another voter is the witness. */
+  readonly isAbsent: boolean;
+  /** Null: it is not absent, or no voter answered. */
+  readonly absentMs: number | null;
+  /** Null: it is never removed for absence. */
+  readonly removeAfterMs: number | null;
+}
+
 /** The cluster as one node sees it. It has asked the other members. */
 export interface ClusterView {
   /** The node that answered. */
   readonly asked: ClusterStatus;
   /** Null: no member that answered leads. */
   readonly leader: ClusterStatus | null;
+  /** The voters, and the learners that were added by hand. */
   readonly members: readonly Member[];
+  /** They are untrusted and come and go. They are kept apart, so that no test of `members` can fail because of them. */
+  readonly invited: readonly InvitedMember[];
   /** During a change of the voters, those that will vote after it. */
   readonly voters: readonly number[];
   /** Whether a change of the voters is in progress. */
@@ -42,15 +58,23 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
   const { configs, nodes } = asked.membership_config.membership;
   const statuses = [asked, ...others];
   const leader = leaderAmong(statuses);
-  const members = Object.keys(nodes)
-    .map(Number)
-    .map((id) => memberOf(id, statuses.find((found) => found.id === id) ?? null, { asked, leader }));
+  const statusOf = (id: number) => statuses.find((found) => found.id === id) ?? null;
+  const voter = leader ?? statuses.find(({ id }) => configs.flat().includes(id)) ?? asked;
+  const members: Member[] = [];
+  const invited: InvitedMember[] = [];
+  for (const id of Object.keys(nodes).map(Number)) {
+    const member = memberOf(id, statusOf(id), { asked, leader });
+    const record = voter.invited?.[id] ?? asked.invited?.[id];
+    if (record === undefined) members.push(member);
+    else invited.push(invitedOf(member, record, { voter, leader }));
+  }
   const spare = spareVoters({ asked, members }, ({ isWorking }) => isWorking);
   const reported = leader?.fault_tolerance ?? asked.fault_tolerance ?? 0;
   return {
     asked,
     leader,
     members,
+    invited,
     voters: configs.at(-1) ?? [],
     isChanging: configs.length > 1,
     hasQuorum: spare >= 0,
@@ -92,6 +116,31 @@ function memberOf(id: number, status: ClusterStatus | null, { asked, leader }: W
     isStale: status === null ? isHidden && isUnheard(id, leader) : isStaleBy(status, leader),
     isWorking: status === null ? isHidden || runsElsewhere : role !== 'quarantined' && !status.sync_fault,
   };
+}
+
+function invitedOf(
+  member: Member,
+  { invitation, admits, absent_ms, remove_after_ms }: InvitedLearner,
+  { voter, leader }: { readonly voter: ClusterStatus; readonly leader: ClusterStatus | null },
+): InvitedMember {
+  const { id, silence } = member;
+  const isAbsent = voter.links[id] !== true;
+  // The node that was asked has no link with it, so the leader vouches for it.
+  const isVouched = !isAbsent && silence?.cause === 'noLink';
+  return {
+    ...member,
+    ...(isVouched && { lag: unreplicated(id, leader), isStale: isUnheard(id, leader) }),
+    isConnected: !isAbsent,
+    invitation,
+    admits,
+    isAbsent,
+    absentMs: isAbsent ? absent_ms : null,
+    removeAfterMs: remove_after_ms,
+  };
+}
+
+export function isInvited(member: Member): member is InvitedMember {
+  return 'invitation' in member;
 }
 
 /** Nodes before release 0.4.0 don't say why a member is missing. */
@@ -177,6 +226,10 @@ export function describeTolerance({ faultTolerance, hasQuorum, members }: Cluste
   return `the cluster can lose ${faultTolerance} more ${faultTolerance === 1 ? 'voter' : 'voters'}`;
 }
 
+/** Enough for the voters of a large cluster. */
+const MAX_LISTED = 7;
+
 export function listNodes(nodes: readonly { readonly id: number }[]): string {
-  return nodes.map(({ id }) => `node ${id}`).join(', ');
+  const names = nodes.slice(0, MAX_LISTED).map(({ id }) => `node ${id}`);
+  return names.join(', ') + (nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '');
 }

@@ -5,6 +5,7 @@ import {
   FAR_BEHIND,
   type Fault,
   FULL_DISK,
+  hasWrongClock,
   joinFaults,
   QUARANTINED,
   STALE,
@@ -21,6 +22,7 @@ import {
   type Member,
   spareVoters,
 } from './cluster-view.ts';
+import { findInvitedFaults } from './invited.ts';
 import { formatBytes } from './text.ts';
 
 export interface Finding extends Partial<Fault> {
@@ -45,7 +47,7 @@ const TESTS: Readonly<Record<string, (view: ClusterView) => Fault | null>> = {
   strays: findStrays,
 };
 
-/** The result of each test. All pass only if the cluster takes writes, and each member answers and is current. */
+/** The result of each test. All pass only if the cluster takes writes, and each of `members` answers and is current. */
 export function testCluster(view: ClusterView): Finding[] {
   const outside = findOutsider(view);
   // Its list of members is out of date, so the other tests would blame the wrong nodes.
@@ -167,9 +169,6 @@ function findStrays({ members }: ClusterView): Fault | null {
   );
 }
 
-/** A clock with NTP is far better than this. */
-const LARGE_SKEW_MS = 5_000;
-
 /** The problems that leave the cluster working. */
 export function warningsOf(view: ClusterView): Finding[] {
   if (findOutsider(view) !== null) return [];
@@ -178,6 +177,7 @@ export function warningsOf(view: ClusterView): Finding[] {
   return [
     ...(unread === null ? [] : [warningOf('current', unread)]),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
+    ...findInvitedFaults(view).map((fault) => warningOf('learners', fault)),
   ];
 }
 
@@ -195,7 +195,7 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
     warnings.push(warn('log', fault, 'check the program that reads its log, such as journald'));
   }
   const skewMs = status.clock_skew_ms ?? 0;
-  if (Math.abs(skewMs) > LARGE_SKEW_MS) {
+  if (hasWrongClock({ status })) {
     const fault = `its clock is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the cluster's time`;
     warnings.push(
       warn('clocks', fault, `check NTP on node ${id}. If its clock is right, check it on the voters`),

@@ -17,3 +17,17 @@ export function formatBytes(bytes: number): string {
   if (kib < 1024) return `${kib.toFixed(1)} KiB`;
   return kib < 1024 ** 2 ? `${(kib / 1024).toFixed(1)} MiB` : `${(kib / 1024 ** 2).toFixed(2)} GiB`;
 }
+
+/** Writes a length of time with at most two units: `45s`, `5m`, `23h 55m`, `2d`. */
+export function formatSpan(ms: number): string {
+  const minutes = Math.floor(ms / 60_000);
+  if (minutes === 0) return `${Math.floor(ms / 1000)}s`;
+  const [days, hours] = [Math.floor(minutes / 1440), Math.floor(minutes / 60) % 24];
+  const parts = days > 0 ? [`${days}d`, `${hours}h`] : [`${hours}h`, `${minutes % 60}m`];
+  return parts.filter((part) => !part.startsWith('0')).join(' ');
+}
+
+/** Shortens an ISO 8601 time to minutes: `2027-01-31 00:00 UTC`. */
+export function shortTime(time: string): string {
+  return `${time.slice(0, 16).replace('T', ' ')} UTC`;
+}

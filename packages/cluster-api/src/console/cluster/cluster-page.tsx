@@ -1,10 +1,13 @@
+import { useState } from 'preact/hooks';
 import {
   type ClusterView,
   describeTolerance,
   hasCaughtUp,
+  isInvited,
   type Member,
   viewOf,
 } from '../../operator/cluster-view.ts';
+import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../operator/invited.ts';
 import { formatBytes, printable } from '../../operator/text.ts';
 import { Badge, Card, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
@@ -78,25 +81,46 @@ function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld:
           <Health view={view} />
         )}
       </div>
-      <Card title="Members" actions={view.isChanging && <Badge tone="warn">the voters are changing</Badge>}>
-        <Table
-          label="All members"
-          heads={['Node', 'Role', 'Address', 'Links', 'Lag', 'Version', 'Free disk', 'Release']}
-        >
-          {view.members.map((member) => (
-            <MemberRow key={member.id} member={member} others={view.members.length - 1} />
-          ))}
-        </Table>
-        <MemberCommands view={view} />
-      </Card>
+      <Members view={view} />
     </>
   );
 }
 
+function Members({ view }: { readonly view: ClusterView }) {
+  const [showsAll, setShowsAll] = useState(false);
+  const chosen = chooseRows(view, (learner) => isUnwell(learner, view));
+  const members = [...view.members, ...(showsAll ? view.invited : chosen)];
+  return (
+    <Card title="Members" actions={view.isChanging && <Badge tone="warn">the voters are changing</Badge>}>
+      <Table
+        label="All members"
+        heads={['Node', 'Role', 'Address', 'Links', 'Lag', 'Version', 'Free disk', 'Release']}
+      >
+        {members.map((member) => (
+          <MemberRow key={member.id} member={member} view={view} />
+        ))}
+      </Table>
+      {chosen.length < view.invited.length && (
+        <footer class="row">
+          <span class="muted">{summarizeInvited(view)}</span>
+          <button type="button" onClick={() => setShowsAll(!showsAll)}>
+            {showsAll ? 'Show fewer' : 'Show all'}
+          </button>
+        </footer>
+      )}
+      <MemberCommands members={members} />
+    </Card>
+  );
+}
+
 function Summary({ view }: { readonly view: ClusterView }) {
-  const { leader, members, voters, faultTolerance, asked } = view;
-  const answering = members.filter(({ status }) => status !== null).length;
-  const learners = members.filter(({ isVoter }) => !isVoter).length;
+  const { leader, members, invited, voters, faultTolerance, asked } = view;
+  const all = [...members, ...invited];
+  // The leader vouches for an invited learner that has no link with this node.
+  const answering = all.filter(
+    ({ silence, isConnected }) => silence === null || (silence.cause === 'noLink' && isConnected),
+  ).length;
+  const learners = all.filter(({ isVoter }) => !isVoter).length;
   // The leader may be known, although it does not answer.
   const leaderId = leader?.id ?? asked.current_leader;
   const tiles = [
@@ -118,9 +142,9 @@ function Summary({ view }: { readonly view: ClusterView }) {
         ],
     [
       'Members that answer',
-      `${answering} of ${members.length}`,
+      `${answering} of ${all.length}`,
       `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
-      answering < members.length ? 'warn' : '',
+      answering < all.length ? 'warn' : '',
     ],
     ['Release', printable(asked.release), `feature level ${asked.feature_level}`, ''],
   ];
@@ -137,25 +161,30 @@ function Summary({ view }: { readonly view: ClusterView }) {
   );
 }
 
-function MemberRow({ member, others }: { readonly member: Member; readonly others: number }) {
+function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {
   const { id, role, address, status, lag } = member;
   const links = Object.values(status?.links ?? {});
+  const silence = isInvited(member) ? describeSilence(member, view) : null;
   return (
     <tr>
       <th scope="row">{id}</th>
       <td>
-        <Badge tone={toneOf(member)}>{role}</Badge>
+        <Badge tone={toneOf(member, view)}>{role}</Badge>
       </td>
       <td>
         <Text of={address} />
       </td>
-      {status === null ? (
+      {silence !== null ? (
+        <td colSpan={5} class={toneOf(member, view) === 'warn' ? 'warn' : 'muted'}>
+          {printable(silence)}
+        </td>
+      ) : status === null ? (
         <td colSpan={5} class="bad">
           {member.isConnected ? 'connected, but does not answer' : 'not connected'}
         </td>
       ) : (
         <>
-          <td>{others === 0 ? '–' : `${links.filter(Boolean).length} of ${links.length}`}</td>
+          <td>{links.length === 0 ? '–' : `${links.filter(Boolean).length} of ${links.length}`}</td>
           <td class={lag === null || hasCaughtUp(member) ? '' : 'warn'}>
             {lag?.toLocaleString('en') ?? '–'}
           </td>

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { ClusterView, Member } from '../../operator/cluster-view.ts';
+import { isInvited, type Member } from '../../operator/cluster-view.ts';
 import { Command, Select } from '../parts/controls.tsx';
 
 interface Change {
@@ -14,15 +14,15 @@ const always = (): boolean => true;
 const CHANGES = {
   'Add a voter': { words: () => 'member add NEW_ID HOST:PORT' },
   'Add a learner': { words: () => 'member add NEW_ID HOST:PORT --learner' },
-  Replace: { fits: always, words: (id) => `member replace ${id} NEW_ID HOST:PORT` },
-  Promote: { fits: ({ isVoter }) => !isVoter, words: (id) => `member promote ${id}` },
+  Replace: { fits: (member) => !isInvited(member), words: (id) => `member replace ${id} NEW_ID HOST:PORT` },
+  Promote: { fits: (member) => !member.isVoter && !isInvited(member), words: (id) => `member promote ${id}` },
   Demote: { fits: ({ isVoter }) => isVoter, words: (id) => `member demote ${id}` },
   Remove: { fits: always, words: (id) => `member remove ${id}` },
 } satisfies Record<string, Change>;
 type Name = keyof typeof CHANGES;
 
 /** The console changes no members itself: metadctl checks each step, and waits for the new node. */
-export function MemberCommands({ view: { members } }: { readonly view: ClusterView }) {
+export function MemberCommands({ members }: { readonly members: readonly Member[] }) {
   const [chosenName, setName] = useState<Name>('Add a voter');
   const [chosenNode, setNode] = useState('');
   const changeOf = (name: Name): Change => CHANGES[name];

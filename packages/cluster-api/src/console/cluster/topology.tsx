@@ -1,10 +1,17 @@
-import { type ClusterView, hasCaughtUp, isStuck, type Member } from '../../operator/cluster-view.ts';
+import {
+  type ClusterView,
+  hasCaughtUp,
+  isInvited,
+  isStuck,
+  type Member,
+} from '../../operator/cluster-view.ts';
+import { isUnwell } from '../../operator/invited.ts';
 import { formatBytes } from '../../operator/text.ts';
 import type { Tone } from '../parts/layout.tsx';
 
 const [WIDTH, HEIGHT] = [560, 280];
 const RADIUS = 23;
-/** Those in trouble are drawn first. The table lists all of them. */
+/** Those in trouble are drawn first. The table can list all of them. */
 const MAX_LEARNERS = 6;
 
 interface Placed {
@@ -15,7 +22,8 @@ interface Placed {
   readonly isLabelAbove: boolean;
 }
 
-export function toneOf(member: Member): Tone {
+export function toneOf(member: Member, view: ClusterView): Tone {
+  if (isInvited(member)) return isUnwell(member, view) ? 'warn' : 'plain';
   const { status, role, lag } = member;
   if (status === null || role === 'quarantined' || isStuck(member)) return 'bad';
   if (
@@ -31,12 +39,12 @@ export function toneOf(member: Member): Tone {
 
 /** The voters in a ring, and the learners beside it. Each node keeps its place when the leader changes. */
 export function Topology({ view }: { readonly view: ClusterView }) {
-  const learners = view.members.filter(({ isVoter }) => !isVoter);
+  const learners = [...view.members.filter(({ isVoter }) => !isVoter), ...view.invited];
   const voters = ring(
     view.members.filter(({ isVoter }) => isVoter),
     learners.length === 0 ? WIDTH / 2 : 175,
   );
-  const isFine = (member: Member): number => Number(toneOf(member) === 'plain');
+  const isFine = (member: Member): number => Number(toneOf(member, view) === 'plain');
   const chosen = learners.toSorted((a, b) => isFine(a) - isFine(b)).slice(0, MAX_LEARNERS);
   const drawn = grid(learners.filter((learner) => chosen.includes(learner)));
   const source = voters.find(({ member }) => member.id === (view.leader ?? view.asked).id);
@@ -44,8 +52,8 @@ export function Topology({ view }: { readonly view: ClusterView }) {
     ...voters.flatMap((one, i) => voters.slice(i + 1).map((other) => [one, other] as const)),
     ...(source === undefined ? [] : drawn.map((learner) => [source, learner] as const)),
   ];
-  const label = view.members
-    .map(({ id, role, status }) => `node ${id}: ${status === null ? 'no answer' : role}`)
+  const label = [...view.members, ...chosen.filter(isInvited)]
+    .map((member) => `node ${member.id}: ${silenceOf(member) ?? member.role}`)
     .join(', ');
   return (
     <svg class="topology" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label={label}>
@@ -60,7 +68,7 @@ export function Topology({ view }: { readonly view: ClusterView }) {
         />
       ))}
       {[...voters, ...drawn].map((placed) => (
-        <NodeMark key={placed.member.id} {...placed} />
+        <NodeMark key={placed.member.id} {...placed} tone={toneOf(placed.member, view)} />
       ))}
       {learners.length > drawn.length && (
         <text class="note" x={450} y={HEIGHT - 4}>
@@ -104,22 +112,27 @@ function linkClass(a: Member, b: Member): string {
   return a.role === 'leader' || b.role === 'leader' ? 'leading' : 'up';
 }
 
-function NodeMark({ member, x, y, isLabelAbove }: Placed) {
+function silenceOf(member: Member): string | null {
+  if (isInvited(member) && member.isAbsent) return 'absent';
+  return member.silence === null || member.silence.cause === 'noLink' ? null : 'no answer';
+}
+
+function NodeMark({ member, x, y, isLabelAbove, tone }: Placed & { readonly tone: Tone }) {
   const { id, role, status, lag, isVoter } = member;
   const free = status?.disk_free_bytes ?? null;
   const facts = [...(lag === null ? [] : [`lag ${lag}`]), ...(free === null ? [] : [formatBytes(free)])];
   const top = isLabelAbove ? -RADIUS - 24 : RADIUS + 17;
   return (
-    <g class={`node ${toneOf(member)} ${isVoter ? '' : 'learner'}`} transform={`translate(${x} ${y})`}>
+    <g class={`node ${tone} ${isVoter ? '' : 'learner'}`} transform={`translate(${x} ${y})`}>
       <circle r={RADIUS} />
       <text class="id" y={5}>
-        {id}
+        {isInvited(member) ? `…${String(id).slice(-3)}` : id}
       </text>
       <text class="role" y={top}>
         {role}
       </text>
       <text class="note" y={top + 14}>
-        {status === null ? 'no answer' : facts.join(' · ')}
+        {silenceOf(member) ?? facts.join(' · ')}
       </text>
     </g>
   );

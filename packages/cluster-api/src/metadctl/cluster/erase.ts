@@ -3,7 +3,7 @@ import { dataPathOf, ERASES_HIDDEN_LEVEL } from '@metad/kv-store/internal';
 import type { ErasePreview } from '@metad/metad-api/client';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../base/config/values.ts';
-import { listNodes, type Member } from '../../operator/cluster-view.ts';
+import { isInvited, listNodes, type Member } from '../../operator/cluster-view.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
@@ -79,18 +79,18 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
       table: () =>
         late.length === 0
           ? `${DONE}${left === null ? '' : ' Hidden values were not erased.'}`
-          : late.map((one) => `node ${one.id}: ${obstacleOf(one, version)}`).join('\n'),
+          : describeLate(late, version),
       value: () => String(version),
     },
   );
   if (late.length === 0) return;
   throw new CommandError(
-    `${listNodes(late)} may still have the values. Each finishes by itself as soon as it can; watch metadctl status`,
+    `${listNodes(late)} may still have the values. Each finishes by itself as soon as it can; watch metadctl status. Removed nodes keep theirs`,
     EXIT.unavailable,
   );
 }
 
-const DONE = 'All nodes have finished. Earlier backups still have the values.';
+const DONE = 'All nodes have finished. Earlier backups and removed nodes still have the values.';
 
 const MAX_NAMED = 10;
 
@@ -131,18 +131,34 @@ async function waitForNodes(
   { client, signal }: ManageSession,
 ): Promise<Member[]> {
   const endsAt = performance.now() + timeoutMs;
-  const readLate = async () =>
-    (await readCluster(client.cluster, { signal })).members.filter(
-      ({ status }) => (status?.cleared_version ?? 0) < version,
-    );
+  const readLate = async () => {
+    const { members, invited } = await readCluster(client.cluster, { signal });
+    return [...members, ...invited].filter(({ status }) => (status?.cleared_version ?? 0) < version);
+  };
   const findObstacle = (late: readonly Member[]): string | null => {
-    const working = late.filter(({ isConnected, role }) => isConnected && role !== 'quarantined');
+    const working = late.filter(mayFinish);
     return working.length === 0 || performance.now() > endsAt ? null : `waiting for ${listNodes(working)}`;
   };
   return await waitUntil(readLate, findObstacle, { signal });
 }
 
-function obstacleOf({ status }: Member, version: number): string {
+/** Whether waiting can show that the member has finished. */
+function mayFinish(member: Member): boolean {
+  const { isConnected, role, silence } = member;
+  if (isInvited(member) && silence !== null && silence.cause !== 'timeout') return false;
+  return isConnected && role !== 'quarantined';
+}
+
+function describeLate(late: readonly Member[], version: number): string {
+  const lines = late.slice(0, MAX_NAMED).map((one) => `node ${one.id}: ${obstacleOf(one, version)}`);
+  const more = late.length - lines.length;
+  return [...lines, ...(more > 0 ? [`and ${more} more; see metadctl status --all`] : [])].join('\n');
+}
+
+function obstacleOf(member: Member, version: number): string {
+  const { status, silence, address } = member;
+  if (isInvited(member) && member.isAbsent) return `is an absent invited learner (${printable(address)})`;
+  if (silence?.cause === 'noLink') return 'is an invited learner; ask the leader for its status';
   if (status === null) return 'does not answer';
   if ((status.erased_version ?? 0) < version) return 'has not applied the erase';
   return printable(status.rewrite ?? 'has not begun');

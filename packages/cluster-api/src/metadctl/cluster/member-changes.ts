@@ -5,16 +5,18 @@ import {
   describeTolerance,
   hasCaughtUp,
   isClosed,
+  isInvited,
   isStuck,
   listNodes,
   type Member,
 } from '../../operator/cluster-view.ts';
 import { findOutsider } from '../../operator/health.ts';
 import { printable } from '../../operator/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress, waitUntil } from '../command/progress.ts';
 import { readCluster } from './cluster-view.ts';
+import { readValidInvitations, refuseInvited } from './invitations.ts';
 
 /** How long to wait for a leader, or for a new member that doesn't answer. */
 const PATIENCE_MS = 30_000;
@@ -49,7 +51,9 @@ export class MemberChanges {
   }
 
   async promote(id: number): Promise<void> {
-    const { isVoter } = expectMember(await this.#settled(), id);
+    const view = await this.#settled();
+    refuseInvited(view.asked, id, "can't vote; start a node with --standby, and run metadctl member add");
+    const { isVoter } = expectMember(view, id);
     if (!isVoter) {
       await this.#caughtUp(id);
       await this.#setVoters((voters) => [...voters, id]);
@@ -74,14 +78,28 @@ export class MemberChanges {
   }
 
   async remove(id: number): Promise<void> {
-    const isMember = await this.#takeOut(id);
-    this.#say(isMember ? `removed node ${id}` : `node ${id} is not a member`);
+    const member = await this.#takeOut(id);
+    if (member !== undefined) this.#say(`removed node ${id}`);
+    else if (await this.#deletePass(id))
+      this.#say(`node ${id} had left already; now it can't return without a valid invitation`);
+    else this.#say(`node ${id} is not a member`);
+    if (member !== undefined && isInvited(member) && member.admits)
+      this.#session.warn(
+        `the invitation of node ${id} would admit it again; to prevent that, run metadctl member revoke ${member.invitation}`,
+      );
     await this.#report(id);
   }
 
   /** Puts a new node in place of an old one. A node that has lost its data replaces itself. */
   async replace(old: number, { id, address, votes }: NewMember): Promise<void> {
-    const member = findMember(await this.#settled(), old);
+    const view = await this.#settled();
+    refuseInvited(
+      view.asked,
+      old,
+      `can't be replaced; run metadctl member remove ${old}, and invite another one`,
+    );
+    refuseInvited(view.asked, id, "can't replace a node; start the new one with --standby");
+    const member = findMember(view, old);
     // Two members can't share an id or an address, so the old one must leave first.
     const isInTheWay = old === id || (member?.status === null && member.address === readNodeAddress(address));
     if (isInTheWay && member?.isConnected === false) await this.#takeOut(old);
@@ -93,14 +111,26 @@ export class MemberChanges {
     await this.#report(old);
   }
 
-  /** Returns whether the node was a member. */
-  async #takeOut(id: number): Promise<boolean> {
+  /** Returns the member, if the node was one. */
+  async #takeOut(id: number): Promise<Member | undefined> {
     const { client, signal } = this.#session;
     const member = findMember(await this.#settled(), id);
     showProgress(`removing node ${id}`);
     if (member?.isVoter) await this.#setVoters((voters) => without(voters, id));
     else if (member !== undefined) await client.cluster.removeLearner(id, { signal });
-    return member !== undefined;
+    return member;
+  }
+
+  /** An invited learner that has left, or was removed for absence, keeps a pass to return. Returns whether there was one. */
+  async #deletePass(id: number): Promise<boolean> {
+    const { client, signal } = this.#session;
+    try {
+      await client.cluster.removeLearner(id, { signal });
+      return true;
+    } catch (error) {
+      if (statusOf(error) === 404) return false;
+      throw error;
+    }
   }
 
   /** A node that gives up its vote leaves the cluster. So an interrupt must not prevent this step. */
@@ -125,8 +155,17 @@ export class MemberChanges {
       const reason = `the other voters need ${listNodes(silent)}, which can't be reached`;
       throw new CommandError(`this would stop the cluster, because ${reason}; start or replace that first`);
     }
+    const leaving = members.filter(({ id }) => present.includes(id) && !voters.includes(id));
+    // The node that answers may be the one that leaves, so it is asked first.
+    const invitations = leaving.length > 0 ? await readValidInvitations(this.#session) : [];
     showProgress('changing the voters');
     await client.cluster.setVoters(voters, { signal });
+    if (invitations.length === 0) return;
+    hideProgress();
+    this.#session.warn(
+      `new learners of the valid invitations (${listIds(invitations)}) still trust the key of ${listNodes(leaving)}. ` +
+        'If its disk is not in safe hands, revoke them with metadctl member revoke',
+    );
   }
 
   /**
@@ -196,8 +235,12 @@ function isUnknowable({ members }: ClusterView): boolean {
   return members.some((member) => member.role === 'leader' && isClosed(member));
 }
 
-function findMember({ members }: ClusterView, id: number): Member | undefined {
-  return members.find((member) => member.id === id);
+function listIds(ids: readonly string[]): string {
+  return [...ids.slice(0, 3), ...(ids.length > 3 ? [`and ${ids.length - 3} more`] : [])].join(', ');
+}
+
+function findMember({ members, invited }: ClusterView, id: number): Member | undefined {
+  return [...members, ...invited].find((member) => member.id === id);
 }
 
 function expectMember(view: ClusterView, id: number): Member {

@@ -9,6 +9,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { waitUntil } from '../command/progress.ts';
+import { refuseInvited } from './invitations.ts';
 
 const ANSWER_TIMEOUT_MS = 5_000;
 /** How long the nodes may take to find each other, and the leader to record the addresses. */
@@ -39,9 +40,13 @@ of them in --endpoints: each one is told, and the next leader records the addres
 async function tell(addresses: Addresses, { eachNode, signal, print }: ManageSession): Promise<void> {
   const nodes = eachNode();
   const outcomes = await Promise.allSettled(
-    nodes.map(({ client }) =>
-      client.cluster.moveMembers(addresses, { signal, timeoutMs: ANSWER_TIMEOUT_MS }),
-    ),
+    nodes.map(async ({ client }) => {
+      const options = { signal, timeoutMs: ANSWER_TIMEOUT_MS };
+      const status = await client.cluster.status(options);
+      for (const id of addresses.keys())
+        refuseInvited(status, id, 'has no address to record: it dials the voters from wherever it runs');
+      await client.cluster.moveMembers(addresses, options);
+    }),
   );
   signal.throwIfAborted();
   const told = nodes.filter((_, at) => outcomes[at]?.status === 'fulfilled');

@@ -4,6 +4,7 @@ import { formatBytes } from '../../operator/text.ts';
 import { flagOf } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { hideProgress } from '../command/progress.ts';
+import { invitationCommands } from './invitations.ts';
 import { MemberChanges } from './member-changes.ts';
 import { moveCommand } from './member-move.ts';
 
@@ -76,7 +77,8 @@ export function memberCommand(options: ProgramOptions): Command {
   );
 
   const member = new Command('member').description('Add, remove and replace nodes.');
-  for (const command of [add, promote, demote, remove, replace, moveCommand(options), snapshot, shrink])
+  const changes = [add, promote, demote, remove, replace, moveCommand(options)];
+  for (const command of [...changes, ...invitationCommands(options), snapshot, shrink])
     member.addCommand(command);
   return member.addHelpText('after', NOTES);
 }

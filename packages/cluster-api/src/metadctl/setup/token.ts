@@ -1,5 +1,6 @@
 import type { CredentialScopes, ManagedCredential } from '@metad/metad-api/client';
 import { Command, InvalidArgumentError } from 'commander';
+import { shortTime } from '../../operator/text.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
 
@@ -118,9 +119,4 @@ function formatScopes(scopes: CredentialScopes): string {
     if (allowed === undefined) return [];
     return allowed === true ? [name] : allowed.map((path) => `${name}=${path}`);
   }).join(' ');
-}
-
-/** Shortens an ISO 8601 time to minutes: `2027-01-31 00:00 UTC`. */
-function shortTime(time: string): string {
-  return `${time.slice(0, 16).replace('T', ' ')} UTC`;
 }
