@@ -271,3 +271,31 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="MetadLogLinesDropped"}', value: 1 }
+
+  - name: an absent invited learner, and one with a lower max_state_size
+    interval: 1m
+    input_series:
+      - { series: 'up{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'up{job="metad", instance="x", invited="true"}', values: "0x20" }
+      - { series: 'metad_raft_has_leader{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'metad_raft_is_leader{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'metad_invited_learners_absent{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'metad_state_bytes{job="metad", instance="y", invited="true"}', values: "3e9x20" }
+      - { series: 'metad_state_limit_bytes{job="metad", instance="y", invited="true"}', values: "2e9x20" }
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadInvitedLearnersAbsent", severity="info"}', value: 1 }
+
+  - name: invited learners that only a follower misses
+    interval: 1m
+    input_series:
+      - { series: 'metad_raft_is_leader{job="metad", instance="a"}', values: "1x20" }
+      - { series: 'metad_raft_is_leader{job="metad", instance="b"}', values: "0x20" }
+      - { series: 'metad_invited_learners_absent{job="metad", instance="a"}', values: "0x20" }
+      - { series: 'metad_invited_learners_absent{job="metad", instance="b"}', values: "5x20" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []

@@ -1,6 +1,9 @@
 # Each alert needs somebody to act. "page" is the page of the documentation that helps.
 #
 # critical: clients notice it, or will after one more failure. warning: there is time until tomorrow.
+# info: the cluster repairs it by itself, if nobody does.
+#
+# If you scrape invited learners, give their targets the label invited="true"; see prometheus.yml.
 groups:
   - name: metad
     rules:
@@ -28,7 +31,8 @@ groups:
           page: docs/operations/add-a-node.md
 
       - alert: MetadNodeDown
-        expr: up{job=~"metad.*"} == 0
+        # Invited learners come and go. MetadInvitedLearnersAbsent covers them.
+        expr: up{job=~"metad.*", invited!="true"} == 0
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -71,6 +75,16 @@ groups:
           action: Check whether the node runs, and look for a full or slow disk and a slow network.
           page: docs/operations/limits.md#slow-and-failing-disks
 
+      - alert: MetadInvitedLearnersAbsent
+        # Only the leader's links count: another voter may be the one that is cut off.
+        expr: max by (job) (metad_invited_learners_absent and metad_raft_is_leader == 1) > 0
+        for: 15m
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.job }} has absent invited learners: {{ $value }}"
+          action: metadctl status names them, and says when they will be removed. Start them, or run metadctl member remove.
+          page: docs/operations/monitoring.md#invited-learners
+
       - alert: MetadNodeQuarantined
         expr: metad_quarantined == 1
         labels: { severity: warning }
@@ -99,7 +113,8 @@ groups:
           page: docs/operations/incidents.md#a-full-disk
 
       - alert: MetadStateNearlyFull
-        expr: max by (job) (metad_state_bytes / (metad_state_limit_bytes > 0)) > 0.8
+        # An invited learner never leads, so its own limit has no effect.
+        expr: max by (job) (metad_state_bytes / (metad_state_limit_bytes{invited!="true"} > 0)) > 0.8
         for: 10m
         labels: { severity: warning }
         annotations:

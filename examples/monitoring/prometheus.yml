@@ -9,3 +9,6 @@ scrape_configs:
     authorization: { credentials_file: /etc/prometheus/metad-token }
     static_configs:
       - targets: ["10.0.0.1:9611", "10.0.0.2:9611", "10.0.0.3:9611"]
+      # Invited learners belong in the same job, with this label. Their metrics need no token.
+      # - targets: ["10.0.1.1:9611"]
+      #   labels: { invited: "true" }
