@@ -145,7 +145,7 @@ describe('move', () => {
   test('unknown members and invalid addresses are refused', async () => {
     expect(await metadctl('member', 'move', '9=127.0.0.1:1', ...cluster.endpoints(1))).toEqual({
       code: 3,
-      output: 'metadctl: node 9 is not a member\n',
+      output: 'metadctl: node 9 is not a member, or has no address\n',
     });
     expect(await metadctl('member', 'move', '2:127.0.0.1:1')).toEqual({
       code: 2,
