@@ -52,6 +52,7 @@ export function Health({ view }: { readonly view: ClusterView }) {
               {PASSED[test] ?? test}
             </li>
           ))}
+        {view.invited.length > 0 && <li class="muted">These tests leave out invited learners.</li>}
       </ul>
     </Card>
   );

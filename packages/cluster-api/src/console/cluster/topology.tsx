@@ -126,7 +126,7 @@ function NodeMark({ member, x, y, isLabelAbove, tone }: Placed & { readonly tone
     <g class={`node ${tone} ${isVoter ? '' : 'learner'}`} transform={`translate(${x} ${y})`}>
       <circle r={RADIUS} />
       <text class="id" y={5}>
-        {isInvited(member) ? `…${String(id).slice(-3)}` : id}
+        {isInvited(member) ? String(id).slice(-3) : id}
       </text>
       <text class="role" y={top}>
         {role}
