@@ -19,7 +19,7 @@ const [FIRST, SECOND, REFUSED] = [11, 12, 13];
 const GUEST = '10.0.0.5';
 
 const cluster = useCluster();
-const manage = () => cluster.client(VOTERS, { token: TOKEN });
+const manage = () => cluster.client(VOTERS, { token: TOKEN, author: 'ann' });
 const invite = (terms?: InvitationTerms) => manage().cluster.invite(terms);
 const members = async () => Object.keys((await manage().cluster.status()).invited ?? {}).map(Number);
 const stateOf = async (id: string) => (await manage().cluster.invitations()).find((one) => one.id === id);
@@ -53,6 +53,7 @@ test('an invitation alone makes a learner that serves a guest', async () => {
     removeAfterSeconds: 86_400,
     tokens: false,
   });
+  expect(first.author).toBe('ann (127.0.0.1)');
   expect(Date.parse(first.expires ?? '') - Date.parse(first.created)).toBe(3_600_000);
   await cluster.addInvited(FIRST, first.invitation);
   await cluster.start(FIRST);

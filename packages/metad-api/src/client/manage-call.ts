@@ -98,6 +98,8 @@ interface AskRequest {
   readonly method: 'GET' | 'POST' | 'DELETE';
   readonly target: string;
   readonly body?: unknown;
+  /** Whether the request makes a version, whose author is the client's. */
+  readonly hasAuthor?: boolean;
 }
 
 const JSON_HEADERS = { accept: 'application/json', 'content-type': 'application/json' };
@@ -200,11 +202,13 @@ export class ManageCalls {
 
   /** Sends a request about the cluster. Its answer has no version. */
   ask(
-    { method, target, body }: AskRequest,
+    { method, target, body, hasAuthor = false }: AskRequest,
     { attemptTimeoutMs, ...options }: CallOptions & { readonly attemptTimeoutMs?: number },
   ): Promise<unknown> {
-    const outgoing = { method, target, headers: JSON_HEADERS, body: JSON.stringify(body) };
     const isWrite = method !== 'GET';
+    const author =
+      hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
+    const outgoing = { method, target, headers: { ...JSON_HEADERS, ...author }, body: JSON.stringify(body) };
     return this.#call({ outgoing, isWrite, options, judge: judgeDocument, attemptTimeoutMs });
   }
 

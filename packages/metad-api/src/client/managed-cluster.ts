@@ -219,7 +219,10 @@ export class ManagedCluster {
 
   /** Makes an invitation, with which learners join by themselves. Needs `admin` and feature level 4. */
   async invite(terms: InvitationTerms = {}, options: CallOptions = {}): Promise<NewInvitation> {
-    const document = await this.#calls.ask({ method: 'POST', target: INVITATIONS, body: terms }, options);
+    const document = await this.#calls.ask(
+      { method: 'POST', target: INVITATIONS, body: terms, hasAuthor: true },
+      options,
+    );
     return expectDocument(document, isNewInvitation, 'an invitation').Ok;
   }
 
@@ -232,7 +235,7 @@ export class ManagedCluster {
   /** Ends an invitation. The learners that have joined by it stay members. */
   async revokeInvitation(id: string, options: CallOptions = {}): Promise<Invitation> {
     const target = `${INVITATIONS}/${encodeURIComponent(id)}`;
-    const document = await this.#calls.ask({ method: 'DELETE', target }, options);
+    const document = await this.#calls.ask({ method: 'DELETE', target, hasAuthor: true }, options);
     return expectDocument(document, isInvitation, 'an invitation').Ok;
   }
 
