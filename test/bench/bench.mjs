@@ -62,7 +62,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
   console     opening a branch and finding a host in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
-  learners    what 10 and 50 learners cost the leader; needs 8 GiB
+  learners    10, 50 and 100 invited learners that join three voters at once: join time, links, the leader's CPU,
+              and the time until a write wakes a waiter on the last one; needs 16 GiB
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,
               compared with etcd (if it is on the PATH); 15 rounds per fault, or --passes if that is more
   elections   needless elections in ten minutes of a flapping link, and in ten of busy loops, compared with the
@@ -73,7 +74,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
 options
   --seconds N  length of each measurement (default: 2)
   --passes N   number of measurements, of which the median counts (default: 3)
-  --scale X    fraction of the leaves, waits, rounds and overwrites, for a quick test without useful results (default: 1)
+  --scale X    fraction of the leaves, waits, learners, rounds and overwrites, for a quick test without useful results (default: 1)
   --help       print this text
 `;
 

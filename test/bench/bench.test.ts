@@ -24,7 +24,7 @@ const TABLES = {
   fleet: ['GET /self, JSON', "a host's first read", 'one change answers', "cloud-init's crawl", 'goal'],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'goal'],
   memory: ['hosts', '1000 hosts', 'goal'],
-  learners: ['learners'],
+  learners: ['learners that join', 'learners that follow', 'learners with a waiter'],
   failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
   elections: ['elections', 'a flapping link', 'busy loops'],
   waits: ['10 requests held, nothing happens', 'one change answers 10', 'one change concerns one', 'goal'],

@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { end, freePorts, start, startServer } from './processes.mjs';
 
-const METAD = fileURLToPath(new URL('../../packages/cluster-api/bin/metad.js', import.meta.url));
+export const METAD = fileURLToPath(new URL('../../packages/cluster-api/bin/metad.js', import.meta.url));
 const READY_LIMIT_MS = 120_000;
 
 /**
  * Starts three durable nodes with default settings, and waits until all are ready. `options` are those of
- * startServer, `logLevel`, the `script` of an earlier release, and `advertise`,
+ * startServer, `logLevel`, the `script` of an earlier release, further `flags` of the first start, and `advertise`,
  * which maps a cluster port to the port that peers connect to.
  */
 export async function startCluster(dir, options) {
@@ -16,7 +16,7 @@ export async function startCluster(dir, options) {
   for (let id = 1; id <= 3; id += 1) nodes.push({ ...(await makeNode(id, dir)), options });
   for (const node of nodes) node.advertised = (await options?.advertise?.(node.cluster)) ?? node.cluster;
   const initial = nodes.map(({ id, advertised }) => `${id}=127.0.0.1:${advertised}`).join(',');
-  for (const node of nodes) startNode(node, ['--initial_cluster', initial]);
+  for (const node of nodes) startNode(node, ['--initial_cluster', initial, ...(options?.flags ?? [])]);
   for (const node of nodes) await untilReady(node);
   return {
     nodes,

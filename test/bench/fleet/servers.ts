@@ -81,7 +81,10 @@ export class FleetNode implements Server {
 }
 
 /** Resident memory now, and its maximum so far. */
-export function residentMib({ child }: Server): { readonly now: number; readonly peak: number } {
+export function residentMib({ child }: Pick<Server, 'child'>): {
+  readonly now: number;
+  readonly peak: number;
+} {
   const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
   const mib = (field: string): number => Number(new RegExp(`${field}:\\s+(\\d+)`).exec(status)?.[1]) / 1024;
   return { now: mib('VmRSS'), peak: mib('VmHWM') };
