@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
@@ -28,17 +28,12 @@ export class CapacityNode {
     this.ports = { metadata: port, manage: port + 1, cluster: port + 2 };
     const { metadata, manage, cluster } = this.ports;
     const args = [
-      ...[
-        '--id',
-        `${id}`,
-        '--data_dir',
-        `${dataDir}/node-${id}`,
-        '--log_level',
-        'warn',
-        '--listen',
-        `${HOST}:${metadata}`,
-      ],
-      ...['--listen_manage', `${HOST}:${manage}`, '--listen_cluster', `${HOST}:${cluster}`, ...flags],
+      ...['--data_dir', `${dataDir}/node-${id}`, '--log_level', 'warn', '--listen', `${HOST}:${metadata}`],
+      ...['--listen_manage', `${HOST}:${manage}`, ...flags],
+      // An invited learner chooses its own id, and has no cluster port.
+      ...(flags.includes('--invitation_file')
+        ? []
+        : ['--id', `${id}`, '--listen_cluster', `${HOST}:${cluster}`]),
     ];
     const [program, ...words] = budget.command(id, [process.execPath, METAD, ...args]);
     this.#child = spawn(program, words, {
@@ -89,17 +84,15 @@ export class CapacityNode {
   }
 }
 
-/** Adds a node with an empty data directory as a learner. Resolves once it is ready. */
-export async function addLearner(leader, learner) {
-  await learner.answers('cluster', '/health');
-  const response = await fetch(`${leader.url('cluster')}/add-learner`, {
+/** Writes an invitation for one learner to a file, like `metadctl member invite -o value`. */
+export async function invite(voter, file) {
+  const response = await fetch(`${voter.url('manage')}/v1/cluster/invitations`, {
     method: 'POST',
-    headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify([learner.id, `${HOST}:${learner.ports.cluster}`]),
+    body: '{}',
   });
   const answer = await response.text();
-  if (!response.ok) throw new ClusterError(`the learner was not added: ${answer}`);
-  await learner.answers('manage', '/ready');
+  if (!response.ok) throw new ClusterError(`the voter made no invitation: ${answer}`);
+  writeFileSync(file, JSON.parse(answer).Ok.invitation, { mode: 0o600 });
 }
 
 async function isOk(url) {

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
-export const USAGE = `Measures how many reads one node answers. Then adds a learner under load, and compares one node with two.
+export const USAGE = `Measures how many reads one node answers. Then invites a learner under load, and compares one node with two.
 
     node examples/learner-capacity/run.mjs
 
@@ -9,7 +9,7 @@ export const USAGE = `Measures how many reads one node answers. Then adds a lear
     --hosts N         number of registered hosts, each with its own response (default: 10000)
     --connections N   number of clients, with one request at a time each (default: 32)
     --share S         share of a core for each node, if there are too few cores (default: 0.4)
-    --port PORT       first of six ports on 127.0.0.1 (default: 18080)
+    --port PORT       first of five ports on 127.0.0.1 (default: 18080)
 
 With three or more cores and taskset, each node gets its own core, and the clients get the others. With fewer cores, each node
 gets a share of one through a cgroup, which needs root. Otherwise nodes and clients share all cores, and the result is

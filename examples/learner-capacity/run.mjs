@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Clients } from './clients.mjs';
-import { addLearner, CapacityNode, ClusterError } from './cluster.mjs';
+import { CapacityNode, ClusterError, invite } from './cluster.mjs';
 import { cpuBudget } from './cpu-budget.mjs';
 import { register } from './fleet.ts';
 import { readOptions, USAGE, UsageError } from './options.mjs';
@@ -48,8 +48,10 @@ async function main(options) {
     await fillCache(clients, voter, options);
     const before = await askOf(voter);
 
-    const learner = start(2, '--standby');
-    const joining = await observe(clients, [voter], () => addLearner(voter, learner));
+    const invitation = join(dataDir, 'invitation');
+    await invite(voter, invitation);
+    const learner = start(2, '--invitation_file', invitation);
+    const joining = await observe(clients, [voter], () => learner.answers('manage', '/ready'));
     await fillCache(clients, learner, options);
 
     // In turns, because the speed of many machines varies over seconds.
