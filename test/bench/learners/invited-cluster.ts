@@ -39,10 +39,11 @@ export class InvitedCluster {
   static async start(dir: string, hosts: number): Promise<InvitedCluster> {
     const flags = ['--snapshot_log_entries', String(SHORT_LOG_ENTRIES), '--snapshot_keep_entries', '10'];
     const { nodes, leader, stop } = await startCluster(dir, { flags });
+    const voters = nodes as unknown as Member[];
     const url = urlOf((await leader()).manage);
     await register(url, { from: 0, count: hosts });
     for (let n = 0; n < 2 * SHORT_LOG_ENTRIES; n += 1) await send('PUT', `${url}/v1/data/filler`, String(n));
-    for (const node of nodes) {
+    for (const node of voters) {
       const isCompacted = async () =>
         (await metricOf(node, 'metad_raft_log_entries')) < 2 * SHORT_LOG_ENTRIES;
       await until(isCompacted, { what: 'a compacted log' });
@@ -51,7 +52,7 @@ export class InvitedCluster {
     await stop();
     for (const node of nodes) startNode(node);
     for (const node of nodes) await untilReady(node);
-    return new InvitedCluster(dir, nodes, () => until(leader, { what: 'a leader' }));
+    return new InvitedCluster(dir, voters, () => until(leader, { what: 'a leader' }));
   }
 
   /** Starts all learners at once, with one invitation. Resolves when the last is ready. */
