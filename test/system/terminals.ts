@@ -63,8 +63,8 @@ export class Terminals {
   }
 
   /** Kills the process that listens on this port. */
-  async killListener(port: number): Promise<void> {
-    await sh(`kill -9 $(ss --net ${this.#network} -Htlp sport = ${port} | grep -oP 'pid=\\K\\d+')`);
+  async killListener(port: number, signal = 'KILL'): Promise<void> {
+    await sh(`kill -${signal} $(ss --net ${this.#network} -Htlp sport = ${port} | grep -oP 'pid=\\K\\d+')`);
   }
 
   async close(): Promise<void> {
