@@ -6,7 +6,7 @@ import { RELEASE, ROOT, sh } from './shell.ts';
 import { printTimeToServe, UNTIL_READY } from './time-to-serve.ts';
 
 /** The addresses in the documents. */
-const SERVERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5'];
+const SERVERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5', '10.0.0.6'];
 const OPERATOR = '10.0.0.9';
 const WEB_1 = '10.0.0.11';
 
@@ -143,7 +143,12 @@ describe('the runbooks', () => {
     await follow('backup-and-restore.md', '## Restore');
   });
 
-  test('Add or replace a node', () => follow('add-a-node.md'));
+  test('Add or replace a node', async () => {
+    await follow('add-a-node.md');
+    expect(await machines.run(WEB_1, `curl --silent 'http://10.0.0.6/self?consistency=linearizable'`)).toBe(
+      '/node/role\tweb\n',
+    );
+  });
 
   test('Incidents', () => follow('incidents.md', '## Find the cause'));
 
