@@ -9,6 +9,10 @@
 # tls_cert: /etc/metad/node-1.crt
 # tls_key: /etc/metad/node-1.key
 # tls_ca: /etc/metad/ca.crt
+#
+# An invited learner needs none of these, only a file with the output of `metadctl member invite -o value`:
+#
+# invitation_file: /etc/metad/invitation
 
 # To use another directory, also run `systemctl edit metad`, and name the directory in RequiresMountsFor= below [Unit] and in
 # ReadWritePaths= below [Service].

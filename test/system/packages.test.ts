@@ -142,6 +142,18 @@ test('the container image runs as documented', async () => {
   expect(output).toMatch(/^1 +127\.0\.0\.1:21001 +leader .*Not found\n404\nuser 65532\n.*exit 0\n/ms);
   console.log(/^size .*/m.exec(output)?.[0]);
 
+  const learned = await withContainer(`
+    trap 'podman rm --force --time 0 --volumes metad learner' EXIT
+    ${start}
+    ${UNTIL_READY}
+    podman exec metad metadctl member invite -o value | install -o 65532 -m 600 /dev/stdin ${folder}/invitation
+    podman run --detach --name learner --read-only --network host --volume ${folder}/invitation:/invitation:ro \\
+      --env METAD_INVITATION_FILE=/invitation --env METAD_LISTEN=:8081 --env METAD_LISTEN_MANAGE=127.0.0.1:9612 metad
+    curl --fail --silent --show-error --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:9612/ready
+    curl --fail --silent http://127.0.0.1:9611/metrics | grep ^metad_invited_learners
+  `);
+  expect(learned).toContain('metad_invited_learners 1\nmetad_invited_learners_absent 0\n');
+
   const hanging = `--volume ${ROOT}/test/system:/test:ro --env NODE_OPTIONS=--require=/test/hanging-exit.cjs`;
   const exitCode = await withContainer(`
     ${start.replace('--detach', `--detach ${hanging}`)}
