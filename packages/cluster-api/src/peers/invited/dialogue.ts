@@ -105,8 +105,9 @@ export class Dialogue {
   }
 
   readonly #take = (chunk: Buffer): void => {
-    this.#received = Buffer.concat([this.#received, chunk]);
-    if (this.#received.length > this.#maxBytes) this.#close();
+    // Not kept, or a line that ends in this chunk would still be heard.
+    if (this.#received.length + chunk.length > this.#maxBytes) this.#close();
+    else this.#received = Buffer.concat([this.#received, chunk]);
     this.#wake();
   };
 
