@@ -30,6 +30,8 @@ const MAX_READS_PER_SECOND = 10_000;
 export class LearnerRights implements LinkHandlers {
   readonly #learner: NodeId;
   readonly #options: RightsOptions;
+  /** The reports that are proposed and not applied yet. The state would still call their repeats due. */
+  readonly #openReports = new Set<string>();
   #reads = { second: 0, count: 0 };
 
   constructor(learner: NodeId, options: RightsOptions) {
@@ -70,12 +72,19 @@ export class LearnerRights implements LinkHandlers {
     if (!this.#may('reports'))
       return refuse({ type: 'forbidden', message: 'the invitation of this learner does not allow reports' });
     const report = { type: 'addReport', address, tenure, instanceId, part, value } as const;
-    if (!isStoredReport(part, value) || !state.read((view) => isDue(view, report)))
+    const name = `${part} ${address}`;
+    if (
+      this.#openReports.has(name) ||
+      !isStoredReport(part, value) ||
+      !state.read((view) => isDue(view, report))
+    )
       return refuse({ type: 'conflict', message: 'no guest can send this report now' });
+    this.#openReports.add(name);
     const outcome = await leaderCalls.executeForwarded({
       type: 'propose',
       command: encodeCommand(writeOf([report])),
     });
+    this.#openReports.delete(name);
     node.sendCommitIndex();
     return outcome;
   }
