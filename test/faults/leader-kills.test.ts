@@ -7,7 +7,7 @@ import { untilHighestLevel } from './feature-level.ts';
 import { Failovers } from './leaders/failovers.ts';
 import { Guests } from './leaders/guests.ts';
 import { whileWatched } from './leaders/watchers.ts';
-import { startLearner } from './learner.ts';
+import { startInvited, startLearner } from './learner.ts';
 import { allowReader } from './load/requests.ts';
 import { PATIENT, StrictLoad } from './load/strict-load.ts';
 
@@ -16,7 +16,7 @@ import { PATIENT, StrictLoad } from './load/strict-load.ts';
 
 const KILLS = FAULT_ROUNDS || (isLong ? 20 : 3);
 const ROUND_LIMIT_MS = 120_000;
-const [VOTERS, LEARNER] = [[1, 2, 3], 4];
+const [VOTERS, LEARNER, INVITED] = [[1, 2, 3], 4, 5];
 
 const seed = Number(process.env.FAULTS_SEED ?? 1);
 const random = new Random(seed);
@@ -31,6 +31,7 @@ beforeAll(async () => {
   await startLearner(cluster, LEARNER, { flags: PATIENT, network });
   await allowReader(cluster.node(1));
   await untilHighestLevel(cluster);
+  await startInvited(cluster, INVITED, { flags: PATIENT, network });
   await guests.register(VOTERS);
 });
 

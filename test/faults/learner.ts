@@ -1,3 +1,4 @@
+import { openLearnerKey } from '../../packages/cluster-api/src/node/learners/own-invitation.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import type { PeerNetwork } from './causes/peer-network.ts';
@@ -16,4 +17,22 @@ export async function startLearner(
   await cluster.listening(id);
   await waitUntil(async () => 'Ok' in (await cluster.addLearner(1, id, addr)), `node ${id} as a learner`);
   await cluster.ready(id);
+}
+
+/** Invites a learner and waits until it is ready. `network` knows it by `name`. It may pass on requests for tokens. */
+export async function startInvited(
+  cluster: Cluster,
+  name: number,
+  { flags, network }: { readonly flags: readonly string[]; readonly network: PeerNetwork },
+): Promise<void> {
+  const { invitation } = await cluster.client([1]).cluster.invite({ tokens: true });
+  const { dataDir } = await cluster.addInvited(name, invitation, ...flags);
+  openLearnerKey(dataDir);
+  network.alias(cluster.idOf(name), name);
+  await cluster.start(name);
+}
+
+/** Leaves out invited learners, which have no cluster port and take no writes. */
+export function trustedIds(cluster: Cluster, ids: readonly number[] = cluster.ids): number[] {
+  return ids.filter((id) => !cluster.node(id).isInvited);
 }

@@ -1,10 +1,14 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FAULT_ROUNDS as rounds } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import type { Fault } from './causes/faults.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
-import { startLearner } from './learner.ts';
+import { untilHighestLevel } from './feature-level.ts';
+import { startInvited, startLearner } from './learner.ts';
 import { WaitLoop } from './waits/wait-loop.ts';
 
 // Runs in the short pass, and by `npm run faults -- --waits`. test/e2e/api/client.test.ts tests single waits.
@@ -21,7 +25,7 @@ const FLAGS = [
   // A node that needs longer to catch up answers requests with prev_version from an older version.
   ...['--catch_up_wait', '30s'],
 ];
-const LEARNER = 4;
+const [LEARNER, INVITED] = [4, 5];
 const ROUND_LIMIT_MS = 120_000;
 
 const cluster = useCluster();
@@ -32,6 +36,15 @@ afterAll(() => network.close());
 beforeAll(async () => {
   await formBehind(cluster, network, ...FLAGS);
   await startLearner(cluster, LEARNER, { flags: FLAGS });
+  await untilHighestLevel(cluster);
+  await startInvited(cluster, INVITED, { flags: FLAGS, network });
+  // A later roster would make a version that no write explains.
+  const saved = join(cluster.node(INVITED).dataDir, 'voters.json');
+  await waitUntil(
+    () => JSON.parse(readFileSync(saved, 'utf8')).voters.length === 3,
+    'a roster with all voters',
+  );
+  await cluster.metadata(INVITED, '/?consistency=linearizable', '192.0.2.1');
 });
 
 test(`${rounds} rounds of writes, rules, mappings and faults under ${CLIENTS} waiting clients, seed ${seed}`, {
@@ -40,6 +53,7 @@ test(`${rounds} rounds of writes, rules, mappings and faults under ${CLIENTS} wa
 }, async () => {
   const loop = new WaitLoop({
     cluster,
+    emptyUntil: await cluster.version(INVITED),
     network,
     rounds,
     seed,

@@ -20,12 +20,18 @@ export class PeerNetwork {
   readonly #sockets = new Map<net.Socket, number>();
   readonly #blocked = new Set<string>();
   readonly #refused = new Set<string>();
+  readonly #aliases = new Map<number, number>();
 
   /** Listens on `port` as the public address of node `id`, and forwards to its real port `target`. */
   async route(id: number, port: number, target: number): Promise<void> {
     const server = net.createServer((socket) => this.#accept(id, socket, target));
     this.#proxies.set(id, { server, port });
     await this.openProxy(id);
+  }
+
+  /** Gives the later connections of an invited learner the name that it has in the test. */
+  alias(id: number, name: number): void {
+    this.#aliases.set(id, name);
   }
 
   /** Stops the proxy in front of a node. The connections that this node has dialled stay open. */
@@ -99,7 +105,8 @@ export class PeerNetwork {
       if (!head.includes(HEAD_END) && head.length < MAX_HEAD_BYTES) return;
       caller.off('data', collect);
       caller.pause();
-      const from = Number(CALLER.exec(head.toString('latin1'))?.[1] ?? 0);
+      const id = Number(CALLER.exec(head.toString('latin1'))?.[1] ?? 0);
+      const from = this.#aliases.get(id) ?? id;
       if (this.#refused.has(`${from}-${to}`)) {
         this.refusals += 1;
         caller.resetAndDestroy();

@@ -20,7 +20,7 @@ export class Guests {
 
   /** Turns identity on, and waits until each voter can sign. */
   async register(voters: readonly number[]): Promise<void> {
-    const manage = this.#cluster.client();
+    const manage = this.#cluster.client(voters);
     await manage.identity.put({ issuer: 'https://id.example.com' });
     await manage.batch({
       do: Array.from({ length: HOSTS }, (_, host) => ({
@@ -37,7 +37,8 @@ export class Guests {
 
   /** A client that must get a valid token from this node in each turn. */
   async client(id: number): Promise<Client> {
-    const keySet = await keySetOf(this.#cluster, id);
+    // The manage port of an invited learner has no keys.
+    const keySet = await keySetOf(this.#cluster, this.#cluster.node(id).isInvited ? 1 : id);
     return async () => {
       this.#asked += 1;
       const host = this.#asked % HOSTS;

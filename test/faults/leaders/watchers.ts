@@ -17,7 +17,7 @@ export async function whileWatched(
 ): Promise<void> {
   const [writer = 0] = through;
   await cluster.write(writer, key, 'before');
-  await cluster.converged(through);
+  for (const id of through) await cluster.metadata(id, `/${key}?consistency=linearizable`, READER_IP);
   const streams = await Promise.all(
     through.map((node) => EventStreamClient.open(cluster, { node, path: `/${key}`, client: READER_IP })),
   );

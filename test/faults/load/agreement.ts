@@ -4,14 +4,15 @@ import { verifyBackup } from '@metad/kv-store';
 import type { Cluster } from '../../harness/cluster.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { trustedIds } from '../learner.ts';
 
 /**
- * Returns the data of all nodes once they have applied the same entries. Throws if they differ. There must be
+ * Returns the data of all trusted nodes once they have applied the same entries. Throws if they differ. There must be
  * no writes meanwhile.
  */
 export async function agreedContent(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
-  await cluster.converged();
-  const [first, ...others] = await Promise.all(cluster.ids.map((id) => contentOf(cluster, id)));
+  await cluster.converged(trustedIds(cluster, cluster.runningIds));
+  const [first, ...others] = await Promise.all(trustedIds(cluster).map((id) => contentOf(cluster, id)));
   if (first === undefined) throw new Error('there is no node');
   for (const other of others) {
     if (first.version === other.version && first.text === other.text) continue;

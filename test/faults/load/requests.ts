@@ -54,6 +54,7 @@ export async function read(api: number, node: Node, key: string): Promise<Seen> 
 }
 
 export function readRequest(api: number, node: Node, key: string): Request {
+  if (node.isInvited) return metadata(node, key);
   return (READ_APIS[api % READ_APIS.length] ?? kv)(node, key);
 }
 

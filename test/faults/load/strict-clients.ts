@@ -22,13 +22,15 @@ export interface Scene {
   readonly ask: (request: Request, ...statuses: number[]) => Promise<Reply>;
 }
 
-export function strictClients(scene: Scene): Client[] {
+export function strictClients(all: Scene): Client[] {
+  const scene = { ...all, nodes: all.nodes.filter(({ isInvited }) => !isInvited) };
+  const readers = all.nodes.filter(({ isInvited }) => isInvited).map((node) => sharedReader(scene, node));
   const perNode = scene.nodes.flatMap((node) => [
     sharedWriter(scene, node),
     sharedReader(scene, node),
     compareAndSet(scene, node),
   ]);
-  return [...perNode, identicalPuts(scene), identicalCreates(scene)];
+  return [...perNode, ...readers, identicalPuts(scene), identicalCreates(scene)];
 }
 
 /** The key whose reads and writes are in `history`. */

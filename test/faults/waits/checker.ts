@@ -38,6 +38,8 @@ export interface CheckerOptions {
   readonly viewers: readonly Viewer[];
   /** The first version from which on a process knows all changes. */
   readonly trackedSince: (process: ScriptProcess) => number;
+  /** The version before the first write. Settings, such as an invitation, make versions without data. Default: 0. */
+  readonly emptyUntil?: number;
 }
 
 /**
@@ -60,7 +62,8 @@ export class Checker {
   constructor(options: CheckerOptions) {
     this.#options = options;
     const views = options.viewers.map(({ host, path }) => see(EMPTY_STATE, host, path));
-    this.#versions = [{ state: EMPTY_STATE, views, named: [] }];
+    const length = (options.emptyUntil ?? 0) + 1;
+    this.#versions = Array.from({ length }, () => ({ state: EMPTY_STATE, views, named: [] }));
   }
 
   /** The newest known version. */

@@ -4,6 +4,7 @@ import { versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { causeFault, type Fault } from '../causes/faults.ts';
 import type { PeerNetwork } from '../causes/peer-network.ts';
+import { trustedIds } from '../learner.ts';
 import { Totals } from '../load/totals.ts';
 import { Auditor } from './auditor.ts';
 import { Checker, type Viewer } from './checker.ts';
@@ -19,6 +20,8 @@ import { type Outcomes, Writers, write } from './writers.ts';
 export interface WaitLoopOptions {
   /** Nodes without data. Those behind the network are the voters. */
   readonly cluster: Cluster;
+  /** The version of these nodes. */
+  readonly emptyUntil: number;
   readonly network: PeerNetwork;
   readonly kinds: readonly Fault[];
   /**
@@ -69,14 +72,14 @@ export class WaitLoop {
   #clients: readonly (WaitingClient | StreamClient)[] = [];
 
   constructor(options: WaitLoopOptions) {
-    const { cluster, clients, seed } = options;
+    const { cluster, clients, seed, emptyUntil } = options;
     const viewers = viewersOf(clients);
     this.#options = options;
     this.#viewers = viewers;
     this.#random = new Random(seed);
     this.#hosts = viewers.map(({ host }) => host);
     this.#knownChanges = new KnownChanges(cluster);
-    this.#checker = new Checker({ viewers, trackedSince: this.#knownChanges.since });
+    this.#checker = new Checker({ viewers, trackedSince: this.#knownChanges.since, emptyUntil });
     this.#probes = new RandomOperations({ random: this.#random, hosts: this.#hosts, name: `${seed}.probe` });
   }
 
@@ -113,7 +116,7 @@ export class WaitLoop {
   async #round(round: number, name: Fault): Promise<void> {
     const { cluster, network, seed, maxFaultMs } = this.#options;
     const recording = this.#recording;
-    const nodes = cluster.ids.map((id) => cluster.node(id));
+    const nodes = trustedIds(cluster).map((id) => cluster.node(id));
     const writers = new Writers({
       nodes,
       hosts: this.#hosts,
@@ -154,7 +157,7 @@ export class WaitLoop {
     const recording = this.#recording;
     const count = 1 + this.#random.below(MAX_WRITES_AT_ONCE);
     const writes = Array.from({ length: count }, () => {
-      const nodes = this.#random.shuffled(cluster.ids).map((id) => cluster.node(id));
+      const nodes = this.#random.shuffled(trustedIds(cluster)).map((id) => cluster.node(id));
       return write(this.#probes.next(), { writer: PROBER, nodes, recording, idempotencyKey: '' });
     });
     const outcomes = await Promise.all(writes);
@@ -215,11 +218,14 @@ export class WaitLoop {
   /** Waits until all nodes have applied everything, and returns their version. */
   async #agreedVersion(): Promise<number> {
     const { cluster } = this.#options;
-    await cluster.converged();
-    const replies = await Promise.all(cluster.ids.map((id) => cluster.manage(id, 'GET', '/v1/data')));
+    const ids = trustedIds(cluster);
+    await cluster.converged(ids);
+    const replies = await Promise.all(ids.map((id) => cluster.manage(id, 'GET', '/v1/data')));
     const versions = replies.map(versionOf);
     const [version = 0] = versions;
     if (new Set(versions).size > 1) this.#expectNone([`the nodes are at versions ${versions}`]);
+    for (const id of cluster.ids)
+      await waitUntil(async () => (await cluster.version(id)) >= version, `node ${id} at version ${version}`);
     return version;
   }
 
