@@ -121,7 +121,7 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
 const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: ['journal_mode = OFF', 'synchronous = OFF'] };
 
 function replaceSettings(db: Database.Database, { settings = () => [] }: RestorePlan): void {
-  const before = db.prepare<[], Setting>('SELECT name, value FROM settings').raw().all();
+  const before = db.prepare<[], Setting>('SELECT name, value FROM settings ORDER BY name').raw().all();
   const level = db.prepare<[], number>('SELECT feature_level FROM state').pluck().get() ?? 0;
   const insert = db.prepare('INSERT INTO settings (name, value) VALUES (?, ?)');
   db.transaction(() => {

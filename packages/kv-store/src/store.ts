@@ -26,6 +26,7 @@ import { RESERVED_WAL_BYTES } from './log/log-schema.ts';
 import type { LogStore } from './log/log-store.ts';
 import type { LogBatch } from './log/log-writes.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
+import type { SnapshotPlan } from './snapshots/build-snapshot.ts';
 import { runSnapshotWorker } from './snapshots/snapshot-jobs.ts';
 import type { SnapshotManifest } from './snapshots/snapshot-manifest.ts';
 import type { SnapshotSource, SnapshotStep, SnapshotStore } from './snapshots/snapshot-store.ts';
@@ -165,24 +166,20 @@ export class Store {
    * StoreError, or with the reason of `signal` once that is aborted. Then a part of the file may be left.
    */
   writeBackup(to: string, signal: AbortSignal): Promise<SnapshotManifest> {
-    const plan = { ...this.#snapshotSource(), to };
-    this.#backups += 1;
-    return runSnapshotWorker({ type: 'build', plan }, signal).finally(() => {
-      this.#backups -= 1;
-    });
+    return this.#build({ ...this.#snapshotSource(), to }, signal);
   }
 
   /**
    * Copies the state into a new file, in a worker thread. Only one at a time: end it with `adoptCopy` or `dropCopy`. Rejects
-   * with a StoreError, or with the reason of `signal`.
+   * with a StoreError, or with the reason of `signal`. `converts`: see SnapshotPlan.
    * @internal
    */
-  async copyState(signal: AbortSignal): Promise<StateCopy> {
+  async copyState(signal: AbortSignal, { converts = false } = {}): Promise<StateCopy> {
     assert(this.#copy === null, 'one copy of the state is made at a time');
     this.#copy = 'building';
     const [source, part] = [this.#state, join(this.#dataDir, COPY_PART)];
     try {
-      await this.writeBackup(part, signal);
+      await this.#build({ ...this.#snapshotSource(), to: part, converts }, signal);
       signal.throwIfAborted();
       const generation = this.#nextGeneration();
       const state = adoptSnapshot(part, join(this.#dataDir, stateFileName(generation)), this.#onStep);
@@ -283,6 +280,13 @@ export class Store {
       state.close();
       throw error;
     }
+  }
+
+  #build(plan: SnapshotPlan, signal: AbortSignal): Promise<SnapshotManifest> {
+    this.#backups += 1;
+    return runSnapshotWorker({ type: 'build', plan }, signal).finally(() => {
+      this.#backups -= 1;
+    });
   }
 
   #nextGeneration(): number {

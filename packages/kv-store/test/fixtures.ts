@@ -158,9 +158,12 @@ function dumpTables(file: string) {
   try {
     const names = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name <> 'manifest' ORDER BY name";
     const tables = db.prepare<[], string>(names).pluck().all();
-    return Object.fromEntries(
-      tables.map((name) => [name, db.prepare(`SELECT * FROM ${name} ORDER BY 1`).all()]),
+    const key = db.prepare<[string], string>(
+      'SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk',
     );
+    const rowsOf = (name: string) =>
+      db.prepare(`SELECT * FROM ${name} ORDER BY ${key.pluck().all(name)}`).all();
+    return Object.fromEntries(tables.map((name) => [name, rowsOf(name)]));
   } finally {
     db.close();
   }

@@ -31,3 +31,17 @@ export function createOldState(file: string, format: 1 | 2): void {
   db.exec(format === 1 ? TABLES : TABLES + FORMAT_2);
   db.close();
 }
+
+/** Gives the tables of a closed state the layout of releases up to 0.3.0, and keeps their rows. */
+export function giveOldLayout(file: string): void {
+  const db = new Database(file, { fileMustExist: true });
+  const tables = db.prepare<[], [name: string, sql: string]>(
+    `SELECT name, sql FROM sqlite_schema WHERE type = 'table'
+       AND (name IN ('data', 'kept', 'rules', 'settings') OR name GLOB 'kept_data_*')`,
+  );
+  for (const [name, sql] of tables.raw().all()) {
+    db.exec(`ALTER TABLE ${name} RENAME TO moved; ${sql}, WITHOUT ROWID;
+      INSERT INTO ${name} SELECT * FROM moved; DROP TABLE moved`);
+  }
+  db.close();
+}

@@ -97,9 +97,10 @@ async function download(id: number): Promise<string> {
 /** Hashes the rows of a node's state. The digests that nodes compare cover only their logs. */
 async function rowsOf(id: number): Promise<string[]> {
   using db = new DatabaseSync(await download(id), { readOnly: true });
-  return ['data', 'mapping', 'rules', 'registry', 'history', 'requests', 'state'].map(
-    (table) => `${table} ${hash('sha256', JSON.stringify(db.prepare(`SELECT * FROM ${table}`).all()))}`,
-  );
+  return ['data', 'mapping', 'rules', 'registry', 'history', 'requests', 'state'].map((table) => {
+    const rows = db.prepare(`SELECT * FROM ${table} ORDER BY 1, 2`).all();
+    return `${table} ${hash('sha256', JSON.stringify(rows))}`;
+  });
 }
 
 test.for(releases)(

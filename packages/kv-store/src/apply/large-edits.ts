@@ -97,7 +97,7 @@ export class LargeEdits {
       this.#move(gapsBetween(ranges), aside, this.#tree);
       this.#moveSpared(aside);
     } else if (isKept) {
-      db.exec(treeTable(aside));
+      db.exec(treeTable(this.#tree, aside));
       this.#move(ranges, this.#tree, aside);
       this.#moveSpared(aside);
     } else {
@@ -120,10 +120,10 @@ export class LargeEdits {
     const isSmaller = this.#countRows(this.#tree) < this.#countRows(aside);
     const [from, to] = isSmaller ? [this.#tree, aside] : [aside, this.#tree];
     const select = (rest: string) => this.#db.prepare<[], string>(`SELECT path FROM ${rest}`).pluck().all();
-    const paths = select(`${aside} LIMIT ${this.#limits.names + 1}`);
+    const paths = select(`${aside} ORDER BY path LIMIT ${this.#limits.names + 1}`);
     const returned = {
       paths: paths.length > this.#limits.names ? null : paths,
-      hidden: select(`${aside} WHERE hidden = 1`),
+      hidden: select(`${aside} WHERE hidden = 1 ORDER BY path`),
       // CROSS JOIN makes SQLite scan the first table, which is the smaller one.
       unchanged: new Set(select(`${from} AS a CROSS JOIN ${to} AS b USING (path) WHERE a.value = b.value`)),
     };

@@ -1,8 +1,15 @@
+import type { TreeName } from '../commands/command.ts';
 import type { ConnectionOptions, FileFormat } from '../files/database.ts';
 import { REBUILD_ADVICE } from '../files/store-error.ts';
 
-/** The table of one tree: a row for each path with a value, clustered by the bytes of the UTF-8 path. */
-export function treeTable(name: string): string {
+// A table that can have large values needs row ids: see table-layout.ts. They differ between nodes, so never read one, and
+// never depend on the order of a table scan.
+
+/**
+ * The table of one tree: a row for each path with a value, indexed by the bytes of the UTF-8 path. Keep the order of the
+ * columns: all releases move rows between such tables with `SELECT *`.
+ */
+export function treeTable(tree: TreeName, name: string = tree): string {
   return `
     CREATE TABLE ${name} (
       path   TEXT PRIMARY KEY, -- canonical, never the root; BINARY collation is byte order
@@ -11,7 +18,7 @@ export function treeTable(name: string): string {
       hidden INTEGER NOT NULL CHECK (hidden IN (0, 1)),
       value  TEXT NOT NULL,
       version INTEGER NOT NULL DEFAULT 0 -- of the last write that changed value or hidden; 0: unknown
-    ) STRICT, WITHOUT ROWID;
+    ) STRICT${tree === 'mapping' ? ', WITHOUT ROWID' : ''};
   `;
 }
 
@@ -55,7 +62,7 @@ const UNDO_TABLES = `
       removed INTEGER NOT NULL CHECK (removed IN (0, 1)), -- 1: the version removed it, 0: the version set it
       before  TEXT,             -- value or rules before; NULL: there was none
       PRIMARY KEY (version, kind, name)
-    ) STRICT, WITHOUT ROWID;
+    ) STRICT;
 `;
 
 /** Settings that all nodes share, such as credentials. A restore replaces them. */
@@ -63,7 +70,7 @@ const SETTINGS_TABLE = `
     CREATE TABLE settings (
       name  TEXT PRIMARY KEY,
       value TEXT NOT NULL
-    ) STRICT, WITHOUT ROWID;
+    ) STRICT;
 `;
 
 /** Hosts, ranges, networks and their indexes; see RegistryView. Empty below `HOSTS_LEVEL`. */
@@ -75,7 +82,7 @@ const REGISTRY_TABLE = `
     touched INTEGER NOT NULL,
     value   TEXT NOT NULL,
     PRIMARY KEY (kind, name)
-  ) STRICT; -- with row ids, so that a look-up never compares rows that hold large files
+  ) STRICT;
 `;
 
 /**
@@ -96,7 +103,7 @@ export const STATE_FORMAT: FileFormat = {
     CREATE TABLE rules (
       host  TEXT PRIMARY KEY, -- the client's address
       rules TEXT NOT NULL     -- its access rules in order: JSON, [[path, mode], …]; an empty list is a rule set too
-    ) STRICT, WITHOUT ROWID;
+    ) STRICT;
 
     ${HISTORY_TABLES}
     CREATE TABLE state (

@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/state-schema.ts';
+import { inNewLayout, type TableDefinition } from '../apply/table-layout.ts';
 import { openForReading } from '../files/database.ts';
 import { PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
 import { namingFile } from '../files/store-error.ts';
@@ -16,21 +17,24 @@ export interface SnapshotPlan extends SnapshotOrigin {
   readonly stateFile: string;
   /** The new snapshot. An existing file is replaced. */
   readonly to: string;
+  /**
+   * Whether tables of the old layout get the new one. That can take twice the room.
+   * @internal
+   */
+  readonly converts?: boolean;
 }
 
 /**
  * Copies a state into a snapshot file and syncs it. Uses one read transaction, so the copy has one version. The writer
  * can go on, but its write-ahead log grows until the copy ends. Calls `rest` after each part. Throws a StoreError.
  */
-export function buildSnapshot(
-  { stateFile, to, cluster }: SnapshotPlan,
-  rest: () => void = () => undefined,
-): SnapshotManifest {
+export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undefined): SnapshotManifest {
+  const { stateFile, to, cluster } = plan;
   removeDatabase(to);
   // Checks the state first, so that an error names the state and not the snapshot.
   openForReading(stateFile, STATE_FORMAT, { busyTimeoutMs: 5000, pragmas: [] }).close();
   namingFile(to, () => {
-    copyState(stateFile, to, rest);
+    copyState(plan, rest);
     sealSnapshot(to, { cluster });
   });
   syncFile(to);
@@ -47,7 +51,7 @@ const chunkRows = 500;
 const COPY_PRAGMAS = ['journal_mode = OFF', 'synchronous = OFF', 'cache_size = -2048'];
 
 /** Copies all rows in the order of their keys, so the new file has no free pages. */
-function copyState(from: string, to: string, rest: () => void): void {
+function copyState({ stateFile, to, converts }: SnapshotPlan, rest: () => void): void {
   // Created here, as SQLite would not make it private.
   const handle = openSync(to, 'wx', PRIVATE_FILE);
   const db = new Database(to);
@@ -55,11 +59,11 @@ function copyState(from: string, to: string, rest: () => void): void {
     for (const pragma of COPY_PRAGMAS) db.pragma(pragma);
     db.pragma(`application_id = ${STATE_FORMAT.applicationId}`);
     db.pragma(`user_version = ${STATE_FORMAT.version}`);
-    db.prepare('ATTACH ? AS source').run(from);
+    db.prepare('ATTACH ? AS source').run(stateFile);
     const sync = gradualSync(handle);
     db.transaction(() => {
       for (const { name, sql } of tablesToCopy(db)) {
-        db.exec(sql);
+        db.exec(converts ? inNewLayout({ name, sql }) : sql);
         copyTable(db, name, () => {
           sync();
           rest();
@@ -72,10 +76,10 @@ function copyState(from: string, to: string, rest: () => void): void {
   }
 }
 
-/** The SQL of a table also creates its indexes, as all of them come from UNIQUE. */
+/** The SQL of a table also creates its indexes, as all of them come from UNIQUE or PRIMARY KEY. */
 function tablesToCopy(db: Database.Database) {
   return db
-    .prepare<[string], { readonly name: string; readonly sql: string }>(
+    .prepare<[string], TableDefinition>(
       "SELECT name, sql FROM source.sqlite_schema WHERE type = 'table' AND name <> ? ORDER BY name",
     )
     .all(MANIFEST_TABLE);

@@ -24,6 +24,7 @@ import {
   STATE_FORMAT,
   STATE_WORKER_CONNECTION,
 } from '../apply/state-schema.ts';
+import { hasOldLayout } from '../apply/table-layout.ts';
 import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
 import { CommandFormatError, decodeCommand } from '../commands/command-codec.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
@@ -72,6 +73,11 @@ export class StateMachine {
   /** The size of the file at an applied index, as it is asked for often. */
   #used: { readonly index: number; readonly bytes: number } | null = null;
   readonly #walIndex: number;
+  /**
+   * Whether the file had a table of the old layout when it was opened. If not, it never gets one.
+   * @internal
+   */
+  readonly hasOldLayout: boolean;
   /** Whether this is the second connection of a worker: then the first one moves the write-ahead log. */
   readonly #isInWorker: boolean;
   /** Set while a worker is writing to the file. `ended` never rejects. */
@@ -94,6 +100,7 @@ export class StateMachine {
     this.#settings = new SettingsTable(db);
     this.#checkpoints = new StateCheckpoints(file, db, this.#error);
     this.#size = new DatabaseSize(file, db);
+    this.hasOldLayout = hasOldLayout(db);
     this.#savePosition = db.prepare(SAVE_POSITION);
     this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
     this.#position = this.#readPosition();
