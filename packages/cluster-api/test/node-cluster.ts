@@ -31,6 +31,8 @@ export interface NodeClusterOptions {
   readonly limits?: Partial<SnapshotLimits>;
   /** Free room on a node's disk for snapshots. Default: unlimited. */
   readonly spareBytes?: (node: NodeId) => number;
+  /** Default: 0, no limit. */
+  readonly maxStateBytes?: number;
   /** Whether the disk of a node has room for entries. */
   readonly admitEntries?: (node: NodeId) => boolean;
   /** Default: 0, never. */
@@ -121,6 +123,7 @@ export class NodeCluster {
       node,
       transport: { snapshotChannel: (to) => this.#channel(id, to) },
       settings: this.#options.settings ?? LONG_LOG,
+      maxStateBytes: this.#options.maxStateBytes ?? 0,
       limits: { retryMs: 20, maxRetryMs: 20, ...this.#options.limits },
       tickMs: 20,
       logger,

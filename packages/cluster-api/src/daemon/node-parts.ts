@@ -343,6 +343,7 @@ export class NodeParts {
       node: this.node,
       transport: this.transport,
       settings: config.snapshots,
+      maxStateBytes: config.limits.maxStateBytes,
       tickMs: config.heartbeatIntervalMs,
       logger,
       metrics: this.metrics,

@@ -4,6 +4,7 @@ import type { StateCopy } from '@metad/kv-store/internal';
 import type { LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { Node } from '../consensus/node.ts';
+import type { LayoutConversion } from './layout-conversion.ts';
 import type { LogUpkeep } from './log-upkeep.ts';
 import type { SnapshotSender } from './sender.ts';
 
@@ -12,6 +13,7 @@ export interface FileRewritesOptions {
   readonly node: Pick<Node, 'adoptCopy' | 'betweenTurns' | 'fail' | 'isStopped'>;
   readonly upkeep: Pick<LogUpkeep, 'compactAll'>;
   readonly sender: Pick<SnapshotSender, 'endInvitedBefore'>;
+  readonly conversion: LayoutConversion;
   /** Free room on the disk for a copy of the state, in bytes. */
   readonly spareBytes: () => number;
   /** Removes the state files that nobody reads any more. */
@@ -28,7 +30,7 @@ const SHORT_LOG_BYTES = 4 * 1024 * 1024;
 
 /**
  * Writes the node's state and log anew, and removes its older snapshots, while the node goes on. The new files have neither
- * erased values nor free pages.
+ * erased values nor free pages. Also converts a state with the old layout, which leaves the log and the snapshots alone.
  */
 export class FileRewrites {
   /** What the rewrite is doing, or why the last one failed. Null: neither. */
@@ -38,18 +40,24 @@ export class FileRewrites {
   readonly #options: FileRewritesOptions;
   readonly #stopping = new AbortController();
   #running: Promise<StoreError | null> | null = null;
+  #converting: Promise<void> | null = null;
   #retryAt = 0;
 
   constructor(options: FileRewritesOptions) {
     this.#options = options;
   }
 
-  /** Starts a rewrite if the files may have erased values. */
+  /** Starts a rewrite if the files may have erased values, or else a conversion that is due. */
   tick(): void {
-    const { store, node } = this.#options;
+    const { store, node, conversion } = this.#options;
     if (this.#running !== null || node.isStopped || performance.now() < this.#retryAt) return;
     try {
       if (store.state.erasedVersion > store.log.clearedVersion) void this.run();
+      else if (this.#converting === null && conversion.isDue()) {
+        this.#converting = this.#convert().finally(() => {
+          this.#converting = null;
+        });
+      }
     } catch (error) {
       node.fail(error);
     }
@@ -67,13 +75,31 @@ export class FileRewrites {
     this.#stopping.abort();
     // Ends a thread that replays a large entry.
     this.#options.store.dropCopy();
-    await this.#running;
+    await Promise.all([this.#running, this.#converting]);
+  }
+
+  async #convert(): Promise<void> {
+    const { store, node, conversion, logger } = this.#options;
+    try {
+      const bytesBefore = store.state.bytes;
+      logger.info('converting the state');
+      await this.#replaceState({ converts: true });
+      logger.info({ bytesBefore, bytes: store.state.bytes }, 'converted the state');
+    } catch (error) {
+      if (this.#stopping.signal.aborted || node.isStopped) return;
+      if (error instanceof StoreError) conversion.postpone(error.message);
+      else node.fail(error);
+    } finally {
+      this.progress = null;
+    }
   }
 
   async #attempt(): Promise<StoreError | null> {
     const { store, node, logger } = this.#options;
     try {
-      const { index, erasedVersion } = await this.#replaceState();
+      // There is one copy at a time, and that one may be older than the erase.
+      if (this.#converting !== null) await this.#converting;
+      const { index, erasedVersion } = await this.#replaceState({ converts: false });
       await this.#removeOldFiles(index);
       await this.#shortenLog(index);
       if (!(await node.betweenTurns(() => store.log.rewrite(erasedVersion)))) throw DISK_FULL;
@@ -94,8 +120,8 @@ export class FileRewrites {
     }
   }
 
-  async #replaceState(): Promise<StateCopy> {
-    const { store, node, spareBytes, removeReplaced } = this.#options;
+  async #replaceState({ converts }: { readonly converts: boolean }): Promise<StateCopy> {
+    const { store, node, conversion, spareBytes, removeReplaced } = this.#options;
     const { signal } = this.#stopping;
     signal.throwIfAborted();
     const { usedBytes, applied } = store.state;
@@ -110,11 +136,12 @@ export class FileRewrites {
     this.progress = 'copying the state';
     this.needed = applied.index;
     try {
-      const copy = await store.copyState(signal);
+      const copy = await store.copyState(signal, { converts });
       for (;;) {
         while (!(await copy.advance())) await setImmediate(undefined, { signal });
         await copy.state.makeDurableAsync();
         signal.throwIfAborted();
+        if (converts) conversion.check(copy.state);
         const outcome = await node.adoptCopy(copy);
         if (outcome === 'done') return copy;
         if (outcome !== 'behind') throw outcome === 'full' ? DISK_FULL : STOPPED;

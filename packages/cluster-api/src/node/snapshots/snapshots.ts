@@ -9,6 +9,7 @@ import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { SnapshotBuilds } from './builds.ts';
 import { FileRewrites } from './file-rewrites.ts';
+import { LayoutConversion } from './layout-conversion.ts';
 import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
 import { LogUpkeep } from './log-upkeep.ts';
 import { SnapshotReceiving } from './receiving.ts';
@@ -20,6 +21,8 @@ export interface SnapshotsOptions {
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
   readonly settings: SnapshotSettings;
+  /** 0 = no limit. */
+  readonly maxStateBytes: number;
   readonly limits?: Partial<SnapshotLimits>;
   readonly tickMs: number;
   readonly logger: Logger;
@@ -40,7 +43,7 @@ export class Snapshots {
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    const { store, node, transport, disk, settings, logger, metrics } = options;
+    const { store, node, transport, disk, settings, maxStateBytes, logger, metrics } = options;
     const limits = { ...DEFAULT_SNAPSHOT_LIMITS, ...options.limits };
     const onFault = (error: unknown) => node.fail(error);
     const status = () => node.status();
@@ -81,6 +84,7 @@ export class Snapshots {
       store,
       node,
       upkeep: this.#upkeep,
+      conversion: new LayoutConversion({ store, self: node.id, disk, maxStateBytes, logger }),
       spareBytes,
       removeReplaced: onEnd,
       sender: this.#sender,

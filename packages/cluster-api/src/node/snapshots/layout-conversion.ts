@@ -1,0 +1,101 @@
+import { type StateMachine, type Store, StoreError } from '@metad/kv-store';
+import type { NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { DiskReserve } from '../disk/disk-reserve.ts';
+
+export interface LayoutConversionOptions {
+  readonly store: Pick<Store, 'state'>;
+  readonly self: NodeId;
+  readonly disk: Pick<DiskReserve, 'check'>;
+  /** 0 = no limit. */
+  readonly maxStateBytes: number;
+  readonly logger: Logger;
+}
+
+const MIB = 1024 ** 2;
+/** Each key is stored twice in the new layout. */
+const MAX_GROWTH = 2;
+/** A conversion must leave room for writes below `maxStateBytes`. */
+const MAX_QUOTA_SHARE = 0.9;
+/** After a copy has failed. Nothing is urgent, and each attempt costs a copy. */
+const RETRY_MS = 60_000;
+/** A smaller state is copied in a moment, so the voters don't take turns. */
+const SMALL_STATE_BYTES = 16 * MIB;
+/** A slow node copies this much in a second. */
+const COPY_BYTES_PER_SECOND = 8 * MIB;
+
+/** Decides when `FileRewrites` converts a state with the old layout of its tables (see kv-store). */
+export class LayoutConversion {
+  readonly #options: LayoutConversionOptions;
+  /** The size of the last copy, relative to its state. */
+  #growth = 1;
+  #retryAt = 0;
+  #warned: string | null = null;
+
+  constructor(options: LayoutConversionOptions) {
+    this.#options = options;
+  }
+
+  isDue(): boolean {
+    const { store, self } = this.#options;
+    const { state } = store;
+    if (!state.hasOldLayout || state.applied.index === 0 || performance.now() < this.#retryAt) return false;
+    const obstacle = this.#lackOfDisk() ?? this.#lackOfQuota();
+    if (obstacle !== null) this.#warn(obstacle);
+    const voters = state.membership.membership.configs.flat();
+    return obstacle === null && hasTurn({ self, voters, stateBytes: state.usedBytes, now: Date.now() });
+  }
+
+  /** Throws a StoreError if the converted copy must not become the state. */
+  check(copy: Pick<StateMachine, 'bytes'>): void {
+    this.#growth = copy.bytes / Math.max(this.#options.store.state.bytes, 1);
+    const obstacle = this.#lackOfQuota();
+    if (obstacle !== null) throw new StoreError('full', obstacle);
+  }
+
+  postpone(reason: string): void {
+    this.#retryAt = performance.now() + RETRY_MS;
+    this.#warn(reason);
+  }
+
+  /** Unlike a snapshot, the copy leaves the whole reserve alone: it must never be the reason why a write is refused. */
+  #lackOfDisk(): string | null {
+    const { store, disk } = this.#options;
+    const { spareBytes, reserveBytes } = disk.check();
+    return spareBytes - reserveBytes < MAX_GROWTH * store.state.usedBytes
+      ? 'the disk needs room for twice the state, besides its reserve; make room'
+      : null;
+  }
+
+  #lackOfQuota(): string | null {
+    const { store, maxStateBytes } = this.#options;
+    return maxStateBytes > 0 && store.state.bytes * this.#growth > MAX_QUOTA_SHARE * maxStateBytes
+      ? 'the converted state would be nearly full; delete data, or raise max_state_size on all nodes'
+      : null;
+  }
+
+  #warn(reason: string): void {
+    if (reason !== this.#warned)
+      this.#options.logger.warn({ reason }, 'postponed the conversion of the state');
+    this.#warned = reason;
+  }
+}
+
+/**
+ * Whether a node may begin now. The voters take turns by the clock, which needs no messages and no release that knows
+ * them. A pause as long as a turn follows each one, for the copy to end. Overlapping copies only cost latency.
+ */
+export function hasTurn(node: {
+  readonly self: NodeId;
+  readonly voters: readonly NodeId[];
+  readonly stateBytes: number;
+  /** Unix milliseconds. */
+  readonly now: number;
+}): boolean {
+  const voters = [...new Set(node.voters)].sort((a, b) => a - b);
+  const rank = voters.indexOf(node.self);
+  if (rank === -1 || voters.length === 1 || node.stateBytes < SMALL_STATE_BYTES) return true;
+  // A power of two, so that nodes agree although their files differ a little.
+  const turnMs = 1000 * 2 ** Math.ceil(Math.log2(node.stateBytes / COPY_BYTES_PER_SECOND));
+  return Math.floor(node.now / turnMs) % (2 * voters.length) === 2 * rank;
+}
