@@ -15,6 +15,7 @@ import { measureElections } from './suites/elections.ts';
 import { measureFailover } from './suites/failover.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureIdentity } from './suites/identity.ts';
+import { measureLargeValues } from './suites/large-values.ts';
 import { measureLearners } from './suites/learners.ts';
 import { measureMemory } from './suites/memory.ts';
 import { measureOperator } from './suites/operator.ts';
@@ -35,6 +36,7 @@ const SUITES = {
   fleet: measureFleet,
   waits: measureWaits,
   tree: measureTree,
+  large: measureLargeValues,
   operator: measureOperator,
   console: measureConsole,
   apply: measureApply,
@@ -46,7 +48,7 @@ const SUITES = {
   overwrites: measureOverwrites,
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
-const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'core'];
+const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
 
 const USAGE = `usage: npm run bench -- [suite …] [options]
 
@@ -57,6 +59,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
+  large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
