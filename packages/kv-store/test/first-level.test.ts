@@ -100,9 +100,9 @@ test('at the first feature level, the state has the same rows as in release 0.1.
   for (const result of results) hash.update(`${result?.type} ${result?.version}\n`);
   const db = new Database(file, { readonly: true });
   for (const columns of [
-    'path, hidden, value, version FROM data',
+    'path, hidden, value, version FROM data ORDER BY path',
     'path, hidden, value, version FROM mapping',
-    'host, rules FROM rules',
+    'host, rules FROM rules ORDER BY host',
     '* FROM history',
     '* FROM requests',
     '* FROM state',

@@ -142,7 +142,8 @@ test('the size of the state grows with its rows, and shrinks after deletions', (
   const large = 'x'.repeat(100_000);
   state.apply([commandEntry(1, put('/kept', large)), commandEntry(2, put('/removed', large))]);
   const full = state.bytes;
-  expect(full - empty).toBeGreaterThanOrEqual(200_000);
+  // The first page of the table was there before, and holds a part of the values.
+  expect(full - empty).toBeGreaterThanOrEqual(200_000 - 4096);
   expect(full - empty).toBeLessThan(300_000);
   state.apply([commandEntry(3, { type: 'delete', tree: 'data', paths: ['/removed'] })]);
   expect(full - state.bytes).toBeGreaterThanOrEqual(90_000);

@@ -136,7 +136,12 @@ test('each statement finds its rows by the same key and in the same order in bot
   expect(byKey(plans)).toEqual(byKey(old));
   // These follow the row ids. Their order has no effect.
   const scans = [...plans].filter(([, plan]) => /^SCAN (main\.)?(data|kept\w*|rules|settings)$/m.test(plan));
-  expect(scans.map(([sql]) => sql)).toEqual(['UPDATE data SET version = ?', 'UPDATE rules SET version = ?']);
+  // A condition on the view that no row of an aside table of the data can meet.
+  const skipsAside = /(kind = '(mapping|rules)'|removed = 0).* -- view$/s;
+  expect(scans.map(([sql]) => sql).filter((sql) => !skipsAside.test(sql))).toEqual([
+    'UPDATE data SET version = ?',
+    'UPDATE rules SET version = ?',
+  ]);
   expect(plans.get('SELECT 1 FROM data WHERE path >= ? AND path < ? LIMIT 1')).toContain('COVERING INDEX');
 });
 
