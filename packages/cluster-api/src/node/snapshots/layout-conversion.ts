@@ -27,7 +27,7 @@ const COPY_BYTES_PER_SECOND = 8 * MIB;
 /** Decides when `FileRewrites` converts a state with the old layout of its tables (see kv-store). */
 export class LayoutConversion {
   readonly #options: LayoutConversionOptions;
-  /** The size of the last copy, relative to its state. */
+  /** The size of a copy that was too large, relative to its state. */
   #growth = 1;
   #retryAt = 0;
   #warned: string | null = null;
@@ -51,6 +51,7 @@ export class LayoutConversion {
     this.#growth = copy.bytes / Math.max(this.#options.store.state.bytes, 1);
     const obstacle = this.#lackOfQuota();
     if (obstacle !== null) throw new StoreError('full', obstacle);
+    this.#growth = 1;
   }
 
   postpone(reason: string): void {
