@@ -2,7 +2,6 @@ import { hostOf, nameOf, send } from '../../../examples/learner-capacity/fleet.t
 import { urlOf } from '../fleet/servers.ts';
 import type { Member } from './invited-cluster.ts';
 
-export const WRITES_PER_SECOND = 10;
 /** Beyond the numbers of the hosts that a cluster starts with. */
 let nextHost = 2 ** 22;
 
@@ -13,7 +12,11 @@ export interface Writes {
 }
 
 /** Registers new hosts while `work` runs. A slow write does not delay the next, and none is repeated. */
-export async function whileWriting<T>({ manage }: Member, work: () => Promise<T>): Promise<[T, Writes]> {
+export async function whileWriting<T>(
+  { manage }: Member,
+  perSecond: number,
+  work: () => Promise<T>,
+): Promise<[T, Writes]> {
   const failures: string[] = [];
   const write = async (): Promise<number> => {
     const [n, sentAt] = [nextHost++, performance.now()];
@@ -23,7 +26,7 @@ export async function whileWriting<T>({ manage }: Member, work: () => Promise<T>
     return performance.now() - sentAt;
   };
   const writes = [write()];
-  const timer = setInterval(() => writes.push(write()), 1000 / WRITES_PER_SECOND);
+  const timer = setInterval(() => writes.push(write()), 1000 / perSecond);
   const result = await work().finally(() => clearInterval(timer));
   return [result, { latenciesMs: await Promise.all(writes), failures }];
 }

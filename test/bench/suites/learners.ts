@@ -12,12 +12,15 @@ import {
   type Member,
   metricOf,
 } from '../learners/invited-cluster.ts';
-import { WRITES_PER_SECOND, type Writes, whileWriting } from '../learners/steady-writes.ts';
+import { type Writes, whileWriting } from '../learners/steady-writes.ts';
 import { cpuSeconds } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
 
 const LEARNERS = [0, 10, 50, 100];
 const HOSTS = 10_000;
+const WRITES_PER_SECOND = 10;
+/** Every learner applies every write. At a higher rate, a hundred on a small machine would never catch up. */
+const JOIN_WRITES_PER_SECOND = 1;
 const SAMPLES_PER_PASS = 7;
 /** Before each sample, so that it does not measure the work that its preparation has left. */
 const PAUSE_MS = 200;
@@ -27,7 +30,7 @@ type Cells = Readonly<Record<string, string>>;
 
 interface Measured {
   readonly cells: Cells;
-  readonly writes: Writes;
+  readonly writes?: Writes;
 }
 
 /** Measures how invited learners join three voters, and what they cost the leader. */
@@ -35,7 +38,7 @@ export async function measureLearners(options: SuiteOptions): Promise<void> {
   const hosts = Math.ceil(HOSTS * options.scale);
   console.log(
     `Each row has a new cluster: three voters with ${hosts} hosts and a compacted log. All its learners start at once.\n` +
-      `A client registers ${WRITES_PER_SECOND} hosts a second, except while the idle CPU is measured. CPU is in % of a core.\n` +
+      `A client registers ${JOIN_WRITES_PER_SECOND} host a second during the join, and ${WRITES_PER_SECOND} for the columns on writes. CPU is in % of a core.\n` +
       `Links are the TCP connections between any two members.\n` +
       `The learners share this machine, so they run with nice ${LEARNER_NICENESS} and ${LEARNER_FLAGS.join(' ')}.\n`,
   );
@@ -63,7 +66,7 @@ export async function measureLearners(options: SuiteOptions): Promise<void> {
       cells.map((one, row) => [String(counts[row]), ...Object.values(one)]),
     );
   }
-  const [failure] = rows.flat().flatMap(({ writes }) => writes.failures);
+  const [failure] = rows.flat().flatMap(({ writes }) => writes?.failures ?? []);
   if (failure !== undefined) console.log(`first failure of a write: ${failure}\n`);
 }
 
@@ -71,11 +74,14 @@ async function measureJoin(cluster: InvitedCluster, count: number): Promise<Meas
   const ofVoters = (series: string) => Promise.all(cluster.voters.map((voter) => metricOf(voter, series)));
   const term = async () => Math.max(...(await ofVoters('metad_raft_term')));
   const termBefore = await term();
-  const [ms, writes] = await whileWriting(await cluster.leader(), () => timeOf(() => cluster.join(count)));
-  const snapshots = await ofVoters('metad_snapshots_total{event="sent"}');
+  const [ms, writes] = await whileWriting(await cluster.leader(), JOIN_WRITES_PER_SECOND, () =>
+    timeOf(() => cluster.join(count)),
+  );
+  const installed = (learner: Member) => metricOf(learner, 'metad_snapshots_total{event="installed"}');
+  const snapshots = await Promise.all(cluster.learners.map(installed));
   const cells = {
     'last is ready, s': digits(count === 0 ? null : ms / 1000, 1),
-    'snapshots sent': String(snapshots.reduce((sum, sent) => sum + sent)),
+    'snapshots installed': String(snapshots.reduce((sum, one) => sum + one, 0)),
     elections: String((await term()) - termBefore),
     writes: String(writes.latenciesMs.length),
     failed: String(writes.failures.length),
@@ -92,8 +98,8 @@ async function measureLeader(cluster: InvitedCluster, { seconds, passes }: Suite
     const ms = await timeOf(() => sleep(seconds * passes * 1000));
     return (100_000 * (cpuSeconds({ pid }) - before)) / ms;
   };
-  const [, warmUp] = await whileWriting(leader, busyPercent);
-  const [writing, { latenciesMs, failures }] = await whileWriting(leader, busyPercent);
+  const [, warmUp] = await whileWriting(leader, WRITES_PER_SECOND, busyPercent);
+  const [writing, { latenciesMs, failures }] = await whileWriting(leader, WRITES_PER_SECOND, busyPercent);
   const writes = { latenciesMs, failures: [...warmUp.failures, ...failures] };
   const cells = {
     links: String(cluster.countLinks()),
@@ -112,30 +118,28 @@ async function measureWaits(cluster: InvitedCluster, { passes }: SuiteOptions): 
   const leader = await cluster.leader();
   const wakes: number[] = [];
   const lists: number[] = [];
-  const [, writes] = await whileWriting(leader, async () => {
-    for (let sample = 0; sample < passes * SAMPLES_PER_PASS; sample += 1) {
-      if (learners.length > 0) wakes.push(await timeWake(leader, learners, `change-${sample}`));
-      await sleep(PAUSE_MS);
-      lists.push(await timeOf(() => read(`${urlOf(leader.manage)}/v1/cluster/members`)));
-    }
-  });
+  for (let sample = 0; sample < passes * SAMPLES_PER_PASS; sample += 1) {
+    if (learners.length > 0) wakes.push(await timeWake(leader, learners, `change-${sample}`));
+    await sleep(PAUSE_MS);
+    lists.push(await timeOf(() => read(`${urlOf(leader.manage)}/v1/cluster/members`)));
+  }
   const cells = {
     'write to last waiter, ms: median': digits(median(wakes), 1),
     worst: digits(wakes.length === 0 ? null : Math.max(...wakes), 1),
     'GET /v1/cluster/members, ms: median': digits(median(lists), 1),
   };
-  return { cells, writes };
+  return { cells };
 }
 
 /** The time from sending a write until a long poll on each learner has returned its value. */
 async function timeWake(leader: Member, learners: readonly Member[], value: string): Promise<number> {
   const polls = learners.map(async ({ metadata }) => {
-    const text = await read(`${urlOf(metadata)}/self/cluster/setting-0?wait=true`);
+    const text = await read(`${urlOf(metadata)}/self/cluster/setting-0?wait=true&timeout=600`);
     if (text.trim() !== value) throw new Error(`a long poll returned "${text}" instead of "${value}"`);
   });
   const write = async (): Promise<number> => {
-    for (const learner of learners)
-      await until(async () => (await metricOf(learner, 'metad_waiters')) > 0, { what: 'a waiter' });
+    const hasWaiter = async (learner: Member) => (await metricOf(learner, 'metad_waiters')) > 0;
+    await Promise.all(learners.map((learner) => until(() => hasWaiter(learner), { what: 'a waiter' })));
     await sleep(PAUSE_MS);
     const sentAt = performance.now();
     await send('PUT', `${urlOf(leader.manage)}/v1/data${SHARED_PATH}/setting-0`, value);
