@@ -17,7 +17,7 @@ export const SHORT_PASS = {
   /** They assert that no election happens, so each gets the machine for itself. */
   alone: ['test/e2e/api/undo.test.ts', 'test/e2e/failures/read-flood.test.ts'],
   /** Not run, because `earlier-releases` is of the same kind. */
-  represented: ['test/e2e/operation/earlier-hosts.test.ts'],
+  represented: ['test/e2e/operation/earlier-hosts.test.ts', 'test/e2e/operation/table-layout.test.ts'],
 };
 
 /** The number of faults in the kill loop, the wait checker and the leader kills. `npm run faults` sets it. */

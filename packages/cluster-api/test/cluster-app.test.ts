@@ -315,7 +315,7 @@ test('/moved accepts new addresses of members only, and needs no leader', async 
   const stranger = await post('/moved', [[9, '10.0.0.9:21001']]);
   expect([stranger.status, await stranger.json()]).toEqual([
     404,
-    { err: { code: 404, message: 'node 9 is not a member' } },
+    { err: { code: 404, message: 'node 9 is not a member, or has no address' } },
   ]);
   expect((await post('/moved', [[1, '0.0.0.0:1']])).status).toBe(400);
   expect(calls).toEqual([]);

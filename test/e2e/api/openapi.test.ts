@@ -170,6 +170,16 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { body: [[9, '127.0.0.1:9']], status: 404 },
       { body: [], status: 400 },
     ],
+    'POST /v1/cluster/invitations': [
+      { body: {} },
+      { body: { uses: null, expires: '90d', removeAfter: null, reports: true } },
+      { body: { uses: 0 }, status: 400 },
+    ],
+    'GET /v1/cluster/invitations': [{}],
+    'DELETE /v1/cluster/invitations/{id}': [
+      { at: '0123456789ab', status: 404 },
+      { at: 'x', status: 400 },
+    ],
     'POST /v1/cluster/snapshot': [{}],
     'POST /v1/cluster/shrink': [{}],
     'POST /v1/erase-preview': [{ body: { path: '/nodes' } }],
