@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { median } from '../cells.mjs';
 import { put, startCluster } from '../cluster.mjs';
 import { digits, printTable } from '../report.mjs';
 
@@ -40,8 +41,4 @@ async function timeWrite(dir: string, small: object, largeValues: number): Promi
   const ms = performance.now() - started;
   await cluster.stop();
   return ms;
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 }
