@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { end, freePorts, start, startServer } from './processes.mjs';
+import { reservePorts } from '../harness/ports.ts';
+import { end, start, startServer } from './processes.mjs';
 
 export const METAD = fileURLToPath(new URL('../../packages/cluster-api/bin/metad.js', import.meta.url));
 const READY_LIMIT_MS = 120_000;
@@ -17,7 +18,8 @@ export async function startCluster(dir, options) {
   for (const node of nodes) node.advertised = (await options?.advertise?.(node.cluster)) ?? node.cluster;
   const initial = nodes.map(({ id, advertised }) => `${id}=127.0.0.1:${advertised}`).join(',');
   for (const node of nodes) startNode(node, ['--initial_cluster', initial, ...(options?.flags ?? [])]);
-  for (const node of nodes) await untilReady(node);
+  // All at once: a node that has ended keeps the others from becoming ready, and only its log says why.
+  await Promise.all(nodes.map(untilReady));
   return {
     nodes,
     leader: () => findLeader(nodes),
@@ -38,7 +40,7 @@ export async function startCluster(dir, options) {
 }
 
 async function makeNode(id, dir) {
-  const [metadata, manage, cluster] = await freePorts(3);
+  const [metadata, manage, cluster] = await reservePorts(3);
   return { id, metadata, manage, cluster, dir: join(dir, `node-${id}`), child: null };
 }
 

@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { end, freePorts, start } from './processes.mjs';
+import { reservePorts } from '../harness/ports.ts';
+import { end, start } from './processes.mjs';
 
 const READY_LIMIT_MS = 60_000;
 
@@ -13,7 +14,7 @@ export function etcdVersion() {
 
 /** Starts three members with default settings. `advertise` maps a peer port to the port that peers connect to. */
 export async function startEtcd(dir, advertise) {
-  const ports = await freePorts(6);
+  const ports = await reservePorts(6);
   const members = [0, 1, 2].map((i) => ({ name: `m${i}`, client: ports[2 * i], peer: ports[2 * i + 1] }));
   const url = (port) => `http://127.0.0.1:${port}`;
   for (const member of members) member.advertised = (await advertise?.(member.peer)) ?? member.peer;

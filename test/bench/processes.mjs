@@ -1,6 +1,5 @@
 import { execFile, fork, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import net from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -9,8 +8,6 @@ const CACHE = fileURLToPath(new URL('../../node_modules/.cache/', import.meta.ur
 const MAX_LOG_CHARS = 20_000;
 /** The unit of times in /proc, on every Linux that supports Node.js. */
 const CLOCK_TICKS_PER_SECOND = 100;
-
-let nextPort = 22_000 + Math.floor(Math.random() * 9_000);
 
 const running = new Set();
 process.once('exit', () => {
@@ -137,20 +134,6 @@ export async function heldBytes(child) {
 function residentBytes({ pid }) {
   const [, kilobytes] = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
   return Number(kilobytes) * 1024;
-}
-
-/** Returns free ports below the range of outgoing connections. Each port is returned only once. */
-export async function freePorts(count) {
-  const ports = [];
-  for (; ports.length < count; nextPort += 1) {
-    const port = nextPort;
-    const free = await new Promise((resolve) => {
-      const server = net.createServer().once('error', () => resolve(false));
-      server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-    });
-    if (free) ports.push(port);
-  }
-  return ports;
 }
 
 function watch(child) {

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import net from 'node:net';
-import { freePorts } from '../processes.mjs';
+import { reservePorts } from '../../harness/ports.ts';
 
 /** The request header in which metad or etcd names the sending node. */
 const SENDER = /^(?:x-metad-node|x-server-from): *(\w+)\r$/im;
@@ -21,7 +21,7 @@ export class Proxies {
 
   /** Starts a proxy for a node's peer port. Returns the port of the proxy. */
   async route(peerPort: number): Promise<number> {
-    const [port = 0] = await freePorts(1);
+    const [port = 0] = await reservePorts(1);
     const server = net.createServer({ noDelay: true }, (caller) => this.#accept(caller, peerPort));
     this.#servers.push(server);
     await once(server.listen(port, '127.0.0.1'), 'listening');

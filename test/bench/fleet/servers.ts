@@ -12,10 +12,11 @@ import {
   SHARED_VALUES,
   send,
 } from '../../../examples/learner-capacity/fleet.ts';
+import { reservePorts } from '../../harness/ports.ts';
 import { until } from '../cells.mjs';
 import { metricsOf, startNode, statusOf, untilReady } from '../cluster.mjs';
 import { etcdVersion } from '../etcd.mjs';
-import { end, freePorts, start } from '../processes.mjs';
+import { end, start } from '../processes.mjs';
 import type { Question } from './requests.ts';
 
 export const SELF_AS_JSON: Question = { type: 'read', path: '/self', accept: 'application/json' };
@@ -50,7 +51,7 @@ export class FleetNode implements Server {
   }
 
   static async start(dir: string, id = 1, flags: string[] = []): Promise<FleetNode> {
-    const node = new FleetNode(id, dir, await freePorts(3));
+    const node = new FleetNode(id, dir, await reservePorts(3));
     node.#flags = flags;
     await node.#start();
     return node;
@@ -99,7 +100,7 @@ export async function startPeers(dir: string): Promise<Server[]> {
 async function startOriginal(): Promise<Server | null> {
   const { status, stdout } = spawnSync('yunify-metad', ['-version'], { encoding: 'utf8' });
   if (status !== 0) return null;
-  const [port = 0, manage = 0] = await freePorts(2);
+  const [port = 0, manage = 0] = await reservePorts(2);
   const listen = ['-listen', `127.0.0.1:${port}`, '-listen_manage', `127.0.0.1:${manage}`];
   const child = start('yunify-metad', ['-backend', 'local', '-xff', '-log_level', 'error', ...listen]);
   const url = urlOf(manage);
@@ -128,7 +129,7 @@ const HOSTS_PER_TRANSACTION = 10;
 async function startEtcd(dir: string): Promise<Server | null> {
   const version: string | null = etcdVersion();
   if (version === null) return null;
-  const [port = 0, peer = 0] = await freePorts(2);
+  const [port = 0, peer = 0] = await reservePorts(2);
   const url = urlOf(port);
   const child = start('etcd', [
     ...['--data-dir', join(dir, 'etcd'), '--log-level', 'error', '--listen-peer-urls', urlOf(peer)],

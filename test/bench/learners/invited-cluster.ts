@@ -2,10 +2,11 @@ import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { register, send } from '../../../examples/learner-capacity/fleet.ts';
+import { reservePorts } from '../../harness/ports.ts';
 import { until } from '../cells.mjs';
 import { METAD, metricsOf, startCluster, startNode, statusOf, untilReady } from '../cluster.mjs';
 import { urlOf } from '../fleet/servers.ts';
-import { end, freePorts, start } from '../processes.mjs';
+import { end, start } from '../processes.mjs';
 
 /** Small, because all learners share the memory and the disk of one machine. */
 export const LEARNER_FLAGS = ['--cache_size', '8MiB', '--disk_reserve', '1MiB'];
@@ -59,7 +60,7 @@ export class InvitedCluster {
   async join(count: number): Promise<void> {
     const file = join(this.#dir, 'invitation');
     writeFileSync(file, await this.#invite(), { mode: 0o600 });
-    const ports: number[] = await freePorts(2 * count);
+    const ports: number[] = await reservePorts(2 * count);
     for (let n = 0; n < count; n += 1) {
       const [metadata = 0, manage = 0] = ports.slice(2 * n);
       const child = start('nice', [

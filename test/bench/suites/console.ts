@@ -2,10 +2,11 @@ import { mkdirSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { addressOf, nameOf, register } from '../../../examples/learner-capacity/fleet.ts';
 import { launchChromium } from '../../console/chromium.ts';
+import { reservePorts } from '../../harness/ports.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { median } from '../cells.mjs';
 import { startNode, statusOf, untilReady } from '../cluster.mjs';
-import { end, freePorts } from '../processes.mjs';
+import { end } from '../processes.mjs';
 import { digits, printGoals, printTable } from '../report.mjs';
 
 const HOSTS = 100_000;
@@ -55,7 +56,7 @@ export async function measureConsole({
 }): Promise<void> {
   mkdirSync(dir, { recursive: true });
   const hosts = Math.ceil(HOSTS * scale);
-  const [metadata, manage, cluster] = await freePorts(3);
+  const [metadata, manage, cluster] = await reservePorts(3);
   const node = { id: 1, metadata, manage, cluster, dir, child: null };
   const url = `http://127.0.0.1:${manage}`;
   const browser = await launchChromium();

@@ -3,11 +3,12 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { MetadManageClient } from '@metad/metad-api/client';
+import { reservePorts } from '../../harness/ports.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { median } from '../cells.mjs';
 import { startNode, statusOf, untilReady } from '../cluster.mjs';
-import { end, freePorts } from '../processes.mjs';
+import { end } from '../processes.mjs';
 import { digits, printGoals, printTable } from '../report.mjs';
 
 const SIZES = [1000, 100_000] as const;
@@ -174,7 +175,7 @@ async function measureGuest(fleet: Fleet): Promise<void> {
 }
 
 export async function startFleet(dir: string, hosts: number): Promise<Fleet> {
-  const [metadata = 0, manage, cluster] = await freePorts(3);
+  const [metadata = 0, manage, cluster] = await reservePorts(3);
   const node = { id: 1, metadata, manage, cluster, dir, child: null };
   startNode(node, ['--initial_cluster', `1=127.0.0.1:${cluster}`]);
   await untilReady(node);
