@@ -23,6 +23,7 @@ export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from 
 export { HEALTH, UP } from './manage/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write.ts';
 export { clusterTimeOf } from './replica.ts';
+export { addRoute } from './routes/add-route.ts';
 export type { RequestVariables } from './routes/context.ts';
 export { withdrawalBetween } from './routes/guard.ts';
 export { parseJson } from './routes/json-body.ts';

@@ -12,6 +12,7 @@ import { allows } from '../credentials/credential.ts';
 import { readRange } from '../hosts/range.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../http/target.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { checkDocument } from '../routes/invalid.ts';
 import type { JsonValue } from '../routes/json-body.ts';
@@ -129,7 +130,7 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
   });
   const preview = previewOf(route, { path: '/v1/batch-preview', operationId: 'previewBatch' });
   for (const one of [route, preview]) {
-    app.openapi(one, async (c) => {
+    addRoute(app, one, async (c) => {
       const rules = {
         ...parts.settings,
         kinds,

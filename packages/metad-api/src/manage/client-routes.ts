@@ -9,6 +9,7 @@ import { type Checked, NOT_FOUND, ok } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
 import { documentOf, type Found } from '../render/read-result.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, REST, response } from '../routes/schemas.ts';
@@ -101,7 +102,7 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
       ),
     },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, search } = c.var;
     const query = c.req.valid('query');
     const path = canonicalPath(query.path.toWellFormed());
@@ -134,7 +135,7 @@ function previewRoute(
     request: { query: queryOf(CLIENT) },
     responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, path, search, form } = c.var;
     const query = c.req.valid('query');
     const problem = await freshness.ensure(http, search, 'linearizable');

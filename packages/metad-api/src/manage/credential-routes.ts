@@ -18,6 +18,7 @@ import { badRequest, type Checked, ok, type Problem, refuse } from '../http/prob
 import { findPathProblem, findWrittenExcess } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
 import { clusterTimeOf } from '../replica.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
@@ -105,7 +106,7 @@ function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
       200: response("The name is null for the port's own token, and on an open port", documentContent(OWN)),
     },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, search, identity, form } = c.var;
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
@@ -125,7 +126,7 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
     request: { query: queryOf(z.object(READ_QUERY)) },
     responses: { 200: response('All credentials, by name', documentContent(LIST)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, search } = c.var;
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
@@ -150,7 +151,7 @@ function makeRoute(app: PortApp, parts: ManageParts, hasOwnToken: () => boolean)
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('The credential. Its token is never shown again', documentContent(MADE)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { identity } = c.var;
     const body = c.req.valid('json');
     // The token of an administrator who has no name is this port's own, or the port is open.
@@ -199,7 +200,7 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
     },
     responses: WRITE_RESPONSES,
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { path } = c.var;
     const query = c.req.valid('query');
     // Tokens that were made on other nodes must be revoked, too.

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { type Checked, ok, type Problem } from '../http/problem.ts';
 import { readPath } from '../http/target.ts';
 import { type Document, record } from '../render/document.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
@@ -73,7 +74,7 @@ const HIDDEN_STAY = `hidden values at or below the path stay until feature level
 /** `/v1/erase`: removes old values from the history and from what is kept for undo. */
 export function eraseRoutes(app: PortApp, parts: ManageParts): void {
   for (const route of [ERASE, PREVIEW]) {
-    app.openapi(route, async (c) => {
+    addRoute(app, route, async (c) => {
       const read = readPath(c.req.valid('json').path, parts.settings);
       if (read.type === 'problem') return respond(c, read.problem);
       const problem = (await parts.freshness.passBarrier()) ?? (parts.feed.read(findLevelProblem) && TOO_LOW);

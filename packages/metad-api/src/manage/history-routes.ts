@@ -3,6 +3,7 @@ import { canonicalPath, isAtOrBelow, ROOT, version as versionOf } from '@metad/k
 import { z } from 'zod';
 import { badRequest } from '../http/problem.ts';
 import { findPathProblem } from '../http/target.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
@@ -86,7 +87,7 @@ function historyRoute(
     request: { query: queryOf(HISTORY_QUERY) },
     responses: { 200: response('A page of the history', documentContent(HISTORY)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, identity, path, search } = c.var;
     const query = c.req.valid('query');
     const asked = { identity, tree: query.tree, path };
@@ -120,7 +121,7 @@ function diffRoute(app: PortApp, kinds: TreeKinds, { freshness, settings, trees 
     request: { query: queryOf(DIFF_QUERY) },
     responses: { 200: response('Paths that differ', documentContent(DIFF)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, identity, search } = c.var;
     const query = c.req.valid('query');
     const path = canonicalPath(query.path.toWellFormed());
@@ -170,7 +171,7 @@ function undoRoute(app: PortApp, parts: ManageParts): void {
   });
   const preview = previewOf(route, { path: '/v1/undo-preview', operationId: 'previewUndo' });
   for (const one of [route, preview]) {
-    app.openapi(one, async (c) => {
+    addRoute(app, one, async (c) => {
       const body = c.req.valid('json');
       const undo = {
         type: 'undo',

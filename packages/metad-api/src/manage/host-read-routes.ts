@@ -11,6 +11,7 @@ import { type Checked, ok } from '../http/problem.ts';
 import type { TreeQuestion } from '../read/tree-answers.ts';
 import { type Document, record } from '../render/document.ts';
 import { nameOf } from '../render/render.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, response } from '../routes/schemas.ts';
@@ -115,10 +116,10 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
     fresh(c, () =>
       answerDocument(c, trees, `${member} ${JSON.stringify(query)}`, (view) => readPage(view, member, query)),
     );
-  app.openapi(LIST, (c) => list(c, 'hosts', c.req.valid('query')));
-  app.openapi(UNNAMED, (c) => list(c, 'clients', c.req.valid('query')));
-  app.openapi(SHOW, (c) => fresh(c, async () => respond(c, await showHost(c.var, parts))));
-  app.openapi(FILE, (c) =>
+  addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
+  addRoute(app, UNNAMED, (c) => list(c, 'clients', c.req.valid('query')));
+  addRoute(app, SHOW, (c) => fresh(c, async () => respond(c, await showHost(c.var, parts))));
+  addRoute(app, FILE, (c) =>
     fresh(c, () =>
       respond(
         c,
@@ -149,7 +150,9 @@ export function showHost(
       version,
       known: unchanged ?? undefined,
       *read() {
-        const warnings = isWarned ? yield* bootWarnings((file) => view.registry().file(name, file)) : [];
+        const registry = view.registry();
+        const hasWarnings = isWarned && registry.files(name).length > 0;
+        const warnings = hasWarnings ? yield* bootWarnings((file) => registry.file(name, file)) : [];
         const host = yield* new HostReader(view).host(name, warnings);
         if (host.type === 'problem') return host;
         return {

@@ -4,6 +4,7 @@ import { dataPathOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { allows } from '../credentials/credential.ts';
 import { type Checked, ok } from '../http/problem.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext, Result } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../routes/schemas.ts';
@@ -78,20 +79,20 @@ const BIND = createRoute({
 export function hostRoutes(app: PortApp, parts: ManageParts): void {
   hostReadRoutes(app, parts);
   for (const route of [PUT, PATCH]) {
-    app.openapi(route, async (c) => {
+    addRoute(app, route, async (c) => {
       const sent = { name: namesIn(c).host, document: c.req.valid('json'), creates: route === PUT };
       const operations = await inTurns(putHost(sent, parts.settings, new WriteSize(parts.settings)));
       return respond(c, await withHost(c, await change(c, operations, parts), parts));
     });
   }
-  app.openapi(DELETE, async (c) => {
+  addRoute(app, DELETE, async (c) => {
     const name = namesIn(c).host;
     const operations: ContentCommand[] = [{ type: 'deleteHost', name }];
     if (c.req.valid('query').data === 'true')
       operations.push({ type: 'delete', tree: 'data', paths: [dataPathOf(name)] });
     return respond(c, await change(c, ok(operations), parts));
   });
-  app.openapi(BIND, async (c) => {
+  addRoute(app, BIND, async (c) => {
     const { host, address } = namesIn(c);
     const how = {
       takesOver: c.req.valid('query').take_over === 'true',
@@ -99,7 +100,7 @@ export function hostRoutes(app: PortApp, parts: ManageParts): void {
     };
     return respond(c, await change(c, addressCommand(host, address, how), parts));
   });
-  app.openapi(RELEASE, async (c) => {
+  addRoute(app, RELEASE, async (c) => {
     const { host, address } = namesIn(c);
     return respond(c, await change(c, addressCommand(host, address, null), parts));
   });

@@ -26,6 +26,7 @@ import {
 import { type Document, record } from '../render/document.ts';
 import { problemAnswer } from '../render/render.ts';
 import { clusterTimeOf } from '../replica.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
@@ -108,7 +109,7 @@ const OFF: Problem = { reason: 'notFound', message: 'identity is off' };
 /** `/v1/identity`, and the documents with which others verify tokens. */
 export function identityRoutes(app: PortApp, parts: ManageParts): void {
   const { freshness, feed, replica } = parts;
-  app.openapi(READ, async (c) => {
+  addRoute(app, READ, async (c) => {
     const { http, search, form } = c.var;
     const problem =
       (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findIdentityLevelProblem);
@@ -129,7 +130,7 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
     const problem = (await freshness.passBarrier()) ?? feed.read(findIdentityLevelProblem);
     return problem === null ? write(c, { operations: [command], warnings }, parts) : respond(c, problem);
   };
-  app.openapi(SET, (c) => {
+  addRoute(app, SET, (c) => {
     const {
       issuer: url,
       algorithms,
@@ -139,9 +140,9 @@ export function identityRoutes(app: PortApp, parts: ManageParts): void {
     const issuer = { url, algorithms: [...new Set(algorithms)], lifetimeSeconds, rotationSeconds };
     return change(c, { type: 'setIssuer', issuer }, issuerWarnings(url));
   });
-  app.openapi(TURN_OFF, (c) => change(c, { type: 'setIssuer', issuer: null }));
-  app.openapi(ROTATE, (c) => change(c, { type: 'retireKeys', afterSeconds: c.req.valid('json').after }));
-  app.openapi(WITHDRAW, async (c) => {
+  addRoute(app, TURN_OFF, (c) => change(c, { type: 'setIssuer', issuer: null }));
+  addRoute(app, ROTATE, (c) => change(c, { type: 'retireKeys', afterSeconds: c.req.valid('json').after }));
+  addRoute(app, WITHDRAW, async (c) => {
     const id = c.var.path.slice(1);
     if (!/^(?:[0-9a-f]{32}|all)$/.test(id))
       return respond(c, badRequest('expected the id of a key, or "all"'));
@@ -167,7 +168,7 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
       security: [],
       responses,
     });
-    app.openapi(route, async (c) => {
+    addRoute(app, route, async (c) => {
       // So every node has a key before it signs, and none shows a withdrawn one.
       const problem = await freshness.passBarrier();
       if (problem !== null) return respond(c, problem);

@@ -7,6 +7,7 @@ import { EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
 import { tagHeaders } from '../http/headers.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext, Result } from '../routes/context.ts';
 import { findOtherName } from '../routes/invalid.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
@@ -59,7 +60,7 @@ function listRoute(app: PortApp, parts: ManageParts): void {
     request: { query: queryOf(PAGE_QUERY) },
     responses: { 200: response('One page, by name', documentContent(PAGE)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const { limit = 100, cursor = '' } = c.req.valid('query');
@@ -88,7 +89,7 @@ function showRoute(app: PortApp, parts: ManageParts): void {
     request: { query: queryOf(z.object(READ_QUERY)) },
     responses: { 200: response('The settings', documentContent(SHOWN)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const name = nameIn(c);
     if (name.type === 'problem') return respond(c, name.problem);
     const form = documentForm(c.var.form);
@@ -146,14 +147,14 @@ function writeRoutes(app: PortApp, parts: ManageParts): void {
   };
   const path = '/v1/networks-preview/:name{[^]+}';
   for (const route of [put, previewOf(put, { path, operationId: 'previewSetNetwork' })]) {
-    app.openapi(route, async (c) => {
+    addRoute(app, route, async (c) => {
       const { name, ...network } = c.req.valid('json');
       const other = findOtherName('name', name, c.var.path.slice(1));
       return other === null ? await set(c, c.req.valid('header'), network, route !== put) : respond(c, other);
     });
   }
   for (const route of [remove, previewOf(remove, { path, operationId: 'previewDeleteNetwork' })])
-    app.openapi(route, (c) => set(c, c.req.valid('header'), null, route !== remove));
+    addRoute(app, route, (c) => set(c, c.req.valid('header'), null, route !== remove));
 }
 
 function nameIn(c: PortContext): Checked<string> {

@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { type Answer, answerOf } from '../http/answer.ts';
 import type { Replica } from '../replica.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, response } from '../routes/schemas.ts';
@@ -26,7 +27,7 @@ const REASONS = z.object({ status: z.literal('notReady'), reasons: z.array(z.str
 
 /** Routes about the node itself. */
 export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPage | undefined): void {
-  app.openapi(HEALTH, (c) => respond(c, UP));
+  addRoute(app, HEALTH, (c) => respond(c, UP));
   const route = createRoute({
     method: 'get',
     path: '/ready',
@@ -39,7 +40,7 @@ export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPag
       503: response('The node is not ready, with the reasons', { 'application/json': REASONS }),
     },
   });
-  app.openapi(route, (c) => {
+  addRoute(app, route, (c) => {
     const reasons = reasonsAgainst(parts.replica);
     return respond(c, reasons.length === 0 ? READY : jsonAnswer({ status: 'notReady', reasons }, 503));
   });
@@ -65,7 +66,7 @@ function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
       }),
     },
   });
-  app.openapi(route, (c) => {
+  addRoute(app, route, (c) => {
     const { isStale, isStopping } = freshness;
     if (!isStale && !isStopping) return respond(c, CURRENT);
     const reasons = [...(isStale ? ['this node is stale'] : []), ...reasonsAgainst(replica)];
@@ -111,7 +112,7 @@ function metricsRoute(app: PortApp, metrics: MetricsPage): void {
     ...needs(['metrics']),
     responses: { 200: response('Metrics', { 'text/plain': z.string() }) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { contentType, body } = await metrics();
     return respond(c, {
       status: 200,

@@ -7,6 +7,7 @@ import { tagHeaders } from '../http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
 import { grantDocument } from '../render/grant-document.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../routes/context.ts';
 import { checkDocument, findOtherName } from '../routes/invalid.ts';
 import type { JsonValue } from '../routes/json-body.ts';
@@ -99,7 +100,7 @@ const SET = createRoute({
 
 /** `/v1/ranges`: one mapping and one list of rules for many addresses. */
 export function rangeRoutes(app: PortApp, parts: ManageParts): void {
-  app.openapi(LIST, async (c) => {
+  addRoute(app, LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const query = c.req.valid('query');
@@ -107,7 +108,7 @@ export function rangeRoutes(app: PortApp, parts: ManageParts): void {
       listRanges(view, query),
     );
   });
-  app.openapi(READ, async (c) => respond(c, await showRange(c.var, parts)));
+  addRoute(app, READ, async (c) => respond(c, await showRange(c.var, parts)));
   const change = async (c: PortContext, headers: z.output<typeof CONDITIONAL_HEADERS>, value?: JsonValue) => {
     const { settings } = parts;
     const operation = await inTurns(
@@ -118,8 +119,8 @@ export function rangeRoutes(app: PortApp, parts: ManageParts): void {
     if (conditions.type === 'problem') return respond(c, conditions.problem);
     return write(c, { operations: [operation.value], preconditions: conditions.value }, parts);
   };
-  app.openapi(SET, (c) => change(c, c.req.valid('header'), c.req.valid('json') ?? null));
-  app.openapi(DELETE, (c) => change(c, c.req.valid('header')));
+  addRoute(app, SET, (c) => change(c, c.req.valid('header'), c.req.valid('json') ?? null));
+  addRoute(app, DELETE, (c) => change(c, c.req.valid('header')));
 }
 
 /** Sets a range to `{mapping, rules}`, or removes it if there is no value. `name` may have any spelling. */

@@ -6,6 +6,7 @@ import { readNetwork } from '../hosts/networks.ts';
 import type { BootReport } from '../hosts/report-body.ts';
 import { type Checked, ok, refuse } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, response } from '../routes/schemas.ts';
@@ -90,9 +91,9 @@ export function reportRoutes(app: PortApp, parts: ManageParts): void {
       documentAnswer(found.value, c.var.form, { version, headers: { 'Cache-Control': 'no-store' } }),
     );
   };
-  app.openapi(LIST, (c) => answer(c, (view) => ok(readPage(view, c.req.valid('query')))));
-  app.openapi(SHOW, (c) => answer(c, (view) => readReport(view, c.var.path.slice(1))));
-  app.openapi(RESET, async (c) => {
+  addRoute(app, LIST, (c) => answer(c, (view) => ok(readPage(view, c.req.valid('query')))));
+  addRoute(app, SHOW, (c) => answer(c, (view) => readReport(view, c.var.path.slice(1))));
+  addRoute(app, RESET, async (c) => {
     const problem = (await parts.freshness.passBarrier()) ?? parts.feed.read(findLevelProblem);
     if (problem !== null) return respond(c, problem);
     return write(c, { operations: [{ type: 'deleteReport', name: c.var.path.slice(1) }] }, parts);

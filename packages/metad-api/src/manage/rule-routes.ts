@@ -7,6 +7,7 @@ import { tagHeaders } from '../http/headers.ts';
 import { badRequest, type Checked, ok, refuse, tooLarge } from '../http/problem.ts';
 import type { TreeQuestion } from '../read/tree-answers.ts';
 import { nameOf, type RuleSets, renderRuleSets } from '../render/render.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext, Result } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, response } from '../routes/schemas.ts';
@@ -68,9 +69,9 @@ const DELETE = createRoute({
 
 /** `/v1/rule`: the rules that say which paths a client may read. */
 export function ruleRoutes(app: PortApp, parts: ManageParts): void {
-  app.openapi(READ, async (c) => respond(c, await readRules(c, c.req.valid('query'), parts)));
+  addRoute(app, READ, async (c) => respond(c, await readRules(c, c.req.valid('query'), parts)));
   for (const route of [{ ...SET, method: 'post', operationId: 'postRules' } as const, SET]) {
-    app.openapi(route, async (c) => {
+    addRoute(app, route, async (c) => {
       const network = readNetwork(c);
       if (network.type === 'problem') return respond(c, network.problem);
       const operation = await inTurns(
@@ -80,7 +81,7 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
       return plan.type === 'ok' ? write(c, plan.value, parts) : respond(c, plan.problem);
     });
   }
-  app.openapi(DELETE, async (c) => {
+  addRoute(app, DELETE, async (c) => {
     const { hosts } = c.req.valid('query');
     const network = readNetwork(c, hosts);
     if (network.type === 'problem') return respond(c, network.problem);

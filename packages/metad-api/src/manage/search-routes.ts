@@ -3,6 +3,7 @@ import { parentOf, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import { type Checked, ok } from '../http/problem.ts';
 import { type Document, record } from '../render/document.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, REST, response } from '../routes/schemas.ts';
@@ -62,7 +63,7 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
         200: response('A page of names; none for a missing path or a value', documentContent(NAME_PAGE)),
       },
     });
-    app.openapi(names, (c) => {
+    addRoute(app, names, (c) => {
       const { prefix = '', ...query } = c.req.valid('query');
       return answerPage(c, { key: `names ${prefix}`, query }, parts, function* (view, page) {
         const { items, last } = yield* readNames(view, page, prefix);
@@ -77,7 +78,7 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
       request: { query: queryOf(SEARCH_QUERY) },
       responses: { 200: response('A page of matches', documentContent(MATCH_PAGE)) },
     });
-    app.openapi(find, (c) => {
+    addRoute(app, find, (c) => {
       const { text, ...query } = c.req.valid('query');
       return answerPage(c, { key: `search ${text}`, query }, parts, function* (view, page) {
         const { items, last } = yield* search(withHidden(view), page, text);
@@ -97,7 +98,7 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
       request: { query: queryOf(PAGE_QUERY) },
       responses: { 200: response('A page of hidden values', documentContent(HIDDEN_PAGE)) },
     });
-    app.openapi(listHidden, (c) => answerHidden(c, c.req.valid('query'), parts));
+    addRoute(app, listHidden, (c) => answerHidden(c, c.req.valid('query'), parts));
   }
 }
 

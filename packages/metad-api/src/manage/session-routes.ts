@@ -4,6 +4,7 @@ import { findSessionProblem, tokensDropped } from '../hosts/networks.ts';
 import { canonicalClient } from '../http/client-name.ts';
 import { type Problem, tooLarge } from '../http/problem.ts';
 import { record } from '../render/document.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
@@ -53,7 +54,7 @@ export function sessionRoutes(app: PortApp, parts: ManageParts): void {
     request: { query: queryOf(z.object(READ_QUERY)) },
     responses: { 200: response('The modes and the clients', documentContent(SESSIONS)) },
   });
-  app.openapi(read, async (c) => {
+  addRoute(app, read, async (c) => {
     const { http, search, form } = c.var;
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
@@ -81,7 +82,7 @@ export function sessionRoutes(app: PortApp, parts: ManageParts): void {
     'x-max-body-values': MAX_CLIENTS + FEW_VALUES,
     responses: WRITE_RESPONSES,
   });
-  app.openapi(set, async (c) => {
+  addRoute(app, set, async (c) => {
     // This node may not know the present key yet. A second one would make all tokens invalid.
     const problem = await freshness.ensure(c.var.http, null, 'linearizable');
     if (problem !== null) return respond(c, problem);

@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { type ContentCommand, ROOT, segmentsOf } from '@metad/kv-store';
 import { z } from 'zod';
 import { type Checked, ok } from '../http/problem.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp, PortContext } from '../routes/context.ts';
 import { shapeLimits } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
@@ -80,7 +81,7 @@ function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts
       ),
     },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const asked = kindFor(c, kind, parts);
     if (asked.type === 'problem') return respond(c, asked.problem);
     return respond(c, await new TreeReads(asked.value, parts).get({ ...c.var, query: c.req.valid('query') }));
@@ -125,7 +126,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts:
       },
       'x-max-body-values': shapeLimits(parts.settings).maxMembers,
     });
-    app.openapi(route, (c) => {
+    addRoute(app, route, (c) => {
       const written = { path: c.get('path'), document: c.req.valid('json') };
       return change(c, c.req.valid('header'), (asked, size) => writeTree(asked, how, written, size));
     });
@@ -137,7 +138,7 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts:
     summary: 'Remove a path, or some of its children',
     request: { query: queryOf(DELETE_QUERY.extend(OWN_QUERY[kind.tree])), headers: CONDITIONAL_HEADERS },
   });
-  app.openapi(route, (c) => {
+  addRoute(app, route, (c) => {
     const deleted = { path: c.get('path'), names: c.req.valid('query').subs ?? null };
     return change(c, c.req.valid('header'), (asked, size) => deleteFromTree(asked, deleted, size));
   });

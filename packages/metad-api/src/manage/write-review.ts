@@ -4,6 +4,7 @@ import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from 
 import type { ManageParts } from './common.ts';
 import { hasHandover } from './crossings/own-machines.ts';
 import { warningsOfFiles } from './hosts/file-warnings.ts';
+import { isAdministrative } from './permissions.ts';
 import { warningsOf } from './warnings.ts';
 
 /** What the sender learns of a write that is applied, or would be. */
@@ -32,6 +33,7 @@ export async function reviewWrite(
   { crossings, feed }: ManageParts,
 ): Promise<Review> {
   const { operations, access, mayReadRules } = write;
+  if (!isAdministrative(operations)) return { warnings: write.warnings, isUndoBlocked: false };
   const crossed = access.length === 0 ? [] : await inTurns(crossings.describe(access, operations));
   return {
     warnings: [

@@ -56,8 +56,21 @@ export const CONDITIONAL_HEADERS = WRITE_HEADERS.extend({
   'if-none-match': z.literal('*', 'expected "*"').optional(),
 });
 
-interface WriteRequest extends RequestVariables {
+interface WriteRequest
+  extends Pick<RequestVariables, 'http' | 'identity' | 'form' | 'exchange' | 'findWithdrawal'> {
   readonly headers: z.output<typeof WRITE_HEADERS>;
+}
+
+/** `c.var` would copy all variables. This is in the path of every write. */
+function writeRequestOf(c: PortContext): WriteRequest {
+  return {
+    http: c.get('http'),
+    identity: c.get('identity'),
+    form: c.get('form'),
+    exchange: c.get('exchange'),
+    findWithdrawal: c.get('findWithdrawal'),
+    headers: c.req.valid('header' as never),
+  };
 }
 
 export const WRITE_RESPONSES = {
@@ -104,7 +117,7 @@ export function previewOf<Route extends { readonly summary: string }>(
 
 /** Like `write`, for a route that changes the result. A preview takes the same way, except that it is not replicated. */
 export async function propose(c: PortContext, plan: Plan, parts: ManageParts): Promise<Result> {
-  const request: WriteRequest = { ...c.var, headers: c.req.valid('header' as never) };
+  const request = writeRequestOf(c);
   const { headers, identity } = request;
   if (isAdministrative(plan.operations) && !plan.isPreview) request.exchange.isAudited = true;
   const isPlain = identity.name === null && !isUndo(plan.operations);

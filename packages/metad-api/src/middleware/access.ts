@@ -1,7 +1,7 @@
-import type { MiddlewareHandler } from 'hono';
+import type { Next } from 'hono';
 import { findLack } from '../credentials/permission.ts';
 import { INTERNAL_ERROR, type Problem } from '../http/problem.ts';
-import type { PortEnv } from '../routes/context.ts';
+import type { PortContext } from '../routes/context.ts';
 import { withdrawalBetween } from '../routes/guard.ts';
 import { respond } from '../routes/respond.ts';
 
@@ -9,29 +9,27 @@ import { respond } from '../routes/respond.ts';
 const CHECK_INTERVAL_MS = 200;
 
 /** Finds out who sends the request, unless its route is open. */
-export const authenticate: MiddlewareHandler<PortEnv> = async (c, next) => {
+export function authenticate(c: PortContext): Problem | null {
   const [{ guard }, http] = [c.get('port'), c.get('http')];
   const isOpen = c.get('endpoint').need === null;
   const sender = isOpen ? c.get('identity') : guard(http);
-  if ('reason' in sender) return respond(c, sender);
+  if ('reason' in sender) return sender;
   c.set('identity', sender);
   c.set('findWithdrawal', () => (isOpen ? null : withdrawalBetween(sender, guard(http))));
-  return await next();
-};
+  return null;
+}
 
 /** Refuses a sender without the scope that the route declares. */
-export const authorize: MiddlewareHandler<PortEnv> = async (c, next) => {
+export function authorize(c: PortContext): Problem | null {
   const { need, miss } = c.get('endpoint');
-  const lack = need === null || miss !== undefined ? null : findLack(c.get('identity'), need);
-  return lack === null ? await next() : respond(c, lack);
-};
+  return need === null || miss !== undefined ? null : findLack(c.get('identity'), need);
+}
 
 /**
  * Refuses a read, or cuts its response, as soon as the sender loses a right. A write that has taken effect gets its response,
  * even if it revoked its own credential.
  */
-export const endOnWithdrawal: MiddlewareHandler<PortEnv> = async (c, next) => {
-  if (c.req.method !== 'GET' && c.req.method !== 'HEAD') return await next();
+export async function endOnWithdrawal(c: PortContext, next: Next): Promise<void> {
   const { findWithdrawal, exchange, http } = c.var;
   const withdrawn = Promise.withResolvers<Problem>();
   const end = (problem: Problem | null): void => {
@@ -55,4 +53,4 @@ export const endOnWithdrawal: MiddlewareHandler<PortEnv> = async (c, next) => {
   // Without the first step, Hono would keep the headers of the replaced response.
   c.res = undefined;
   c.res = respond(c, problem);
-};
+}

@@ -1,9 +1,9 @@
-import type { MiddlewareHandler } from 'hono';
+import type { Problem } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
-import type { PortEnv } from '../routes/context.ts';
+import type { PortContext } from '../routes/context.ts';
+import type { JsonValue } from '../routes/json-body.ts';
 import { shapeLimits } from '../routes/json-shape.ts';
 import { parseInSteps } from '../routes/large-json.ts';
-import { respond } from '../routes/respond.ts';
 import { inTurns } from '../steps.ts';
 
 const JSON_TYPE = 'application/json';
@@ -14,29 +14,33 @@ const NO_BODY = Promise.resolve('');
  * it. A declared JSON body is parsed in steps; `x-max-body-values` lowers its limit. A number such as `1.10` is a
  * `SentNumber` in it, and an omitted optional body is null.
  */
-export const limitBody: MiddlewareHandler<PortEnv> = async (c, next) => {
+export async function takeBody(c: PortContext): Promise<Problem | null> {
   const { declared, miss } = c.get('endpoint');
   const body = declared?.request?.body;
   const isExpected = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
   if (miss !== undefined || !isExpected) {
     Object.assign(c.req.bodyCache, { text: NO_BODY });
-    return await next();
+    return null;
   }
   const { limits, transfers } = c.get('port');
   const text = await readBody(c.get('http'), { maxBytes: limits.maxBodyBytes, budget: transfers.received });
-  if (text.type === 'problem') return respond(c, text.problem);
+  if (text.type === 'problem') return text.problem;
   Object.assign(c.req.bodyCache, { text: Promise.resolve(text.value) });
   if (declared === undefined) {
     const { url, method, headers, signal } = c.req.raw;
     c.req.raw = new Request(url, { method, headers, signal, body: text.value });
   } else if (body?.content[JSON_TYPE] !== undefined) {
     const sent = !body.required && text.value.trim() === '' ? 'null' : text.value;
-    const json = await inTurns(parseInSteps(sent, shapeLimits(limits, declared?.['x-max-body-values'])));
-    if (json.type === 'problem') return respond(c, json.problem);
-    c.req.json = async <T>() => json.value as T;
-    // `curl -d` calls its body a form, which Hono's validator would refuse.
-    if (c.req.header('content-type') !== JSON_TYPE) c.req.raw.headers.set('content-type', JSON_TYPE);
+    const json = await inTurns(parseInSteps(sent, shapeLimits(limits, declared['x-max-body-values'])));
+    if (json.type === 'problem') return json.problem;
+    c.req.addValidatedData('json', json.value as object);
+    if (!c.get('isPlain')) offerToHono(c, json.value);
   }
-  const withdrawal = c.get('findWithdrawal')();
-  return withdrawal === null ? await next() : respond(c, withdrawal);
-};
+  return c.get('findWithdrawal')();
+}
+
+/** For stock middleware and the validator of `app.openapi`, which would refuse the form that `curl -d` claims to send. */
+function offerToHono(c: PortContext, document: JsonValue): void {
+  c.req.json = async <T>() => document as T;
+  if (c.req.header('content-type') !== JSON_TYPE) c.req.raw.headers.set('content-type', JSON_TYPE);
+}

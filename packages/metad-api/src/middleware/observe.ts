@@ -1,14 +1,21 @@
 import type { MiddlewareHandler } from 'hono';
+import { matchedRoutes } from 'hono/route';
 import { ALL_SCOPES, type Identity, type Scope } from '../credentials/credential.ts';
+import type { ApiRequest } from '../http/api-request.ts';
 import { REQUEST_ID_HEADER } from '../http/headers.ts';
 import { negotiate } from '../http/negotiate.ts';
 import { waitRoute } from '../http/observer.ts';
 import { STATUS_OF } from '../http/problem.ts';
 import { isPretty, isWait } from '../http/query-options.ts';
 import { splitTarget } from '../http/target.ts';
+import { isAdded } from '../routes/add-route.ts';
 import type { PortContext, PortEnv, PortOptions } from '../routes/context.ts';
 import type { Endpoints } from '../routes/endpoints.ts';
+import { spellHeaders } from '../routes/header-case.ts';
 import { apiRequestOf, targetOf } from '../routes/web-exchange.ts';
+
+/** `observe` and `admit`. */
+const OWN_MIDDLEWARES = 2;
 
 /** Stands for a client that is not identified. */
 const ANYBODY: Identity = { name: null, scopes: {} };
@@ -17,43 +24,60 @@ const ANYBODY: Identity = { name: null, scopes: {} };
 const AUDITED: ReadonlySet<Scope> = new Set<Scope>(['backup', 'membership', 'admin']);
 const REFUSALS: ReadonlySet<number> = new Set([STATUS_OF.unauthorized, STATUS_OF.forbidden]);
 
-/** Sets the variables that every response needs, even a refusal. */
-export function describeRequest(port: PortOptions, endpoints: Endpoints): MiddlewareHandler<PortEnv> {
-  return (c, next) => {
+/**
+ * Sets the variables that every response needs, even a refusal. Gives the request an ID, and reports it to the metrics and
+ * the audit log. The time of a stream includes its transfer.
+ */
+export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHandler<PortEnv> {
+  return async (c, next) => {
     const ended = c.env?.http === undefined ? Promise.withResolvers<void>() : undefined;
     const http =
       c.env?.http ?? apiRequestOf(c.req.raw, { target: targetOf(c.req.raw), answered: ended?.promise });
-    const target = splitTarget(http.target);
-    const search = target.type === 'ok' ? target.value.query : null;
-    c.set('port', port);
-    c.set('http', http);
-    c.set('identity', ANYBODY);
-    c.set('search', search);
-    c.set('form', { format: negotiate(http.header('accept')), pretty: isPretty(search) });
-    c.set('endpoint', endpoints.find(http.method, c.req.path));
-    return ended === undefined ? next() : next().finally(ended.resolve);
+    describe(c, http, port, endpoints);
+    try {
+      await next();
+    } finally {
+      ended?.resolve();
+    }
+    if (!c.get('isPlain')) completeHeaders(c);
+    const streamed = c.get('streamed');
+    if (streamed === undefined || !c.res.ok) report(c, c.res.status);
+    else void streamed.then((status) => report(c, status));
   };
 }
 
-/** Gives the request an ID, and reports it to the metrics and the audit log. The time of a stream includes its transfer. */
-export const observe: MiddlewareHandler<PortEnv> = async (c, next) => {
-  const { observer, name } = c.get('port');
-  const exchange = observer.begin(name, c.get('http').method);
-  const scopes = c.get('endpoint').need?.scopes ?? [];
+function describe(c: PortContext, http: ApiRequest, port: PortOptions, endpoints: Endpoints): void {
+  const target = http.target.includes('?') ? splitTarget(http.target) : null;
+  const search = target?.type === 'ok' ? target.value.query : null;
+  const matched = matchedRoutes(c);
+  const endpoint = endpoints.find(c.req.path, matched);
+  const exchange = port.observer.begin(port.name, http.method);
+  const scopes = endpoint.need?.scopes ?? [];
   // A route that takes any scope needs none of these.
   exchange.isAudited = scopes.length < ALL_SCOPES.length && scopes.some((scope) => AUDITED.has(scope));
+  c.set('port', port);
+  c.set('http', http);
+  c.set('identity', ANYBODY);
+  c.set('search', search);
+  c.set('form', { format: negotiate(http.header('accept')), pretty: isPretty(search) });
+  c.set('endpoint', endpoint);
   c.set('exchange', exchange);
-  await next();
+  // Hono copies the response to HEAD.
+  const isAlone = matched.length === OWN_MIDDLEWARES + 1 && c.req.method !== 'HEAD';
+  c.set('isPlain', isAlone && endpoint.miss === undefined && isAdded(endpoint.declared));
+}
+
+/** For a response that any handler or middleware may have made. */
+function completeHeaders(c: PortContext): void {
+  const { requestId } = c.get('exchange');
   try {
-    c.res.headers.set(REQUEST_ID_HEADER, exchange.requestId);
+    c.res.headers.set(REQUEST_ID_HEADER, requestId);
   } catch {
     // The headers of a fetched response are immutable. This copies the response, which is too slow for all.
-    c.header(REQUEST_ID_HEADER, exchange.requestId);
+    c.header(REQUEST_ID_HEADER, requestId);
   }
-  const streamed = c.get('streamed');
-  if (streamed === undefined || !c.res.ok) report(c, c.res.status);
-  else void streamed.then((status) => report(c, status));
-};
+  if (c.env?.http !== undefined && c.env.outgoing !== undefined) spellHeaders(c.env.outgoing);
+}
 
 function report(c: PortContext, status: number): void {
   const [exchange, search, { basePath, need }] = [c.get('exchange'), c.get('search'), c.get('endpoint')];

@@ -8,10 +8,8 @@ import { invalidDocument, invalidParameter } from '../routes/invalid.ts';
 import { openApiRoute } from '../routes/openapi.ts';
 import { respond } from '../routes/respond.ts';
 import { targetOf } from '../routes/web-exchange.ts';
-import { authenticate, authorize, endOnWithdrawal } from './access.ts';
-import { limitBody } from './body.ts';
-import { describeRequest, observe } from './observe.ts';
-import { checkTarget } from './target.ts';
+import { admit } from './admit.ts';
+import { observe } from './observe.ts';
 
 /**
  * A Hono app with the middleware of the manage and the cluster port. Add routes and middleware as to any other. A route
@@ -33,8 +31,7 @@ export function createPortApp(options: PortOptions): PortApp {
     },
   });
   const endpoints = new Endpoints(app);
-  app.use(describeRequest(options, endpoints), observe);
-  app.use(authenticate, authorize, checkTarget(endpoints), limitBody, endOnWithdrawal);
+  app.use(observe(options, endpoints), admit(endpoints));
   app.notFound((c) => respond(c, c.get('endpoint').miss ?? NOT_FOUND));
   app.onError((error, c) => {
     if (error instanceof HTTPException) return error.getResponse();

@@ -1,11 +1,9 @@
 import { ROOT } from '@metad/kv-store';
-import type { MiddlewareHandler } from 'hono';
 import { allows } from '../credentials/credential.ts';
 import { badRequest, type Problem } from '../http/problem.ts';
 import { findPathProblem, splitTarget } from '../http/target.ts';
-import type { Endpoint, PortEnv } from '../routes/context.ts';
+import type { Endpoint, PortContext } from '../routes/context.ts';
 import type { Endpoints } from '../routes/endpoints.ts';
-import { respond } from '../routes/respond.ts';
 import { namesIn } from '../routes/schemas.ts';
 
 /** Every route accepts this parameter. */
@@ -16,25 +14,22 @@ const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take
 const SELECTORS = ['network', 'address', 'id', 'instance_id'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
-export function checkTarget(endpoints: Endpoints): MiddlewareHandler<PortEnv> {
-  return async (c, next) => {
-    const [endpoint, sent] = [c.get('endpoint'), c.get('http').target];
-    const target = splitTarget(sent);
-    if (target.type === 'problem') return respond(c, target.problem);
-    // Hono would take the second mark for a part of the name, and a DELETE would miss its `subs`.
-    if (/^[^?]*\?\?/.test(c.req.url)) return respond(c, badRequest('the query begins with "?"'));
-    // Middleware may answer what no route has. Like a route without a scope, it does so only for an admin.
-    if (endpoint.miss !== undefined && !allows(c.get('identity'), 'admin')) return respond(c, endpoint.miss);
-    if (endpoint.miss !== undefined) return await next();
-    const { path, query } = target.value;
-    const below = path.slice(endpoint.basePath.length) || ROOT;
-    c.set('path', below);
-    const problem =
-      findPathProblem(below, c.get('port').limits) ??
-      findEscape(sent, endpoint, endpoints) ??
-      findUnsupported(query, endpoint, endpoints);
-    return problem === null ? await next() : respond(c, problem);
-  };
+export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | null {
+  const [endpoint, sent] = [c.get('endpoint'), c.get('http').target];
+  const target = splitTarget(sent);
+  if (target.type === 'problem') return target.problem;
+  const { path, query } = target.value;
+  // Hono would take the second mark for a part of the name, and a DELETE would miss its `subs`.
+  if (query !== null && /^[^?]*\?\?/.test(c.req.url)) return badRequest('the query begins with "?"');
+  // Middleware may answer what no route has. Like a route without a scope, it does so only for an admin.
+  if (endpoint.miss !== undefined) return allows(c.get('identity'), 'admin') ? null : endpoint.miss;
+  const below = path.slice(endpoint.basePath.length) || ROOT;
+  c.set('path', below);
+  return (
+    findPathProblem(below, c.get('port').limits) ??
+    findEscape(sent, endpoint, endpoints) ??
+    findUnsupported(query, endpoint, endpoints)
+  );
 }
 
 /**

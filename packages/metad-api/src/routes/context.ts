@@ -71,6 +71,8 @@ export interface PortEnv {
   Variables: RequestVariables & {
     port: PortOptions;
     endpoint: Endpoint;
+    /** Whether only a route of `addRoute` sees the request, so that nothing reads or sets headers through Hono. */
+    isPlain: boolean;
     /** Resolves when a streamed response has ended, to the status for the metrics. */
     streamed?: Promise<number> | undefined;
   };

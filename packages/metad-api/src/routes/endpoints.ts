@@ -31,11 +31,12 @@ export class Endpoints {
     this.#app = app;
   }
 
-  find(method: string, path: string): Endpoint {
-    const own = this.#match(method === 'HEAD' ? 'GET' : method, path);
+  /** `matched` are the routes that Hono has found for the path and the method of a request. */
+  find(path: string, matched: readonly RouterRoute[]): Endpoint {
+    const own = this.#among(matched);
     if (own !== null) return own;
     const methods = METHODS.filter((other) => this.#match(other, path) !== null);
-    const other = this.#match(methods[0] ?? method, path);
+    const other = methods[0] === undefined ? null : this.#match(methods[0], path);
     if (other === null) return UNKNOWN;
     const allowed = [...(methods.includes('GET') ? ['HEAD'] : []), ...methods];
     return { ...other, miss: methodNotAllowed(allowed.join(', ')) };
@@ -54,14 +55,17 @@ export class Endpoints {
     return this.#parameters.has(name);
   }
 
-  /** Like Hono itself, takes a handler with a `next` parameter for middleware. */
   #match(method: string, path: string): Endpoint | null {
+    return this.#among(this.#app.router.match(method, path)[0].map(([[, route]]) => route));
+  }
+
+  /** Like Hono itself, takes a handler with a `next` parameter for middleware. */
+  #among(routes: readonly RouterRoute[]): Endpoint | null {
     let passed: Endpoint | null = null;
-    for (const [[, route]] of this.#app.router.match(method, path)[0]) {
+    for (const route of routes) {
       const isMiddleware = route.handler.length > 1;
       if (isMiddleware && route.method === 'ALL') continue;
       const endpoint = this.#known.get(route) ?? this.#describe(route);
-      this.#known.set(route, endpoint);
       // A route that passes a request on must not lend its scope to the next one.
       if (passed?.declared && passed.declared !== endpoint.declared) return { ...passed, need: UNDECLARED };
       if (!isMiddleware) return endpoint;
@@ -70,11 +74,14 @@ export class Endpoints {
     return passed;
   }
 
-  #describe({ method, path }: RouterRoute): Endpoint {
+  #describe(route: RouterRoute): Endpoint {
+    const { method, path } = route;
     const declared = declarationsOf(this.#app).find(
       (one) => one.method.toUpperCase() === method && one.path.replace(/\/{(.+?)}/g, '/:$1') === path,
     );
-    return { basePath: basePathOf(path), need: needOf(declared), declared };
+    const endpoint = { basePath: basePathOf(path), need: needOf(declared), declared };
+    this.#known.set(route, endpoint);
+    return endpoint;
   }
 }
 

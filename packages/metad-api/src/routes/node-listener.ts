@@ -1,7 +1,6 @@
-import type { OutgoingHttpHeaders, RequestListener, ServerResponse } from 'node:http';
-import { getRequestListener } from '@hono/node-server';
+import type { RequestListener } from 'node:http';
+import { getRequestListener, type HttpBindings } from '@hono/node-server';
 import { type ApiRequest, operatorOf } from '../http/api-request.ts';
-import { REQUEST_ID_HEADER } from '../http/headers.ts';
 import { NodeExchange } from '../http/node-http.ts';
 import { dropRest } from '../http/node-request.ts';
 import { splitTarget } from '../http/target.ts';
@@ -9,25 +8,29 @@ import type { PortApp } from './context.ts';
 
 /** Serves an app on a `node:http` server, through @hono/node-server. */
 export function nodeListener(app: PortApp): RequestListener {
-  const requests = new WeakMap<object, ApiRequest>();
+  /** The adapter calls the app before it returns. A WeakMap of all requests would slow the garbage collector. */
+  let http: ApiRequest | undefined;
   const listener = getRequestListener(
-    (request, env) => app.fetch(request, { ...env, http: requests.get(env.incoming) }),
+    (request, env) => {
+      const { incoming, outgoing } = env as HttpBindings;
+      return app.fetch(request, { incoming, outgoing, http });
+    },
     // `dropRest` does that, and leaves a slow sender more time to get its response.
     { autoCleanupIncoming: false },
   );
+  /** Most requests have the same `Host` as the one before. */
+  let plainHost = 'localhost';
   return (incoming, outgoing) => {
-    const http = new NodeExchange(incoming, outgoing, operatorOf);
-    requests.set(incoming, http);
-    if (!PLAIN_TARGET.test(http.target) || !PLAIN_HOST.test(http.header('host') ?? ''))
-      incoming.url = urlOf(http);
-    spellHeaders(outgoing);
+    http = new NodeExchange(incoming, outgoing, operatorOf);
+    const host = http.header('host') ?? '';
+    if (host !== plainHost && URL.parse(`http://${host}`)?.host === host) plainHost = host;
+    if (host !== plainHost || !PLAIN_TARGET.test(http.target)) incoming.url = urlOf(http);
     void listener(incoming, outgoing).then(() => incoming.complete || dropRest(incoming));
+    http = undefined;
   };
 }
 
 const PLAIN_TARGET = /^\/[\w/.,:-]*(?:\?[\w/.,:&=-]*)?$/;
-const PLAIN_HOST =
-  /^(?:localhost|(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)):[1-5]?\d{1,4}$/;
 
 /**
  * A valid URL for any request. The adapter would answer a bare 400 to a backslash, an escaped dot or an odd `Host`. Some of
@@ -40,30 +43,4 @@ export function urlOf(http: Pick<ApiRequest, 'target' | 'header' | 'socket'>): s
   if (target.type === 'problem') return origin;
   const { path, query } = target.value;
   return `${origin}${path.toWellFormed().split('/').map(encodeURIComponent).join('/')}${query === null ? '' : `?${query}`}`;
-}
-
-/** A Web Response has its header names in lower case, but scripts search the output of curl for `X-Metad-Version`. */
-function spellHeaders(outgoing: ServerResponse): void {
-  const writeHead = outgoing.writeHead.bind(outgoing);
-  Object.assign(outgoing, {
-    writeHead(status: number, headers: OutgoingHttpHeaders = {}) {
-      const spelled: OutgoingHttpHeaders = {};
-      for (const name in headers) spelled[spellingOf(name)] = headers[name];
-      return writeHead(status, spelled);
-    },
-  });
-}
-
-const USUAL_NAMES = [
-  'Content-Type',
-  'Content-Length',
-  'X-Metad-Version',
-  REQUEST_ID_HEADER,
-  'ETag',
-  'WWW-Authenticate',
-];
-const SPELLINGS = new Map(USUAL_NAMES.map((name) => [name.toLowerCase(), name]));
-
-export function spellingOf(name: string): string {
-  return SPELLINGS.get(name) ?? name.replace(/\b[a-z]/g, (letter) => letter.toUpperCase());
 }

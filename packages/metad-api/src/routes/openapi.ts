@@ -8,6 +8,7 @@ import {
   VERSION_HEADER,
   WARNING_HEADER,
 } from '../http/headers.ts';
+import { addRoute } from './add-route.ts';
 import type { PortApp, PortOptions } from './context.ts';
 import { basePathOf, declarationsOf } from './endpoints.ts';
 import { respond } from './respond.ts';
@@ -27,7 +28,7 @@ export function openApiRoute(app: PortApp, port: PortOptions): void {
     ...needs(['read'], { byPath: true }),
     responses: { 200: response('OpenAPI 3.1', { 'application/json': z.looseObject({}) }) },
   });
-  app.openapi(route, (c) => {
+  addRoute(app, route, (c) => {
     text ??= JSON.stringify(documentOf(app, port));
     return respond(c, answerOf({ form: { format: 'json', pretty: false }, body: text, version: null }));
   });

@@ -1,5 +1,6 @@
 import type { StatusCode } from 'hono/utils/http-status';
 import { type Answer, type StreamedAnswer, wireFormOf } from '../http/answer.ts';
+import { REQUEST_ID_HEADER } from '../http/headers.ts';
 import { MAX_PAUSE_MS } from '../http/node-http.ts';
 import { type Problem, STATUS_OF } from '../http/problem.ts';
 import { FREE_BYTES } from '../http/transfers.ts';
@@ -16,7 +17,7 @@ const WITHOUT_BODY = [204, 205, 304];
  * app.get('/v1/things', (c) => respond(c, badRequest('expected a name')));
  */
 export function respond(c: PortContext, result: Result): Response {
-  if ('stream' in result) return c.body(streamOf(c, result), 200, result.headers);
+  if ('stream' in result) return responseOf(c, streamOf(c, result), 200, { ...result.headers });
   const made = 'reason' in result ? render(c, result) : result;
   const excess = c.get('port').transfers.admit(made, c.get('http'));
   const answer = excess === null ? made : render(c, excess);
@@ -25,11 +26,19 @@ export function respond(c: PortContext, result: Result): Response {
   for (let i = 0; i < fields.length; i += 2) headers[fields[i] ?? ''] = fields[i + 1] ?? '';
   if (answer.length > FREE_BYTES) c.env?.outgoing?.setTimeout(MAX_PAUSE_MS);
   const data = typeof body === 'string' ? body : ReadableStream.from(inPieces([body].flat()));
-  return c.newResponse(
-    WITHOUT_BODY.includes(answer.status) ? null : data,
-    answer.status as StatusCode,
-    headers,
-  );
+  return responseOf(c, WITHOUT_BODY.includes(answer.status) ? null : data, answer.status, headers);
+}
+
+/** Hono would turn the headers into `Headers`, which is slow and loses the case of their names. */
+function responseOf(
+  c: PortContext,
+  body: string | ReadableStream | null,
+  status: number,
+  headers: Record<string, string>,
+): Response {
+  if (!c.get('isPlain')) return c.newResponse(body, status as StatusCode, headers);
+  headers[REQUEST_ID_HEADER] = c.get('exchange').requestId;
+  return new Response(body, { status, headers });
 }
 
 function render(c: PortContext, problem: Problem): Answer {

@@ -14,7 +14,7 @@ import {
   type Transfers,
   unavailable,
 } from '@metad/metad-api';
-import { HEALTH, UP } from '@metad/metad-api/internal';
+import { addRoute, HEALTH, UP } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { stuckThreads } from '../../base/process/vitals.ts';
 import { clientNameOf } from '../../base/tls/server.ts';
@@ -77,7 +77,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   };
   const app = createPortApp(port);
   // This also speaks for the HTTP thread, whose own ports are silent while it is stuck.
-  app.openapi(HEALTH, (c) => {
+  addRoute(app, HEALTH, (c) => {
     const [stuck] = stuckThreads();
     const health = stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`);
     return respond(c, health);

@@ -7,7 +7,7 @@ import {
   type Result,
   respond,
 } from '@metad/metad-api';
-import { parseJson } from '@metad/metad-api/internal';
+import { addRoute, parseJson } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { JOIN, JOINED } from '../../node/membership/join-loop.ts';
 import {
@@ -57,7 +57,7 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
     },
     responses: MEMBERSHIP_CHANGED,
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, exchange } = c.var;
     const headers = c.req.valid('header');
     const sender = checkOrigin(http);

@@ -27,6 +27,7 @@ import {
   unavailable,
 } from '@metad/metad-api';
 import {
+  addRoute,
   admitWrite,
   FEW_VALUES,
   jsonBody,
@@ -86,7 +87,7 @@ function writeRoute(app: PortApp, deps: KvDeps): void {
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Done', { 'application/json': z.literal('OK') }) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const result = await writeKey(deps, c.var, c.req.valid('json'), c.req.valid('header')['idempotency-key']);
     return respond(c, result);
   });
@@ -104,7 +105,7 @@ function readRoute(app: PortApp, { limits, node, state }: KvDeps): void {
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('The value', { 'application/json': z.object({ OK: z.string() }) }) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { identity, findWithdrawal } = c.var;
     const query = c.req.valid('query');
     const body = c.req.valid('json');
@@ -133,7 +134,7 @@ function readAllRoute(app: PortApp, { node, state }: KvDeps): void {
     request: { query: queryOf(READ_QUERY) },
     responses: { 200: response('Keys and values', { 'application/json': ALL_KEYS }) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http } = c.var;
     const query = c.req.valid('query');
     const problem = await findStaleness(query, node);

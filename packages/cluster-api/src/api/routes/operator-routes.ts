@@ -1,6 +1,6 @@
 import { createRoute, OpenAPIHono } from '@hono/zod-openapi';
 import { CONSISTENCY, needs, type PortApp, type Result, respond } from '@metad/metad-api';
-import { FEW_VALUES, jsonBody, queryOf, response } from '@metad/metad-api/internal';
+import { addRoute, FEW_VALUES, jsonBody, queryOf, response } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { readNodeAddress } from '../../base/config/address.ts';
@@ -80,7 +80,7 @@ function callRoutes(app: PortApp, run: RunTask): void {
       'x-max-body-values': FEW_VALUES,
       responses: MEMBERSHIP_CHANGED,
     });
-    app.openapi(route, async (c) => respond(c, await run({ type: 'call', call: c.req.valid('json') })));
+    addRoute(app, route, async (c) => respond(c, await run({ type: 'call', call: c.req.valid('json') })));
   };
   add('/add-learner', 'Add a node that receives the log but does not vote', LEARNER, ([node, addr]) => ({
     type: 'addLearner',
@@ -117,7 +117,7 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Accepted', ACCEPTED) },
   });
-  app.openapi(moved, async (c) => respond(c, await run({ type: 'moved', addresses: c.req.valid('json') })));
+  addRoute(app, moved, async (c) => respond(c, await run({ type: 'moved', addresses: c.req.valid('json') })));
   const found = createRoute({
     method: 'post',
     path: '/found',
@@ -128,7 +128,7 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
     request: { query: queryOf(z.object({ without: WITHOUT })) },
     responses: { 200: response('Allowed. They found it as soon as all of them answer', ACCEPTED) },
   });
-  app.openapi(found, async (c) =>
+  addRoute(app, found, async (c) =>
     respond(c, await run({ type: 'found', without: c.req.valid('query').without ?? [] })),
   );
 }
@@ -143,7 +143,7 @@ function copyRoutes(app: PortApp, run: RunTask): void {
     ...needs(['membership']),
     responses: { 200: response('The position and size of the snapshot', { 'application/json': SNAPSHOT }) },
   });
-  app.openapi(snapshot, async (c) => respond(c, await run({ type: 'snapshot' })));
+  addRoute(app, snapshot, async (c) => respond(c, await run({ type: 'snapshot' })));
   const shrink = createRoute({
     ...snapshot,
     path: '/shrink',
@@ -155,7 +155,7 @@ function copyRoutes(app: PortApp, run: RunTask): void {
       }),
     },
   });
-  app.openapi(shrink, async (c) => respond(c, await run({ type: 'shrink' })));
+  addRoute(app, shrink, async (c) => respond(c, await run({ type: 'shrink' })));
   const backup = createRoute({
     method: 'get',
     path: '/backup',
@@ -171,7 +171,7 @@ function copyRoutes(app: PortApp, run: RunTask): void {
       }),
     },
   });
-  app.openapi(backup, async (c) => {
+  addRoute(app, backup, async (c) => {
     const { http } = c.var;
     const query = c.req.valid('query');
     // Without a body there is no need to copy the state.
@@ -206,5 +206,5 @@ export function statusRoute(app: PortApp, path: string, run: RunTask): void {
       200: response('Metrics', { 'application/json': z.object({ Ok: z.looseObject({}) }).loose() }),
     },
   });
-  app.openapi(route, async (c) => respond(c, await run({ type: 'status' })));
+  addRoute(app, route, async (c) => respond(c, await run({ type: 'status' })));
 }

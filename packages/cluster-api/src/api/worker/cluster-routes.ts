@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { needs, type PortApp, respond } from '@metad/metad-api';
-import { response } from '@metad/metad-api/internal';
+import { addRoute, response } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { operatorRoutes, type RunTask, statusRoute } from '../routes/operator-routes.ts';
 
@@ -26,6 +26,6 @@ export function clusterRoutes(app: PortApp, run: RunTask): void {
       }),
     },
   });
-  app.openapi(route, async (c) => respond(c, await run({ type: 'members' })));
+  addRoute(app, route, async (c) => respond(c, await run({ type: 'members' })));
   app.route(PREFIX, operatorRoutes(run));
 }

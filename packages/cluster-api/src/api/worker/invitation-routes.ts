@@ -9,6 +9,7 @@ import {
   unavailable,
 } from '@metad/metad-api';
 import {
+  addRoute,
   FEW_VALUES,
   jsonBody,
   type RequestVariables,
@@ -91,7 +92,7 @@ export function invitationRoutes(
     summary: 'List the invitations for learners, without their secrets',
     responses: okWith('The oldest first', z.array(INVITATION)),
   });
-  app.openapi(list, async (c) => respond(c, await run(c.var, { type: 'invitations', action: 'list' })));
+  addRoute(app, list, async (c) => respond(c, await run(c.var, { type: 'invitations', action: 'list' })));
   const make = createRoute({
     ...common,
     method: 'post',
@@ -104,7 +105,7 @@ export function invitationRoutes(
       INVITATION.extend({ invitation: z.string(), addresses: z.array(z.string()) }),
     ),
   });
-  app.openapi(make, async (c) => {
+  addRoute(app, make, async (c) => {
     const { removeAfter, ...given } = c.req.valid('json');
     const terms = { ...given, removeAfterMs: removeAfter === null ? null : readSpan(removeAfter) };
     const author = authorOf(c.var, c.req.valid('header')['x-metad-author']);
@@ -119,7 +120,7 @@ export function invitationRoutes(
     request: { headers: AUTHOR, params: ID },
     responses: okWith('The revoked invitation', INVITATION),
   });
-  app.openapi(revoke, async (c) => {
+  addRoute(app, revoke, async (c) => {
     const author = authorOf(c.var, c.req.valid('header')['x-metad-author']);
     const { id } = c.req.valid('param');
     return respond(c, await run(c.var, { type: 'invitations', action: 'revoke', id, author }));

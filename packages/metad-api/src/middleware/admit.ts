@@ -1,0 +1,17 @@
+import type { MiddlewareHandler } from 'hono';
+import type { PortEnv } from '../routes/context.ts';
+import type { Endpoints } from '../routes/endpoints.ts';
+import { respond } from '../routes/respond.ts';
+import { authenticate, authorize, endOnWithdrawal } from './access.ts';
+import { takeBody } from './body.ts';
+import { checkTarget } from './target.ts';
+
+/** Lets a request reach its route, or refuses it. The checks are one middleware, because each costs Hono five promises. */
+export function admit(endpoints: Endpoints): MiddlewareHandler<PortEnv> {
+  return async (c, next) => {
+    const problem = authenticate(c) ?? authorize(c) ?? checkTarget(c, endpoints) ?? (await takeBody(c));
+    if (problem !== null) return respond(c, problem);
+    const { method } = c.req;
+    return await (method === 'GET' || method === 'HEAD' ? endOnWithdrawal(c, next) : next());
+  };
+}

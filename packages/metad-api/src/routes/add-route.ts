@@ -1,0 +1,81 @@
+import type { RouteConfig, RouteHandler } from '@hono/zod-openapi';
+import type { Handler, ValidationTargets } from 'hono';
+import { z } from 'zod';
+import type { Problem } from '../http/problem.ts';
+import type { PortApp, PortContext, PortEnv } from './context.ts';
+import { invalidDocument, invalidParameter } from './invalid.ts';
+import { respond } from './respond.ts';
+import { namesIn } from './schemas.ts';
+
+/** Checks one part of a request, and gives it to `c.req.valid`. */
+type Check = (c: PortContext) => Problem | null;
+
+const added = new WeakSet<RouteConfig>();
+
+/**
+ * Like `app.openapi`, but validates the request in one synchronous step. The validators of `app.openapi` are four more
+ * middlewares, which cost as much as the rest of a small write. The handler must answer with `respond` alone.
+ */
+export function addRoute<Route extends RouteConfig>(
+  app: PortApp,
+  route: Route,
+  handler: RouteHandler<Route, PortEnv>,
+): void {
+  const { middleware = [], ...declared }: RouteConfig = route;
+  const checks = checksOf(declared);
+  const validating: Handler<PortEnv> = (c) => {
+    for (const check of checks) {
+      const problem = check(c);
+      if (problem !== null) return respond(c, problem);
+    }
+    return (handler as unknown as (c: PortContext) => Response | Promise<Response>)(c);
+  };
+  added.add(declared);
+  app.openAPIRegistry.registerPath(declared);
+  for (const one of [middleware, validating].flat()) app.on(route.method, route.path, one);
+}
+
+/** Whether `addRoute` has added the route with this declaration. */
+export function isAdded(declared: RouteConfig | undefined): boolean {
+  return declared !== undefined && added.has(declared);
+}
+
+function checksOf({ request: { query, params, headers, body } = {} }: RouteConfig): Check[] {
+  const names = namesIn(headers);
+  const headersIn = (c: PortContext) => {
+    const [http, found]: [PortEnv['Variables']['http'], Record<string, string>] = [c.get('http'), {}];
+    for (const name of names) {
+      const value = http.header(name);
+      if (value !== undefined) found[name] = value;
+    }
+    return found;
+  };
+  return [
+    checkOf('query', query, queryIn),
+    checkOf('param', params, (c) => c.req.param()),
+    checkOf('header', headers, headersIn),
+    checkOf('json', Object(body?.content['application/json']).schema, (c) => c.req.valid('json' as never)),
+  ].filter((check) => check !== null);
+}
+
+function checkOf(
+  target: keyof ValidationTargets,
+  schema: unknown,
+  read: (c: PortContext) => Record<string, unknown>,
+): Check | null {
+  if (!(schema instanceof z.ZodType)) return null;
+  return (c) => {
+    const given = read(c);
+    const { success, data, error } = schema.safeParse(given);
+    if (!success) return target === 'json' ? invalidDocument(error) : invalidParameter(error, given);
+    c.req.addValidatedData(target, data as object);
+    return null;
+  };
+}
+
+/** A repeated parameter is a list. */
+function queryIn(c: PortContext): Record<string, unknown> {
+  if (c.get('search') === null) return {};
+  const entries = Object.entries(c.req.queries());
+  return Object.fromEntries(entries.map(([name, all]) => [name, all?.length === 1 ? all[0] : all]));
+}
