@@ -92,11 +92,8 @@ export class StateView {
 
   /** The leaves at or below `path`, with absolute paths in UTF-8 byte order. Does not include hidden values. */
   leaves(tree: TreeName, path: string): Leaf[] {
-    const { own, below } = this.#open().trees[tree];
-    const leaf = own.get(path);
-    if (leaf !== undefined) return [leaf];
     const { from, to } = rangeBelow(path);
-    return below.all(from, to);
+    return this.#open().trees[tree].leaves.all(path, from, to);
   }
 
   /** The first `limit` values after the path `after` (null = from the start), in byte order. Includes hidden values. */
@@ -113,12 +110,11 @@ export class StateView {
     path: string,
     page: { readonly after: string | null; readonly limit: number },
   ): Leaf[] {
-    const { own, page: below } = this.#open().trees[tree];
-    const leaf = own.get(path);
-    if (leaf !== undefined) return page.after === null ? [leaf] : [];
+    const { firstPage, nextPage } = this.#open().trees[tree];
     const { from, to } = rangeBelow(path);
-    const isWithin = page.after !== null && page.after !== path && isAtOrBelow(page.after, path);
-    return below.all(isWithin ? page.after : from, to, page.limit);
+    if (page.after === null) return firstPage.all(path, from, to, page.limit);
+    const isWithin = page.after !== path && isAtOrBelow(page.after, path);
+    return nextPage.all(isWithin ? page.after : from, to, page.limit);
   }
 
   /** The history has all changes after this version, except those that were too large. */
@@ -355,19 +351,18 @@ function prepareAdditions(db: Database.Database) {
 }
 
 function prepareTree(db: Database.Database, table: TreeName) {
+  const shown = `SELECT path, value FROM ${table} WHERE hidden = 0`;
+  // A value that has rows below it is hidden, so only one of the two parts has rows.
+  const leaves = `${shown} AND path = ? UNION ALL ${shown} AND path >= ? AND path < ? ORDER BY path`;
   return {
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
-    own: db
-      .prepare<[path: string], Leaf>(`SELECT path, value FROM ${table} WHERE path = ? AND hidden = 0`)
+    leaves: db.prepare<[path: string, from: string, to: string], Leaf>(leaves).raw(),
+    firstPage: db
+      .prepare<[path: string, from: string, to: string, limit: number], Leaf>(`${leaves} LIMIT ${COUNT}`)
       .raw(),
-    below: db
-      .prepare<[from: string, to: string], Leaf>(
-        `SELECT path, value FROM ${table} WHERE path >= ? AND path < ? AND hidden = 0 ORDER BY path`,
-      )
-      .raw(),
-    page: db
+    nextPage: db
       .prepare<[after: string, to: string, limit: number], Leaf>(
-        `SELECT path, value FROM ${table} WHERE path > ? AND path < ? AND hidden = 0 ORDER BY path LIMIT ${COUNT}`,
+        `${shown} AND path > ? AND path < ? ORDER BY path LIMIT ${COUNT}`,
       )
       .raw(),
     count: db.prepare<[], number>(`SELECT count(*) FROM ${table}`).pluck(),

@@ -32,7 +32,7 @@ interface Source {
 /** Maximum number of leaves in one database query. */
 const MAX_PAGE_LEAVES = 64;
 /** The first query is small, because the size of the values is still unknown. A value may have 1 MiB. */
-const FIRST_PAGE_LEAVES = 8;
+const FIRST_PAGE_LEAVES = 16;
 
 const LAST_CHARACTER = '\u{10ffff}';
 
