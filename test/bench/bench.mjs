@@ -13,6 +13,7 @@ import { measureApply } from './suites/apply.ts';
 import { measureConsole } from './suites/console.ts';
 import { measureElections } from './suites/elections.ts';
 import { measureFailover } from './suites/failover.ts';
+import { measureFirstReads } from './suites/first-reads.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureLargeValues } from './suites/large-values.ts';
@@ -24,6 +25,7 @@ import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
 import { measureTree } from './suites/tree.mjs';
 import { measureWaits } from './suites/waits.mjs';
+import { measureWakes } from './suites/wake.ts';
 import { measureWrites } from './suites/write.mjs';
 
 const CORE = fileURLToPath(new URL('../../packages/raft-core/bench/bench.mjs', import.meta.url));
@@ -32,6 +34,8 @@ const CORE = fileURLToPath(new URL('../../packages/raft-core/bench/bench.mjs', i
 const SUITES = {
   write: measureWrites,
   register: measureRegistrations,
+  wake: measureWakes,
+  first: measureFirstReads,
   read: measureReads,
   fleet: measureFleet,
   waits: measureWaits,
@@ -55,6 +59,8 @@ const USAGE = `usage: npm run bench -- [suite …] [options]
 suites (default: ${DEFAULT_SUITES.join(', ')})
   write       durable writes, compared with etcd (if it is on the PATH), bare Node.js and single SQLite transactions
   register    registrations of new hosts, compared with transactions of etcd (if it is on the PATH)
+  wake        from a write until a waiter on another node has it, compared with a watch of etcd (if it is on the PATH)
+  first       each host's first read, on kept and new connections, compared with yunify-metad (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   waits       10,000 waiting requests, compared with a node:http server

@@ -2,8 +2,13 @@ import { addressOf, nameOf, SHARED_PATH } from '../../../examples/learner-capaci
 
 /** What each host asks. */
 export type Question =
-  /** Through a proxy, on a connection that stays open. */
-  | { readonly type: 'read'; readonly path: string; readonly accept: string }
+  /** Through a proxy. By default its connections stay open. */
+  | {
+      readonly type: 'read';
+      readonly path: string;
+      readonly accept: string;
+      readonly connection?: 'kept' | 'new';
+    }
   /** From its own address, each path on a new connection. */
   | { readonly type: 'crawl'; readonly paths: readonly string[] }
   /** Its own and the shared values, in one transaction of etcd. */

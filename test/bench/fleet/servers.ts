@@ -97,7 +97,7 @@ export async function startPeers(dir: string): Promise<Server[]> {
 }
 
 /** It keeps everything in memory, without etcd behind it. */
-async function startOriginal(): Promise<Server | null> {
+export async function startOriginal(): Promise<Server | null> {
   const { status, stdout } = spawnSync('yunify-metad', ['-version'], { encoding: 'utf8' });
   if (status !== 0) return null;
   const [port = 0, manage = 0] = await reservePorts(2);

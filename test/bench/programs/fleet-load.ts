@@ -25,6 +25,8 @@ export interface FleetResult {
   readonly firstFailure: string | null;
 }
 
+const PROXY = '127.0.0.1';
+
 const job: FleetJob = JSON.parse(process.argv[2] ?? '');
 const { port, hosts, question, seconds } = job;
 const order = seconds === null ? shuffled(hosts) : [];
@@ -54,7 +56,9 @@ class Connection {
   #onResponse = (_response: Buffer): void => undefined;
 
   constructor(localAddress: string) {
-    this.#socket = connect({ host: '127.0.0.1', port, localAddress, noDelay: true });
+    // A bound socket could not reuse the ports of closed connections.
+    const source = localAddress === PROXY ? {} : { localAddress };
+    this.#socket = connect({ host: '127.0.0.1', port, ...source, noDelay: true });
     this.#socket.on('data', (chunk: Buffer) => {
       const received = this.#pending === null ? chunk : Buffer.concat([this.#pending, chunk]);
       const isComplete = responseLength(received) > 0;
@@ -81,10 +85,11 @@ class Connection {
 }
 
 async function runClient(): Promise<void> {
-  const kept = question.type === 'crawl' ? null : new Connection('127.0.0.1');
+  const isKept = question.type === 'read' ? question.connection !== 'new' : question.type === 'ranges';
+  const kept = isKept ? new Connection(PROXY) : null;
   for (let host = nextHost(); host !== undefined; host = nextHost()) {
     for (const request of requestsOf(question, host)) {
-      const connection = kept ?? new Connection(sourceOf(host));
+      const connection = kept ?? new Connection(question.type === 'crawl' ? sourceOf(host) : PROXY);
       await connection.ask(request);
       if (kept === null) connection.close();
     }

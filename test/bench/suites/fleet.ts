@@ -13,56 +13,35 @@ import { type Question, sourceOf } from '../fleet/requests.ts';
 import { FleetNode, SELF_AS_JSON, startPeers, urlOf } from '../fleet/servers.ts';
 import { measureStorm } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printTable } from '../report.mjs';
 
-const SIZES = [{ hosts: 1000 }, { hosts: 10_000, atLeast: 0.7 }, { hosts: 100_000, atLeast: 0.6 }];
+const SIZES = [1000, 10_000, 100_000];
 const WAITING_HOSTS = 10_000;
 const VARIANT_HOSTS = 10_000;
 const BOOTING_HOSTS = 4000;
 
-interface Goal {
-  readonly goal: string;
-  readonly measured: number;
-  readonly atLeast?: number;
-  readonly atMost?: number;
-}
-
 /** Measures reads and long polls of many hosts, each with its own response, while new hosts are registered. */
 export async function measureFleet(options: SuiteOptions): Promise<void> {
-  const goals = await measureSizes(options);
+  await measureSizes(options);
   await measureVariants({ ...options, dir: join(options.dir, 'variants') });
-  printGoals(goals);
 }
 
-async function measureSizes({ dir, seconds, passes, scale }: SuiteOptions): Promise<Goal[]> {
+async function measureSizes({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
   const node = await FleetNode.start(dir);
   const peers = await startPeers(dir);
-  const [rows, goals]: [Row[], Goal[]] = [[], []];
-  const note = (measured: Row[], atLeast: number | undefined): void => {
-    rows.push(...measured);
-    const [, own] = measured;
-    if (own && atLeast) goals.push({ goal: `${own.work} / node:http`, measured: own.ratio, atLeast });
-  };
+  const rows: Row[] = [];
   let count = 0;
   for (const size of SIZES) {
-    const added = { from: count, count: Math.ceil(size.hosts * scale) - count };
+    const added = { from: count, count: Math.ceil(size * scale) - count };
     count += added.count;
     const work = { hosts: { from: 0, count }, question: SELF_AS_JSON, seconds };
     for (const server of [node, ...peers]) await server.register?.(added);
     await ask(node, { ...work, seconds: null });
     await warmUp([node, ...peers], work);
     const same = repeated(passes, () => work);
-    note(await compare(`${count} hosts`, [node, ...peers], same), size.atLeast);
+    rows.push(...(await compare(`${count} hosts`, [node, ...peers], same)));
   }
   for (const { child } of peers) await end(child, 'SIGKILL');
-
-  await node.restart();
-  const part = (pass: number) => {
-    const size = Math.floor(count / (passes + 1));
-    return { hosts: { from: pass * size, count: size }, question: SELF_AS_JSON, seconds: null };
-  };
-  await ask(node, part(passes));
-  note(await compare("a host's first read", [node], repeated(passes, part)), 0.25);
   printRows('GET /self, JSON', rows);
 
   await node.restart();
@@ -73,7 +52,6 @@ async function measureSizes({ dir, seconds, passes, scale }: SuiteOptions): Prom
     Object.entries({ 'node:http': bareMs, metad: ownMs }).map(([name, ms]) => [name, digits(ms, 0)]),
   );
   await end(node.child, 'SIGTERM');
-  return [...goals, { goal: 'the last long poll / node:http', measured: ownMs / bareMs, atMost: 2 }];
 }
 
 function withLayers(n: number): FleetHost {

@@ -4,14 +4,9 @@ import { loadCell, measure } from '../cells.mjs';
 import { startCluster } from '../cluster.mjs';
 import { etcdVersion, startEtcd } from '../etcd.mjs';
 import { cpuSeconds } from '../processes.mjs';
-import { digits, printGoals, printRates, printTable } from '../report.mjs';
+import { digits, printRates, printTable } from '../report.mjs';
 
-/** Times etcd's rate, by number of connections. */
-const GOALS = new Map([
-  [1, 1],
-  [16, 2.5],
-  [64, 2.5],
-]);
+const CONNECTIONS = [1, 16, 64];
 const WARM_UP_SECONDS = 8;
 
 // `{h8}` is the number of a new host, and `{a}` its address.
@@ -61,7 +56,7 @@ export async function measureRegistrations(options: {
     return { ...result, cpuMs: (1000 * (used() - before)) / result.total };
   };
   for (const way of ways) await run(way, 64, Math.max(WARM_UP_SECONDS * scale, 0.2));
-  const cells = [...GOALS.keys()].flatMap((connections) =>
+  const cells = CONNECTIONS.flatMap((connections) =>
     ways.map((way) => ({ name: way.name, connections, run: () => run(way, connections, seconds) })),
   );
   const rows: Row[] = await measure(cells, passes);
@@ -109,22 +104,12 @@ function putOf(key: string, value: string): object {
 }
 
 function print(rows: readonly Row[], ways: readonly Way[]): void {
-  const counts = [...GOALS.keys()];
   const rowOf = (way: Way | undefined, connections: number) =>
     rows.find((row) => row.name === way?.name && row.connections === connections);
   const rateOf = (way: Way | undefined, connections: number) => rowOf(way, connections)?.perSecond ?? 0;
   printRates('registrations', rows, ({ connections }: Row) => rateOf(ways.at(-1), connections));
   printTable(
-    ['CPU ms of all three servers for one registration', ...counts.map((count) => `${count} conns`)],
-    ways.map((way) => [way.name, ...counts.map((count) => digits(rowOf(way, count)?.cpuMs, 3))]),
-  );
-  const [ours, etcd] = ways;
-  if (etcd === undefined) return;
-  printGoals(
-    [...GOALS].map(([connections, atLeast]) => ({
-      goal: `registrations, ${connections} connections, times etcd`,
-      measured: rateOf(ours, connections) / rateOf(etcd, connections),
-      atLeast,
-    })),
+    ['CPU ms of all three servers for one registration', ...CONNECTIONS.map((count) => `${count} conns`)],
+    ways.map((way) => [way.name, ...CONNECTIONS.map((count) => digits(rowOf(way, count)?.cpuMs, 3))]),
   );
 }

@@ -4,7 +4,7 @@ import { loadCell, measure, warmUp } from '../cells.mjs';
 import { metricsOf, startCluster } from '../cluster.mjs';
 import { etcdVersion, startEtcd } from '../etcd.mjs';
 import { runJob, startBareLogs } from '../processes.mjs';
-import { digits, printGoals, printRates, printTable } from '../report.mjs';
+import { digits, printRates, printTable } from '../report.mjs';
 
 const CONNECTIONS = [1, 16, 64, 256];
 const VALUE = 'v'.repeat(90);
@@ -91,7 +91,6 @@ export async function measureWrites({ dir, seconds, passes, scale }) {
   stages.print();
   printTimes('bare Node', BARE, rows);
   if (etcd) printTimes('etcd', ETCD, rows);
-  printWriteGoals(rows, sync, etcd !== null);
 }
 
 /** Groups the rows by kind of write. */
@@ -157,28 +156,6 @@ function printTimes(title, other, rows) {
     [`times ${title}`, ...CONNECTIONS.map((connections) => `${connections} conns`)],
     lines.map(([name, values]) => [name, ...values.map((value) => digits(value, 2))]),
   );
-}
-
-function printWriteGoals(rows, sync, hasEtcd) {
-  const goals = [];
-  for (const [name, title] of [
-    [KV, 'POST /write'],
-    [MANAGE, 'PUT /v1/data'],
-  ]) {
-    for (const [connections, atLeast] of hasEtcd
-      ? [
-          [1, 2],
-          [64, 3],
-          [256, 3],
-        ]
-      : []) {
-      const measured = find(rows, name, connections).perSecond / find(rows, ETCD, connections).perSecond;
-      goals.push({ goal: `${title}, ${connections} connections, times etcd`, measured, atLeast });
-    }
-    const measured = find(rows, name, 1).p50Ms / sync.p50Ms;
-    goals.push({ goal: `${title}, 1 connection, p50 in bare syncs`, measured, atMost: 3 });
-  }
-  printGoals(goals);
 }
 
 const LINE = /^(\w+)_(sum|count)(?:\{([^}]*)\})? (\S+)$/gm;

@@ -1,0 +1,34 @@
+import {
+  ask,
+  compare,
+  printRows,
+  type Row,
+  repeated,
+  type SuiteOptions,
+  warmUp,
+} from '../fleet/comparison.ts';
+import { FleetNode, SELF_AS_JSON, startOriginal } from '../fleet/servers.ts';
+import { end } from '../processes.mjs';
+
+const HOSTS = 100_000;
+
+/** Measures the first read of each host, as in a boot. Compares it with the original Metad, if that is on the PATH. */
+export async function measureFirstReads({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
+  const node = await FleetNode.start(dir);
+  const original = await startOriginal();
+  const servers = original === null ? ([node] as const) : ([node, original] as const);
+  const size = Math.ceil((HOSTS * scale) / (passes + 1));
+  const hosts = { from: 0, count: size * (passes + 1) };
+  for (const server of servers) await server.register?.(hosts);
+  await warmUp(servers, { hosts, question: SELF_AS_JSON, seconds });
+  const rows: Row[] = [];
+  for (const connection of ['kept', 'new'] as const) {
+    await node.restart();
+    const question = { ...SELF_AS_JSON, connection };
+    const part = (pass: number) => ({ hosts: { from: pass * size, count: size }, question, seconds: null });
+    for (const server of servers) await ask(server, part(passes));
+    rows.push(...(await compare(`${connection} connections`, servers, repeated(passes, part))));
+  }
+  printRows(`first GET /self of ${hosts.count} hosts`, rows);
+  for (const { child } of servers) await end(child, 'SIGKILL');
+}
