@@ -117,3 +117,16 @@ test('a stopped node sends nothing more', () => {
   expect(vi.getTimerCount()).toBe(0);
   expect(sent).toEqual([]);
 });
+
+test('only an acceptance that repeats the last answer is dropped', () => {
+  const answer = (result: object, more = {}) =>
+    ({ type: 'appendEntriesResponse', from: 1, to: 2, term: 1, round: 1, result, ...more }) as Message;
+  const accepted = (matched: number, more = {}) => answer({ type: 'accepted', matched }, more);
+  const rejected = answer({ type: 'rejected', rejected: 9, hint: ZERO_LOG_ID });
+  const news = [accepted(5), accepted(6), accepted(6, { round: 2 }), accepted(6, { round: 2, term: 2 })];
+  for (const message of news) notices.send([message, { ...message }]);
+  expect(sent).toEqual(news);
+  const again = [accepted(6), rejected, rejected, accepted(6)];
+  notices.send(again);
+  expect(sent).toEqual([...news, ...again]);
+});

@@ -1,4 +1,4 @@
-import type { AppendEntries, Message, NodeId } from '@metad/raft-core';
+import type { AppendEntries, AppendEntriesResponse, Message, NodeId } from '@metad/raft-core';
 
 /** Long enough for a client that sends one write after another, and too short for a reader to notice. */
 const HOLD_MS = 1;
@@ -8,6 +8,9 @@ const HOLD_MS = 1;
  * without entries for a moment. Such an append only carries the new commit index, and so does the next append. This
  * saves each peer a message, a turn and an answer per write. To Raft, a held append is one that was lost or delayed.
  * After a single write the commit index leaves at once, because a client of any node may wait for it.
+ *
+ * A follower's answer to such an append usually repeats its last one. It is dropped, which saves the leader a turn. If the
+ * first was lost, the leader asks again after its next heartbeat, and that round gets its own answer.
  */
 export class CommitNotices {
   readonly #send: (messages: readonly Message[]) => void;
@@ -19,6 +22,7 @@ export class CommitNotices {
    * Whether the last entries followed within HOLD_MS, so that the append without entries could have waited for them.
    */
   #writesGoOn = false;
+  #lastAnswer: AppendEntriesResponse | null = null;
 
   constructor(send: (messages: readonly Message[]) => void) {
     this.#send = send;
@@ -27,6 +31,10 @@ export class CommitNotices {
   send(messages: readonly Message[]): void {
     const leaving: Message[] = [];
     for (const message of messages) {
+      if (message.type === 'appendEntriesResponse') {
+        if (this.#lastAnswer !== null && repeats(message, this.#lastAnswer)) continue;
+        this.#lastAnswer = message;
+      }
       const held = this.#held.get(message.to);
       if (held !== undefined) {
         this.#held.delete(message.to);
@@ -74,6 +82,12 @@ export class CommitNotices {
 
 function isNotice(message: Message): message is AppendEntries {
   return message.type === 'appendEntries' && message.entries.length === 0;
+}
+
+/** A term has one leader, so both go to the same node. */
+function repeats({ term, round, result }: AppendEntriesResponse, last: AppendEntriesResponse): boolean {
+  if (result.type !== 'accepted' || last.result.type !== 'accepted') return false;
+  return term === last.term && round === last.round && result.matched === last.result.matched;
 }
 
 /** Whether `message` tells the peer everything that `held` would. The core sends them in this order. */
