@@ -64,8 +64,13 @@ export function advance(before: Position, entry: Entry, moves: Effect['moves']):
     historyStart: moves.historyStart ?? before.historyStart,
     membership:
       payload.type === 'membership' ? { logId: applied, membership: payload.membership } : before.membership,
-    digest: hash('sha256', Buffer.concat([before.digest, header, encodePayload(payload)]), 'buffer'),
+    digest: sha256(Buffer.concat([before.digest, header, encodePayload(payload)])),
   };
+}
+
+/** As a text, the result needs no memory outside the heap, whose allocation costs as much as the hash. */
+function sha256(bytes: Uint8Array): Buffer {
+  return Buffer.from(hash('sha256', bytes, 'binary'), 'latin1');
 }
 
 /** The columns of the statements below, in this order. */
@@ -96,6 +101,25 @@ export const READ_ANY_POSITION = `SELECT applied_term, applied_leader, applied_i
 export const SAVE_POSITION = `UPDATE state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
   digest = ?, membership_term = ?, membership_leader = ?, membership_index = ?, membership = ?,
   feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
+
+/** Saves a position whose membership is the stored one. With many learners, that is most of the row. */
+export const SAVE_PROGRESS = `UPDATE state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
+  digest = ?, feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
+
+export function encodeProgress(position: Position): (number | Buffer)[] {
+  const { applied, version, digest, featureLevel, time, versionFloor, historyStart } = position;
+  return [
+    applied.term,
+    applied.leader,
+    applied.index,
+    version,
+    digest,
+    featureLevel,
+    time,
+    versionFloor,
+    historyStart,
+  ];
+}
 
 export function encodePosition(position: Position): PositionRow {
   const { applied, version, digest, membership, featureLevel, time, versionFloor, historyStart } = position;

@@ -11,10 +11,12 @@ import {
   decodePosition,
   type Effect,
   encodePosition,
+  encodeProgress,
   type Position,
   type PositionRow,
   READ_POSITION,
   SAVE_POSITION,
+  SAVE_PROGRESS,
   UPGRADE_ADVICE,
 } from '../apply/position.ts';
 import { SettingsTable } from '../apply/settings-table.ts';
@@ -64,6 +66,7 @@ export class StateMachine {
   readonly #limits: StateLimits;
   #commands: CommandApplier;
   readonly #savePosition: Database.Statement<PositionRow>;
+  readonly #saveProgress: Database.Statement<(number | Buffer)[]>;
   readonly #applyAll: Database.Transaction<
     (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
   >;
@@ -102,6 +105,7 @@ export class StateMachine {
     this.#size = new DatabaseSize(file, db);
     this.hasOldLayout = hasOldLayout(db);
     this.#savePosition = db.prepare(SAVE_POSITION);
+    this.#saveProgress = db.prepare(SAVE_PROGRESS);
     this.#applyAll = db.transaction((entries, stopsAtLarge) => this.#applyRows(entries, stopsAtLarge));
     this.#position = this.#readPosition();
     checkKnownLevel(this.featureLevel, `${file} has`, UPGRADE_ADVICE);
@@ -376,7 +380,9 @@ export class StateMachine {
       results.push(effect.result);
       position = advance(position, entry, effect.moves);
     }
-    this.#savePosition.run(...encodePosition(position));
+    if (position.membership === this.#position.membership)
+      this.#saveProgress.run(...encodeProgress(position));
+    else this.#savePosition.run(...encodePosition(position));
     const { applied } = position;
     return [position, { batch: { applied, version: position.version, changes }, results }];
   }

@@ -142,8 +142,8 @@ export class StateTracker {
 
   #change(change: Partial<NodeState>): void {
     const last = this.#current;
+    if (!changesAny(last, change)) return;
     const next = { ...last, ...change };
-    if (isSameState(last, next)) return;
     this.#current = next;
     this.#log(next, last);
     for (const listener of this.#listeners) listener(next, last);
@@ -166,8 +166,9 @@ export class StateTracker {
   }
 }
 
-function isSameState(one: NodeState, other: NodeState): boolean {
-  return (Object.keys(one) as (keyof NodeState)[]).every((key) => one[key] === other[key]);
+function changesAny(state: NodeState, change: Partial<NodeState>): boolean {
+  for (const key in change) if (state[key as keyof NodeState] !== change[key as keyof NodeState]) return true;
+  return false;
 }
 
 /** The log line for a change. */

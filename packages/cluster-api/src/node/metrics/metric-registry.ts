@@ -1,4 +1,4 @@
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, type HistogramConfiguration, Registry } from 'prom-client';
 
 /** From 50 microseconds to 5 seconds. */
 const LATENCY_BUCKETS = [
@@ -23,7 +23,27 @@ export class MetricRegistry extends Registry {
     help: string,
     options: { readonly buckets?: number[]; readonly labelNames?: readonly L[] } = {},
   ): Histogram<L> {
-    return new Histogram({ name, help, buckets: LATENCY_BUCKETS, ...options, registers: [this] });
+    return new BatchedHistogram({ name, help, buckets: LATENCY_BUCKETS, ...options, registers: [this] });
+  }
+}
+
+const BATCH_OBSERVATIONS = 256;
+
+/**
+ * Takes its observations in batches, and before each scrape. A single write makes ten of them, and between two writes
+ * prom-client's code leaves the processor's cache.
+ */
+class BatchedHistogram<L extends string> extends Histogram<L> {
+  constructor(configuration: HistogramConfiguration<L>) {
+    const batch: unknown[][] = [];
+    const flush = (): void => {
+      for (const observation of batch.splice(0)) Reflect.apply(observe, this, observation);
+    };
+    super({ ...configuration, collect: flush });
+    const { observe } = this;
+    this.observe = (...observation: unknown[]): void => {
+      if (batch.push(observation) >= BATCH_OBSERVATIONS) flush();
+    };
   }
 }
 

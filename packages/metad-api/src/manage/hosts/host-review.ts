@@ -26,10 +26,16 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   const modes = new Map<string, SessionMode | null>();
   const warnings: string[] = [];
   for (const operation of operations) {
-    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfLostMode(view, operation));
-    if (operation.type !== 'putHost' && operation.type !== 'bindAddress') continue;
+    if (
+      operation.type !== 'putHost' &&
+      operation.type !== 'bindAddress' &&
+      operation.type !== 'releaseAddress'
+    )
+      continue;
     const { name } = operation;
     const present = registry.host(name)?.addresses ?? [];
+    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfLostMode(view, operation, present));
+    if (operation.type === 'releaseAddress') continue;
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
     const addresses = operation.type === 'putHost' ? (operation.addresses ?? present) : [operation.address];
     const problem = findSessionProblem(
@@ -46,10 +52,13 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
 }
 
 /** The session mode of a single address ends with it. It is a setting, so the changes of a version don't show it. */
-function warningsOfLostMode(view: StateView, operation: ContentCommand): string[] {
+function warningsOfLostMode(
+  view: StateView,
+  operation: ContentCommand,
+  present: readonly string[],
+): string[] {
   if (operation.type !== 'releaseAddress' && (operation.type !== 'putHost' || !operation.addresses))
     return [];
-  const present = view.registry().host(operation.name)?.addresses ?? [];
   const isStrict = (address: string) => view.setting(CLIENT_MODE_SETTING + address) === 'required';
   const isRemoved = (address: string) =>
     operation.type === 'putHost' ? !operation.addresses?.includes(address) : address === operation.address;
