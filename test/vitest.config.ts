@@ -30,7 +30,7 @@ const OWN_PROCESS = [
 
 /** Tests of packages that start processes or take seconds. `npm run test:quick` skips them. */
 const SLOW = [
-  'packages/cluster-api/test/{backups,exit,logger,node,node-ports,snapshots}.test.ts',
+  'packages/cluster-api/test/{backups,exit,logger,node,node-ports,snapshots,write-costs}.test.ts',
   'packages/kv-store/test/{backup,checkpoint,crash,crash-points,durability,kill,snapshot}.test.ts',
   'packages/metad-api/test/{body,large-reads,manage-history,manage-long-answers}.test.ts',
   'packages/raft-core/test/{cost,linearizability}.test.ts',

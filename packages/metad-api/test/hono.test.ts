@@ -2,12 +2,14 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { createRoute } from '@hono/zod-openapi';
+import { version } from '@metad/kv-store';
 import { etag } from 'hono/etag';
 import { secureHeaders } from 'hono/secure-headers';
 import { streamText } from 'hono/streaming';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { answerOf, createMetadApps, DEFAULT_METAD_SETTINGS, needs, route } from '../src/index.ts';
+import { answerOf, createMetadApps, DEFAULT_METAD_SETTINGS, needs, respond, route } from '../src/index.ts';
+import { addRoute } from '../src/routes/add-route.ts';
 import { listening } from './listening.ts';
 import { requestOf, TestNode } from './test-node.ts';
 
@@ -151,4 +153,30 @@ test('a doubled question mark does not make a DELETE lose its subs', async () =>
   await ask('/v1/data/a??subs=b', { method: 'DELETE' });
   await app.request('/v1/data/a??subs=b', { method: 'DELETE', headers: { authorization: 'Bearer own' } });
   expect(await (await ask('/v1/data/a')).text()).toBe('/c\t2\n');
+});
+
+test("a route of app.openapi gets curl's form as JSON", async () => {
+  const { app, ask } = await serve();
+  const body = { required: true, content: { 'application/json': { schema: z.object({ n: z.int() }) } } };
+  const responses = { 200: { description: 'The body' } };
+  app.openapi(createRoute({ method: 'put', path: '/n', request: { body }, responses }), (c) =>
+    c.json(c.req.valid('json')),
+  );
+  const init = { method: 'PUT', headers: { 'content-type': 'application/x-www-form-urlencoded' } };
+  expect(await (await ask('/n', { ...init, body: '{"n":1}' })).json()).toEqual({ n: 1 });
+  expect(await (await ask('/n', { ...init, body: '{"n":"1"}' })).text()).toMatch(/^invalid json.*"n": /i);
+});
+
+test('middleware before a route of addRoute keeps its headers, and their names get their case', async () => {
+  const { app, raw } = await serve();
+  app.use('/late', async (c, next) => {
+    c.header('x-site', 'north');
+    await next();
+  });
+  addRoute(app, { method: 'get', path: '/late', responses: { 200: { description: 'Text' } } }, (c) =>
+    respond(c, answerOf({ form: c.var.form, body: 'late', version: version(7) })),
+  );
+  const response = await raw('GET /late HTTP/1.1\r\nHost: localhost');
+  expect(response.split('\r\n')).toEqual(expect.arrayContaining(['X-Site: north', 'X-Metad-Version: 7']));
+  expect(response.match(/^X-Metad-RequestID: /gim)).toHaveLength(1);
 });
