@@ -17,6 +17,7 @@ export {
   INVITATIONS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LEASES_LEVEL,
+  LOOSE_YAML_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { bootWarnings } from '../src/boot/warnings.ts';
 import { finish } from '../src/steps.ts';
+import { CLOUD_CONFIGS } from './cloud-configs.ts';
 import { ManagePort } from './manage-port.ts';
 
 function warningsOf(files: Record<string, string | Buffer>): string[] {
@@ -19,6 +20,8 @@ test.for<[string, string | Buffer, string]>([
   ['user-data', '{"ignition": {"version": "3.3.0"},}', 'not valid JSON'],
   ['user-data', '#cloud-config\na: b: c\n', 'line 2'],
   ['user-data', '#cloud-config\nruncmd: [a]\nruncmd: [b]\n', 'runcmd twice'],
+  ['user-data', '#cloud-config\npackages:\n\u00a0\u00a0- nginx\n', 'no-break space or the like in line 3'],
+  ['meta-data', 'a: 1\nb: {c:\u00a02}', 'no-break space or the like in line 2'],
   ['vendor-data', gzipSync('#'.repeat(1024 * 1024 + 1)), 'OpenStack leaves it out'],
   ['meta-data', 'public-keys: ~/.ssh/id_rsa.pub', 'public-keys.0: expected a public key'],
   ['meta-data', 'public_keys: []', 'write public-keys'],
@@ -36,6 +39,7 @@ test.for([
   '',
   '#cloud-config\r\npackages: [nginx]\r\n',
   '#cloud-config\n',
+  '#cloud-config\na: 5\u00a0GB\nb: |\n  Note:\u00a0text\n',
   '## template: jinja\n#cloud-config\nfqdn: {{ ds.meta_data.role }}\n',
   'Content-Type: multipart/mixed\nMIME-Version: 1.0\n',
   '#ps1_sysnative\r\n',
@@ -43,6 +47,12 @@ test.for([
   'version: v1alpha1\nmachine: {}\n',
 ])('user-data %j gets no warning', (content) => {
   expect(warningsOf({ 'user-data': content })).toEqual([]);
+});
+
+test.for(CLOUD_CONFIGS)('cloud-config %j is judged as by PyYAML', ([text, fault]) => {
+  expect(warningsOf({ 'user-data': `#cloud-config\n${text}\n` })).toEqual(
+    fault === null ? [] : [expect.stringContaining(fault)],
+  );
 });
 
 test('with its own network_data.json, a host is warned only of mistakes', () => {

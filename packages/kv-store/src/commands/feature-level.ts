@@ -31,6 +31,9 @@ export const ERASES_HIDDEN_LEVEL = 4;
 /** The time of the state may go back, and the signing keys can get new dates. */
 export const CORRECTED_TIME_LEVEL = 4;
 
+/** A host's `meta-data` may have forms of YAML that only cloud-init's parser allows. */
+export const LOOSE_YAML_LEVEL = 4;
+
 /** A command may have a tag. */
 export const TAGS_LEVEL = 4;
 

@@ -64,7 +64,8 @@ const MISSPELT = new Map([
 function* checkMetaData(bytes: Buffer): Iterable<string> {
   const read = readMetaData(bytes);
   if (read.type === 'problem') return;
-  const { members, repeated } = read.value;
+  const { members, repeated, oddSpace } = read.value;
+  if (oddSpace !== null) yield `the file ${oddSpace}`;
   for (const key of repeated) yield `${key}: occurs twice; only the last one counts`;
   for (const [wrong, right] of MISSPELT)
     if (members.has(wrong) && !members.has(right)) yield `${wrong}: agents ignore this key; write ${right}`;

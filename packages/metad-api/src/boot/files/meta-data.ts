@@ -12,6 +12,9 @@ export interface MetaData {
   readonly members: Members;
   /** Keys that occur twice in a map. */
   readonly repeated: readonly string[];
+  /** As in `YamlFile`. */
+  readonly isLoose: boolean;
+  readonly oddSpace: string | null;
 }
 
 /** Parses YAML or JSON. A file without content has no members. */
@@ -20,12 +23,13 @@ export const readMetaData = byContent(parse, (read) => (read.type === 'ok' ? wei
 function parse(bytes: Buffer): Checked<MetaData> {
   const file = readYaml(bytes, MAX_TOKENS);
   if (file.type !== 'read') return invalid(file.reason);
-  const { value: members, repeated } = file;
-  if (!isMembers(members)) return invalid('must be YAML with lines such as "local-hostname: web-1"');
+  const { value: members, repeated, isLoose, oddSpace } = file;
+  if (!isMembers(members))
+    return invalid(oddSpace ?? 'must be YAML with lines such as "local-hostname: web-1"');
   const instanceId = textOf(members.get('instance-id')) ?? null;
   if (instanceId === null && members.has('instance-id'))
     return invalid('has an instance-id that is empty or not text; write one such as i-1, or remove the line');
-  return ok({ instanceId, members, repeated });
+  return ok({ instanceId, members, repeated, isLoose, oddSpace });
 }
 
 function invalid(reason: string): Refused {

@@ -70,7 +70,10 @@ function findIgnitionFault(content: Buffer): string | null {
 function findConfigFault(content: Buffer): string | null {
   const file = readYaml(content, MAX_CHECKED_TOKENS);
   if (file.type !== 'read') return file.type === 'invalid' ? file.reason : null;
+  if (file.oddSpace !== null) return file.oddSpace;
   if (!isMembers(file.value)) return 'must have lines such as "packages: [nginx]" after #cloud-config';
   const [repeated] = file.repeated;
-  return file.obstacle ?? (repeated === undefined ? null : `has ${repeated} twice; only the last one counts`);
+  return (
+    file.findObstacle() ?? (repeated === undefined ? null : `has ${repeated} twice; only the last one counts`)
+  );
 }

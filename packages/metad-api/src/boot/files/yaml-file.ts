@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import {
+  CST,
   type Document,
   isAlias,
   isMap,
-  isNode,
   isScalar,
   isSeq,
   Lexer,
@@ -12,6 +12,8 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml';
+import { findPyYamlFault, lineOf } from './pyyaml-faults.ts';
+import { inStrictForm } from './pyyaml-forms.ts';
 import { isList, isMembers, keyOf, NO_MEMBERS, plainValue, quoted, textOf, type Value } from './value.ts';
 
 // Stored files are parsed again when they are served, so these limits must never shrink.
@@ -27,8 +29,12 @@ export type YamlFile =
       readonly value: Value;
       /** Keys that occur twice in a map. The last one counts. */
       readonly repeated: readonly string[];
-      /** Why cloud-init's own parser would refuse the file; null if it would not. */
-      readonly obstacle: string | null;
+      /** Whether it has forms that only PyYAML allows. Releases up to 0.3.0 can't read it. */
+      readonly isLoose: boolean;
+      /** Names a space that YAML takes for a letter. */
+      readonly oddSpace: string | null;
+      /** Says why cloud-init's own parser would refuse the file; null if it would not. */
+      readonly findObstacle: () => string | null;
     }
   | Unread;
 
@@ -46,29 +52,60 @@ export function readYaml(bytes: Buffer, maxTokens: number): YamlFile {
   if (bytes.length > MAX_BYTES) return tooLarge(`is larger than ${MAX_BYTES} bytes`);
   const text = decode(bytes)?.replace(/\r\n?/g, '\n');
   if (text === undefined) return invalid('is not UTF-8 text');
-  let obstacle = isUtf8(bytes) ? null : 'is UTF-16 text; save it as UTF-8';
-  let tokens = 0;
-  for (const token of new Lexer().lex(text)) {
-    tokens += 1;
-    if (tokens > maxTokens)
-      return tooLarge(`has more than ${maxTokens} YAML tokens (about ${maxTokens / 8} lines)`);
-    if (/^ *\t[ \t]*$/.test(token)) obstacle ??= 'has a tab outside of quotes; use spaces';
-  }
-  const document = parseDocument(text, { prettyErrors: false, schema: 'failsafe', uniqueKeys: false });
+  const strict = parse(text, maxTokens);
+  if ('reason' in strict) return strict;
+  // Stored files must keep their meaning, so only a file with errors is rewritten.
+  const loose = strict.document.errors.length > 0 ? inStrictForm(text, maxTokens) : null;
+  if (loose !== null && loose.text.length > MAX_CHARACTERS)
+    return tooLarge('has too many lines without indentation');
+  const parsed = loose === null ? strict : parse(loose.text, maxTokens);
+  if ('reason' in parsed) return parsed;
+  const { document } = parsed;
   const [error] = document.errors;
   if (error?.code === 'RESOURCE_EXHAUSTION') return TOO_DEEP;
   if (error?.code === 'MULTIPLE_DOCS') return invalid('has several YAML documents; keep one');
   if (error !== undefined) {
-    const line = text.slice(0, error.pos[0]).split('\n').length;
-    return invalid(`is neither JSON nor YAML: line ${line}: ${quoted(error.message)}`);
+    const at = Math.min(error.pos[0], loose?.unclosed ?? Number.POSITIVE_INFINITY);
+    const cause = at === loose?.unclosed ? 'a bracket is not closed' : quoted(error.message);
+    return invalid(parsed.oddSpace ?? `is neither JSON nor YAML: line ${lineOf(parsed.text, at)}: ${cause}`);
   }
   const values = new Values(document, maxTokens / 2);
   const value = values.read(document.contents, '', 0);
   if (values.failure !== null) return values.failure;
   const isEmpty = !isList(value) && !isMembers(value) && textOf(value) === undefined;
-  const { repeated, foreignTag } = values;
-  if (foreignTag !== null) obstacle ??= `has the unknown tag ${quoted(foreignTag)}; add quotes`;
-  return { type: 'read', value: isEmpty ? NO_MEMBERS : value, repeated, obstacle };
+  const findObstacle = () =>
+    isUtf8(bytes) ? findPyYamlFault(document, parsed.text) : 'is UTF-16 text; save it as UTF-8';
+  const { oddSpace } = parsed;
+  return {
+    type: 'read',
+    value: isEmpty ? NO_MEMBERS : value,
+    repeated: values.repeated,
+    isLoose: loose !== null,
+    oddSpace,
+    findObstacle,
+  };
+}
+
+/** Such as the no-break spaces in text from a web page, where YAML needs a space. */
+const ODD_SPACE = /(?:^-?|:|\n *-?)[\u00a0\u2000-\u200b\u202f\u3000]/;
+
+function parse(text: string, maxTokens: number) {
+  let [tokens, isPlain, isBlock] = [0, false, false];
+  let odd: string | undefined;
+  for (const token of new Lexer().lex(text)) {
+    tokens += 1;
+    if (tokens > maxTokens)
+      return tooLarge(`has more than ${maxTokens} YAML tokens (about ${maxTokens / 8} lines)`);
+    if (isPlain && ODD_SPACE.test(token)) odd ??= token;
+    isPlain = token === CST.SCALAR && !isBlock;
+    isBlock = token !== CST.SCALAR && (isBlock || /^[|>][-+\d]*$/.test(token));
+  }
+  const line = odd && lineOf(text, text.indexOf(odd) + odd.search(ODD_SPACE) + 1);
+  return {
+    text,
+    document: parseDocument(text, { prettyErrors: false, schema: 'failsafe', uniqueKeys: false }),
+    oddSpace: line ? `has a no-break space or the like in line ${line}; type an ordinary space` : null,
+  };
 }
 
 /** Decodes UTF-8, and UTF-16 with a byte order mark, as PowerShell writes it. Drops the mark. */
@@ -79,12 +116,9 @@ function decode(bytes: Buffer): string | undefined {
   return new TextDecoder(mark === 'fffe' ? 'utf-16le' : 'utf-16be').decode(bytes);
 }
 
-const STANDARD_TAGS = 'tag:yaml.org,2002:';
-
 /** Collects the values of a document. The library's `toJS` would expand merge keys and aliases beyond our limits. */
 class Values {
   readonly repeated: string[] = [];
-  foreignTag: string | null = null;
   /** Once it is set, `read` returns at once, and its results mean nothing. */
   failure: Unread | null = null;
   readonly #aliased = new Map<unknown, unknown>();
@@ -116,7 +150,6 @@ class Values {
         `expands to more than ${this.#maxValues} values or ${MAX_CHARACTERS} characters`,
       );
     if (this.failure !== null) return '';
-    if (isNode(node) && node.tag?.startsWith(STANDARD_TAGS) === false) this.foreignTag ??= node.tag;
     if (isSeq(node)) return node.items.map((item, i) => this.read(item, keyOf(key, i), depth + 1));
     if (isMap(node)) return this.#members(node, key, depth + 1);
     return isScalar(node) ? scalarOf(node) : plainValue('');

@@ -34,9 +34,11 @@ function translate(bytes: Buffer): Translation {
   let networkData: string | undefined;
   if (file.type === 'tooLarge') gaps.push(`the file ${file.reason}; ${USES_DHCP}`);
   else if (file.type !== 'read') faults.push(`the file ${file.reason}`);
-  else if (!isMembers(file.value)) faults.push('the file must be YAML with lines such as "version: 2"');
+  else if (!isMembers(file.value))
+    faults.push(`the file ${file.oddSpace ?? 'must be YAML with lines such as "version: 2"'}`);
   else if (file.value.size > 0) {
-    if (file.obstacle !== null) faults.push(`the file ${file.obstacle}`);
+    const obstacle = file.findObstacle() ?? file.oddSpace;
+    if (obstacle !== null) faults.push(`the file ${obstacle}`);
     for (const key of file.repeated) findings.fault(key, 'occurs twice; only the last one counts');
     networkData = translateRoot(file.value, findings);
   }

@@ -1,7 +1,13 @@
 import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-store';
-import { CLIENT_MODE_SETTING, type PutHost, type SessionMode } from '@metad/kv-store/internal';
+import {
+  CLIENT_MODE_SETTING,
+  LOOSE_YAML_LEVEL,
+  type PutHost,
+  type SessionMode,
+} from '@metad/kv-store/internal';
+import { readMetaData } from '../../boot/files/meta-data.ts';
 import { findSessionProblem } from '../../hosts/networks.ts';
-import { type Checked, ok, refuse } from '../../http/problem.ts';
+import { type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
 import { bootPathOf } from './host-permissions.ts';
 
@@ -38,11 +44,25 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
       modes.has(name) ? modes.get(name) : registry.session(name),
     );
     if (problem !== null) return refuse(problem);
+    const early = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;
+    if (early !== null) return refuse(early);
     if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
       warnings.push(...warningsAbout(view, operation, present, operations));
   }
   if (modes.size === 0) return ok({ operations, warnings });
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
+}
+
+/** Every node parses a stored `meta-data` to serve it. */
+function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Problem | null {
+  const [, base64] = files?.find(([file]) => file === 'meta-data') ?? [];
+  if (base64 === undefined || view.featureLevel() >= LOOSE_YAML_LEVEL) return null;
+  const read = readMetaData(Buffer.from(base64, 'base64'));
+  if (read.type === 'problem' || !read.value.isLoose) return null;
+  return {
+    reason: 'conflict',
+    message: `meta-data of ${JSON.stringify(name)} is not strict YAML, which needs feature level ${LOOSE_YAML_LEVEL}; indent the further lines of brackets and quotes, or upgrade all nodes`,
+  };
 }
 
 /** The session mode of a single address ends with it. It is a setting, so the changes of a version don't show it. */
