@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { install } from './debian.ts';
 import { sh } from './shell.ts';
 import { Terminals } from './terminals.ts';
 
@@ -42,7 +43,7 @@ beforeAll(async () => {
   );
   terminals = await Terminals.open();
   await terminals.run('ip address add 169.254.169.254/32 dev lo');
-  await terminals.start('cd; metad --id 1 --listen 169.254.169.254:80');
+  await terminals.start('cd; metad --id 1 --listen 169.254.169.254:80 --aws_versions');
   const writes = Object.entries(FILES).map(([name, text]) => `printf %s '${text}' > win/${name}`);
   await terminals.run(`
     cd; mkdir win; ${writes.join('\n')}
@@ -83,4 +84,19 @@ test.for(['aws', 'openstack'])('Ignition fetches its configuration on the platfo
     cat /run/ignition.json
   `);
   expect(JSON.parse(config).passwd.users).toMatchObject([{ name: 'ann' }]);
+});
+
+test.for(['off', 'required'])('Ohai reads the host with the session mode %s', async (mode) => {
+  await install('ohai');
+  const ec2 = await terminals.run(`
+    cd; mkdir -p hints; touch hints/ec2.json
+    echo "ohai.hints_path = ['$PWD/hints']" > ohai.rb
+    metadctl network set default --session ${mode} >&2
+    env -i PATH=/usr/bin ohai --config ohai.rb ec2
+  `);
+  expect(JSON.parse(ec2)).toMatchObject({
+    instance_id: 'i-1',
+    region: 'eu-west-2',
+    public_keys_0_openssh_key: KEYS[0],
+  });
 });

@@ -65,6 +65,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
     words: ['--xff', '--trusted_proxies', '10.0.0.0/8'],
     metad: { xff: true, trustedProxies: ['10.0.0.0/8'] },
   },
+  aws_versions: { words: ['--aws_versions'], metad: { listsEc2Versions: true } },
   manage_token: { words: ['--manage_token', 'secret'], metad: { manageTokens: ['secret'] } },
   manage_token_file: {
     words: ['--manage_token_file', tokenFile],

@@ -11,6 +11,8 @@ export interface MetadSettings {
   readonly neutronSecrets?: readonly string[];
   /** Origins of web pages that may read the metadata API; `*` for all. */
   readonly allowedOrigins: readonly string[];
+  /** Whether a request for `/` with EC2's token header gets the versions of the EC2 view. Default: false. */
+  readonly listsEc2Versions?: boolean;
   /** Maximum size of one request body. */
   readonly maxBodyBytes: number;
   /** Maximum size of all request bodies in memory. */

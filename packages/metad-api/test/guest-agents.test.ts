@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ManagePort } from './manage-port.ts';
+import { TestNode } from './test-node.ts';
 
 // The requests of each agent, taken from its source. test/system runs those agents that can be installed.
 
@@ -167,3 +168,17 @@ test.for([
   expect(await read('/openstack/2018-08-27/network_data.json')).toMatch(expected);
   expect(await read('/nocloud/network-config')).toBe(config);
 });
+
+test.for([true, false])(
+  "Ohai finds EC2's versions at the root only if the setting is on: %s",
+  async (listsEc2Versions) => {
+    const node = new TestNode({ listsEc2Versions });
+    await node.write('PUT', '/v1/data', { zone: 'a' });
+    await node.write('PUT', '/v1/rule', { '10.1.0.1': [{ path: '/', mode: 1 }] });
+    const root = async (headers: Record<string, string>) => (await node.metadata('/', { headers })).text();
+    expect(await root({})).toBe('/zone\ta\n');
+    expect(await root({ 'x-aws-ec2-metadata-token': 'any' })).toBe(
+      listsEc2Versions ? '2009-04-04\n2016-09-02\nlatest' : '/zone\ta\n',
+    );
+  },
+);

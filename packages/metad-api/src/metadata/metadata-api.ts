@@ -1,4 +1,4 @@
-import type { Version } from '@metad/kv-store';
+import { ROOT, type Version } from '@metad/kv-store';
 import type { ReportPart } from '@metad/kv-store/internal';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
@@ -40,7 +40,7 @@ import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
 import type { Freshness, Verdict } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
-import { type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
+import { EC2_TOKEN_HEADER, type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
@@ -175,6 +175,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.isLinearizable = query !== null && isLinearizable(query);
     reply.pass = this.#parts.sessions.admit(request, caller);
     if (reply.pass === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
+    if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
     if (prefersEvents(accept)) return this.#openStream({ host, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
       const has = heldVersion(request, format);
@@ -184,6 +185,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return problem === null
       ? this.#answers.answer({ host, path, form }, request)
       : this.#problem(problem, form);
+  }
+
+  #wantsEc2Versions(request: ApiRequest): boolean {
+    return this.#parts.settings.listsEc2Versions === true && request.header(EC2_TOKEN_HEADER) !== undefined;
   }
 
   /** Null: it is an ordinary request after all. */
@@ -384,6 +389,13 @@ export class MetadataApi implements WaitListener<HeldRead> {
 const NO_FIELDS: readonly string[] = [];
 const PLAIN_TEXT: Form = { format: 'text', pretty: false };
 const NO_STORE = { 'Cache-Control': 'no-store' };
+/** Ohai takes the latest date that it knows. Every date has the same files. */
+const EC2_VERSIONS = answerOf({
+  form: PLAIN_TEXT,
+  body: '2009-04-04\n2016-09-02\nlatest',
+  version: null,
+  headers: NO_STORE,
+});
 const PREFLIGHT = answerOf({
   form: PLAIN_TEXT,
   body: '',

@@ -16,7 +16,8 @@ import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
 export const TOKEN_PATH = '/latest/api/token';
 
 /** Each header also has the name that clients of Amazon EC2 send. */
-const TOKEN_HEADERS = ['x-metad-token', 'x-aws-ec2-metadata-token'];
+export const EC2_TOKEN_HEADER = 'x-aws-ec2-metadata-token';
+const TOKEN_HEADERS = ['x-metad-token', EC2_TOKEN_HEADER];
 const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER];
 const MAX_TTL_SECONDS = 6 * 60 * 60;

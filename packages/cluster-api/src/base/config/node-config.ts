@@ -77,6 +77,8 @@ export interface NodeConfig {
   /** Host names that requests to the manage and the cluster port may use, in lower case. Includes the node's own names. */
   readonly allowedHosts: readonly string[];
   readonly allowedOrigins: readonly string[];
+  /** Default: false. */
+  readonly listsEc2Versions?: boolean;
   /** Whether the manage port serves the web console. Default: it does. */
   readonly console?: boolean;
 
@@ -134,6 +136,7 @@ export function metadSettings({
   neutronSecrets = [],
   allowedHosts,
   allowedOrigins,
+  listsEc2Versions = false,
   limits,
 }: NodeConfig): MetadSettings {
   const caches = cacheSizes(limits);
@@ -145,6 +148,7 @@ export function metadSettings({
     neutronSecrets,
     allowedHosts,
     allowedOrigins,
+    listsEc2Versions,
     maxBodyBytes: limits.maxBodyBytes,
     maxBodiesBytes: limits.maxUncommittedBytes,
     maxValueBytes: limits.maxValueBytes,

@@ -301,6 +301,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     listenCluster: settings.listen_cluster,
     secretFiles: [...TOKEN_FILES, ...TLS_FILES].flatMap((name) => settings[name] ?? []),
     xff: settings.xff,
+    listsEc2Versions: settings.aws_versions,
     trustedProxies: settings.trusted_proxies ?? [],
     insecure: settings.insecure,
     console: settings.console,

@@ -156,6 +156,12 @@ export const SETTINGS = z.object({
     "Secret with which OpenStack's metadata proxy signs instance ids",
   ),
   neutron_secret_file: clients(path().nullable(), '<path>', null, 'File with the Neutron secret'),
+  aws_versions: clients(
+    flag(),
+    null,
+    'false',
+    "List EC2's versions at / for requests with EC2's token header, as Ohai needs",
+  ),
   manage_token: secret(clients)(token().nullable(), '<token>', null, 'Secret of the manage port'),
   manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
   console: clients(
