@@ -1,5 +1,5 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -692,6 +692,19 @@ test('a time or a small size without a unit is accepted with a warning', () => {
     expect.stringContaining('(METAD_MAX_STATE_SIZE): 2048 has no unit, so it means 2048 bytes'),
   ]);
   expect(warnings(['--drain_time', '0', '--max_path_size', '100B', '--disk_reserve', '8388608'])).toEqual([]);
+});
+
+test('~ is the home folder, unless the node has used a folder of that name', () => {
+  expect(config(['--config', file('data_dir: ~/metad-state')]).dataDir).toBe(join(homedir(), 'metad-state'));
+  expect(warnings(['--data_dir=$HOME/state'])).toEqual([
+    expect.stringContaining('$HOME/state is not expanded'),
+  ]);
+  const before = process.cwd();
+  onTestFinished(() => process.chdir(before));
+  process.chdir(directory);
+  mkdirSync('~/used', { recursive: true, mode: 0o700 });
+  expect(config(['--data_dir=~/used']).dataDir).toBe(resolve('~/used'));
+  expect(warnings(['--data_dir=~/used'])).toEqual([expect.stringContaining('~/used is not expanded')]);
 });
 
 test('ports that bypass a token or TLS cause warnings', () => {

@@ -1,7 +1,7 @@
 import { PACKAGE_VERSION } from '../process/program.ts';
 import { readConfigFile } from './file.ts';
 import { type Flags, helpText, readFlags } from './flags.ts';
-import { describeMissingUnits } from './missing-units.ts';
+import { describeLiteralPaths, describeMissingUnits } from './likely-mistakes.ts';
 import type { NodeConfig } from './node-config.ts';
 import { checkOriginal } from './original.ts';
 import { checkTogether, type Trust } from './rules.ts';
@@ -43,7 +43,11 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   const given = firstOfEach(sources);
   const reports = [...sources, checkOriginal(given)];
   const errors = reports.flatMap((report) => report.errors);
-  const warnings = [...reports.flatMap((report) => report.warnings), ...describeMissingUnits(given)];
+  const warnings = [
+    ...reports.flatMap((report) => report.warnings),
+    ...describeMissingUnits(given),
+    ...describeLiteralPaths(given),
+  ];
   const parsed = SETTINGS.safeParse(rawSettings(given));
   const issues = parsed.error?.issues ?? [];
   errors.push(...issues.map(({ path, message }) => describe(String(path[0]), given, message)));

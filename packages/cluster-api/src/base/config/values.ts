@@ -1,4 +1,6 @@
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { isAddressRange } from '@metad/metad-api';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
@@ -78,14 +80,19 @@ export function choice<T extends string>(values: readonly T[], aliases: Readonly
 
 /** A file or directory. The result is absolute. A relative path starts at the working directory. */
 export function path() {
-  return text((raw) => (raw === '' ? reject('expected a path') : resolve(raw)));
+  return text((raw) => (raw === '' ? reject('expected a path') : absolutePath(raw)));
+}
+
+/** No shell expands `~` in a file or after `=`. A node that already has its data in a folder named `~` must find them again. */
+export function absolutePath(raw: string): string {
+  return /^~(?:\/|$)/.test(raw) && !existsSync(raw) ? join(homedir(), raw.slice(1)) : resolve(raw);
 }
 
 /** A path, or `-` for standard input. */
 export function inputPath() {
   return text((raw) => {
     if (raw === '') return reject('expected a path');
-    return raw === '-' ? raw : resolve(raw);
+    return raw === '-' ? raw : absolutePath(raw);
   });
 }
 
