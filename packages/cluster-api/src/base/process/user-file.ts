@@ -50,9 +50,22 @@ export function readUserText(file: string, maxBytes = MAX_FILE_BYTES): string {
   if (encoding === 'utf-8' && isUtf8(bytes)) return bytes.toString().replace(/^\ufeff/, '');
   const text = new TextDecoder(encoding).decode(bytes);
   if (encoding !== 'utf-8' && !/[\0\ufffd]/.test(text)) return text;
-  throw new FileError(
-    `${name}:${lineAt(text, text.search(/[\0\ufffd]/))}: this is not UTF-8 text; save the file as UTF-8, or encode binary content with base64`,
-  );
+  throw new FileError(describeUnreadable(bytes, text, name));
+}
+
+function describeUnreadable(bytes: Buffer, text: string, name: string): string {
+  if (isWorkbook(bytes)) return `${name} is a workbook, not text; save its sheet as "CSV UTF-8"`;
+  const place = `${name}:${lineAt(text, text.search(/[\0\ufffd]/))}: this is not UTF-8 text`;
+  if (encodingOf(bytes) === 'utf-8' && !bytes.includes(0))
+    return `${place}, but probably Windows-1252 or another code page; save the file as UTF-8, or in Excel as "CSV UTF-8"`;
+  return `${place}; unpack the file or save it as UTF-8, or encode binary content with base64`;
+}
+
+/** `.xlsx` and `.ods` are ZIP archives with these names in them. `.xls` has a signature of its own. */
+function isWorkbook(bytes: Buffer): boolean {
+  const signature = bytes.toString('hex', 0, 4);
+  if (signature !== '504b0304') return signature === 'd0cf11e0';
+  return bytes.includes('xl/workbook') || bytes.includes('opendocument.spreadsheet');
 }
 
 /** Without a byte order mark, the zero bytes of the first two characters show UTF-16. */
