@@ -5,7 +5,9 @@
  * @module
  */
 
+export { readMetaData } from './boot/files/meta-data.ts';
 export { translateNetwork } from './boot/network/translation.ts';
+export { bootWarnings } from './boot/warnings.ts';
 export { admitWrite } from './credentials/write-admission.ts';
 export { readRange } from './hosts/range.ts';
 export { isStoredReport } from './hosts/report-body.ts';
@@ -31,3 +33,4 @@ export { jsonBody, queryOf, response } from './routes/schemas.ts';
 export { restoredSessionSettings } from './sessions/policy.ts';
 // From the sources, the main entry would make metadctl load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './settings.ts';
+export { finish } from './steps.ts';

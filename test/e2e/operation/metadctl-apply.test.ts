@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { ManageSession } from '../../../packages/cluster-api/src/metadctl/command/manage-command.ts';
+import { unknownMembers } from '../../../packages/cluster-api/src/metadctl/definition/settings.ts';
 import { apply, readDefinition } from '../../../packages/cluster-api/src/metadctl/fleet/apply.ts';
-import { unknownMembers } from '../../../packages/cluster-api/src/metadctl/fleet/settings.ts';
 import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
@@ -234,7 +234,13 @@ test('export writes private files, and what it excludes is never pruned or expor
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
     name.includes('.'),
   );
-  expect(files.sort()).toEqual(['data/roles/db.yaml', 'exclude.yaml', 'hosts/web.yaml', 'notes.txt']);
+  expect(files.sort()).toEqual([
+    '.gitattributes',
+    'data/roles/db.yaml',
+    'exclude.yaml',
+    'hosts/web.yaml',
+    'notes.txt',
+  ]);
   expect(readFileSync(join(folder, 'data/roles/db.yaml'), 'utf8')).toBe('port: "1"\n');
   expect(statSync(join(folder, 'hosts/web.yaml')).mode & 0o777).toBe(0o600);
   expect((await run(`apply ${folder} ${EVERYTHING}`)).output).toBe('Nothing to change.\n');

@@ -11,12 +11,12 @@ import { confirm } from '../command/confirm.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
-import { Definition } from './definition.ts';
-import { readFolder } from './folder.ts';
+import { CLOUD_INIT, Definition } from '../definition/definition.ts';
+import { readFolder } from '../definition/read-folder.ts';
+import { addSections } from '../definition/read-sections.ts';
+import { addTable, type TableFlags } from '../definition/read-table.ts';
 import { makePlan, type Plan } from './plan.ts';
 import { previewPlan } from './preview-plan.ts';
-import { addSections } from './read-sections.ts';
-import { addTable } from './read-table.ts';
 
 export interface ApplyFlags extends WriteFlags {
   readonly prune?: readonly string[];
@@ -24,25 +24,37 @@ export interface ApplyFlags extends WriteFlags {
   readonly exit_code?: true;
 }
 
-export type SourceFormat = 'json' | 'yaml' | 'csv';
+export interface SourceFlags extends TableFlags {
+  readonly format?: 'json' | 'yaml' | 'csv';
+}
 
+const TABLE_FLAGS = ['name_column', 'address_column', 'data_column', 'network', 'skip_invalid'] as const;
 const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
 /** How often a plan is made again without a part getting through. */
 const MAX_ATTEMPTS = 5;
 
 /** Reads a folder, a document or a table. `-` is standard input. Throws a FileError. */
-export function readDefinition(source: string, format?: SourceFormat): Definition {
+export function readDefinition(source: string, flags: SourceFlags = {}): Definition {
+  const { format } = flags;
   const name = nameOfFile(source);
   const isFolder = source !== '-' && isDirectory(source);
-  const definition = isFolder ? readFolder(source) : new Definition();
+  const definition = isFolder ? readFolder(source, flags) : new Definition();
   if (!isFolder) {
     const text = readUserText(source);
     definition.isTable = format === undefined ? /\.(?:csv|tsv|txt)$/i.test(source) : format === 'csv';
-    if (definition.isTable) addTable(definition, text, name);
-    else addSections(definition, parseTree(text, name, { isJson: format === 'json' }));
+    if (definition.isTable) {
+      addTable(definition, { text, file: name }, flags);
+      definition.exclude.push(CLOUD_INIT);
+    } else addSections(definition, parseTree(text, name, { isJson: format === 'json' }));
   }
+  const flag = TABLE_FLAGS.find((one) => flags[one] !== undefined);
+  if (flag !== undefined && definition.columns.length === 0)
+    throw new CommandError(`--${flag.replace('_', '-')} is for tables, and ${name} has none`, EXIT.usage);
   // With --prune, a wrong folder or a truncated file would remove everything.
-  if (definition.isEmpty) throw new FileError(`${name} defines no data, host, address, range or network`);
+  if (definition.isEmpty) {
+    const causes = definition.warnings.slice(0, 1).map((warning) => `; ${warning}`);
+    throw new FileError(`${name} defines no data, host, address, range or network${causes.join()}`);
+  }
   return definition;
 }
 
@@ -63,25 +75,32 @@ export async function apply(
   const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
   definition.warnings.forEach(session.warn);
   const plan = await makePlan(definition, options, session);
-  const { changes, warnings: foreseen } = await previewPlan(plan, flags).catch((error: unknown) => {
+  const {
+    changes,
+    warnings: foreseen,
+    reported,
+  } = await previewPlan(plan, definition, flags).catch((error: unknown) => {
     throw explain(error, [], session.signal.aborted);
   });
-  if (session.output === 'table' && changes.length > 0) session.print(describePlan(plan, changes, flags));
+  const { columns } = definition;
+  const describe = () => [...columns.map(printable), describePlan(plan, changes, flags)].join('\n');
+  if (session.output === 'table' && changes.length > 0) session.print(describe());
   warnOf(foreseen, session);
   const writes = changes.length > 0 && !flags.dry_run;
   if (writes && !flags.yes) {
-    if (session.output !== 'table') process.stderr.write(`${describePlan(plan, changes, flags)}\n`);
+    if (session.output !== 'table') process.stderr.write(`${describe()}\n`);
     await confirm(`Make ${plural(changes.length, 'change')}?`, session.signal);
   }
   const results = writes ? await writeParts(plan, () => makePlan(definition, options, session), session) : [];
   const versions = results.map(({ version }) => version);
-  const warnings = joinWarnings(
-    foreseen,
+  const late = joinWarnings(
+    reported,
     results.flatMap((result) => result.warnings ?? []),
-  );
-  warnOf(warnings.slice(foreseen.length), session);
+  ).slice(reported.length);
+  warnOf(late, session);
+  const warnings = [...definition.warnings, ...foreseen, ...late];
   session.show(
-    { version: versions.at(-1) ?? null, versions, changes, warnings: [...definition.warnings, ...warnings] },
+    { version: versions.at(-1) ?? null, versions, changes, warnings, ...(columns.length > 0 && { columns }) },
     {
       table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, writes)),
       value: () => versions.join('\n'),

@@ -1,4 +1,4 @@
-import { mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { lstatSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '@metad/kv-store';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
@@ -9,13 +9,13 @@ import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
+import { CLOUD_INIT, Definition } from '../definition/definition.ts';
+import { listFolder, UNFINISHED } from '../definition/folder.ts';
+import { addSection } from '../definition/read-sections.ts';
+import { unknownMembers } from '../definition/settings.ts';
 import { plural } from './apply.ts';
-import { CLOUD_INIT, Definition } from './definition.ts';
-import { listFiles, UNFINISHED } from './folder.ts';
 import { type Files, filesOf } from './layout.ts';
 import { type Present, readPresent } from './present.ts';
-import { addSection } from './read-sections.ts';
-import { unknownMembers } from './settings.ts';
 
 export interface ExportFlags {
   readonly exclude?: readonly string[];
@@ -25,7 +25,7 @@ export interface ExportFlags {
 /** Writes the cluster's content as files that `apply` reads. */
 export async function exportTo(folder: string, flags: ExportFlags, session: ManageSession): Promise<void> {
   guarded(folder, () => mkdirSync(folder, { recursive: true, mode: 0o700 }));
-  const old = listFiles(folder).map((names) => names.join('/'));
+  const old = listFolder(folder).files.map((names) => names.join('/'));
   const foreign = old.find((name) => !isExported(name));
   if (foreign !== undefined)
     throw new CommandError(
@@ -46,6 +46,7 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   expectKnownMembers(present);
   const files = filesOf(present, exclude);
   guarded(folder, () => replaceFiles(folder, files, old));
+  guarded(folder, () => protectLineEnds(folder, files, session));
 
   const { version } = present;
   if (session.client.version !== version)
@@ -117,6 +118,16 @@ function replaceFiles(folder: string, files: Files, old: readonly string[]): voi
     create(file, content);
   }
   rmSync(marker);
+}
+
+/** On Windows, Git would check out scripts with CRLF, which no guest runs. */
+function protectLineEnds(folder: string, files: Files, { warn }: ManageSession): void {
+  const [file, line] = [join(folder, '.gitattributes'), `${CLOUD_INIT}/** -text`];
+  const found = lstatSync(file, { throwIfNoEntry: false });
+  if (found === undefined) writeFileSync(file, `${line}\n`, { mode: 0o600, flag: 'wx' });
+  else if ([...files.keys()].some((name) => name.startsWith(CLOUD_INIT)))
+    if (!found.isFile() || !readUserText(file).includes(line))
+      warn(`add the line "${line}" to ${file}, or Git may change the line ends of boot files`);
 }
 
 function removeWithEmptyFolders(folder: string, name: string): void {

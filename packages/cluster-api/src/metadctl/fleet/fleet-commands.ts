@@ -4,18 +4,19 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
 import { TAKE_OVER } from '../hosts/host-flags.ts';
-import type { ApplyFlags, SourceFormat } from './apply.ts';
+import type { ApplyFlags, SourceFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 
 // The work is loaded on demand, so that other commands start no slower.
 
 const APPLY_NOTES = `
 Apply changes what the files state, and leaves the rest. Lists are replaced whole.
-A table needs the columns name and address; other columns become the host's data.
+A table needs columns for names and addresses; other columns become the host's data.
 
   metadctl apply fleet/ --prune /nodes --prune default
   metadctl apply fleet/ --dry-run --exit-code
-  metadctl apply hosts.csv`;
+  metadctl apply hosts.csv
+  metadctl apply vms.csv --name-column 'DNS Name' --data-column Cluster`;
 
 /** A command that makes a plan, and asks before it writes. */
 export function planCommand(name: string, description: string): Command {
@@ -61,16 +62,25 @@ export function applyCommand(options: ProgramOptions): Command {
         'csv',
       ]),
     )
+    .option('--name_column <heading>', 'Column of a table with the names of the hosts')
+    .option('--address_column <heading>', 'Column of a table with addresses (repeatable)', collect(String))
+    .option(
+      '--data_column <heading>',
+      'Store only this column of a table as data, or "none" (repeatable)',
+      collect(String),
+    )
+    .option('--network <network>', 'Network for the addresses of a table that name none', parseNetwork)
+    .addOption(
+      new Option('--skip_invalid', 'Leave out the invalid rows of a table, with warnings').conflicts('prune'),
+    )
     .addHelpText('after', APPLY_NOTES)
-    .action(
-      async (source: string, flags: ApplyFlags & { readonly format?: SourceFormat }, command: Command) => {
-        if (flags.exit_code && !flags.dry_run)
-          throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
-        const { apply, readDefinition } = await import('./apply.ts');
-        const definition = readDefinition(source, flags.format);
-        await withClient(command, options, (session) => apply(definition, flags, session));
-      },
-    );
+    .action(async (source: string, flags: ApplyFlags & SourceFlags, command: Command) => {
+      if (flags.exit_code && !flags.dry_run)
+        throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
+      const { apply, readDefinition } = await import('./apply.ts');
+      const definition = readDefinition(source, flags);
+      await withClient(command, options, (session) => apply(definition, flags, session));
+    });
 }
 
 /** An unset variable in a script must not mean the working directory. */

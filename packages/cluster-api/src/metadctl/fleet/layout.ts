@@ -4,11 +4,11 @@ import type { Grant as GrantDocument, ManagedHost } from '@metad/metad-api/clien
 import { formatYaml } from '../../operator/files/format-yaml.ts';
 import { treeOf } from '../../operator/files/tree.ts';
 import { matcherOf } from '../data/selection.ts';
+import { CLOUD_INIT } from '../definition/definition.ts';
+import { isFileName } from '../definition/folder.ts';
+import { settingsOfHost } from '../definition/settings.ts';
 import { isHostName } from '../grants/names.ts';
-import { CLOUD_INIT } from './definition.ts';
-import { isFileName } from './folder.ts';
 import type { Present } from './present.ts';
-import { settingsOfHost } from './settings.ts';
 
 /** The content of each file, by its path in the folder. */
 export type Files = Map<string, string | Uint8Array>;

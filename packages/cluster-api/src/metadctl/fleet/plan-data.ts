@@ -7,7 +7,8 @@ import { deletionOf, mergeOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
-import type { Definition } from './definition.ts';
+import type { Definition } from '../definition/definition.ts';
+import { checkExcludedItems } from './excluded-items.ts';
 import type { Present } from './present.ts';
 import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
 
@@ -39,7 +40,15 @@ export async function planData(
   prune: readonly string[],
   { client, signal, warn }: ManageSession,
 ): Promise<(depth: number) => Map<string, Step[]>> {
+  checkExcludedItems(definition, present.values).forEach(warn);
   const changes = compare(definition, present, prune);
+  for (const { place } of changes.pruned) definition.expectRead(`/data${place}`, place);
+  const { values, branches, lists } = definition.data;
+  const isStated = (path: string) =>
+    path === ROOT ? values.size + lists.size > 0 : values.has(path) || branches.has(path) || lists.has(path);
+  for (const path of prune)
+    if (!isStated(path) && changes.pruned.some(({ place }) => isAtOrBelow(place, path)))
+      warn(`the files have no data at ${path}, so --prune removes all values there`);
   const differences = [...changes.pruned, ...changes.replaced, ...changes.written];
   const uncovered = await findUncovered(client, { ...present, roots: [...present.roots] }, differences, {
     signal,
@@ -53,7 +62,7 @@ function compare(definition: Definition, present: Present, prune: readonly strin
   const all: Group = { pruned: [], replaced: [], written: [], kept: [] };
   for (const [place, to] of values) {
     const from = present.values.get(place) ?? null;
-    if (from !== to) all.written.push({ place, from, to });
+    if (from !== to && from !== definition.untrimmed.get(place)) all.written.push({ place, from, to });
   }
   const isExcluded = matcherOf(definition.exclude);
   for (const [place, from] of present.values) {
@@ -63,7 +72,7 @@ function compare(definition: Definition, present: Present, prune: readonly strin
     const isReplaced =
       branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
     if (isReplaced || isPruned) all[isReplaced ? 'replaced' : 'pruned'].push({ place, from, to: null });
-    else if (value !== null) throw branchInTheWay(value, mayGo);
+    else if (value !== null) throw branchInTheWay(definition, value, mayGo);
     else all.kept.push(place);
   }
   return all;
@@ -121,12 +130,12 @@ function findAbove(
   return { value, list };
 }
 
-function branchInTheWay(path: string, mayGo: boolean): CommandError {
+function branchInTheWay({ origins }: Definition, path: string, mayGo: boolean): CommandError {
   const advice = mayGo
     ? `delete them, or use metadctl apply with --prune ${path}`
     : 'some of them are excluded';
   return new CommandError(
-    `${path} has values below it, so it can't have a value itself; ${advice}`,
+    origins.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
     EXIT.conflict,
   );
 }

@@ -5,14 +5,15 @@ import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { differencesBetween } from '../../operator/differences.ts';
 import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
 import { targetOf } from '../../operator/values.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { EXIT } from '../command/command-error.ts';
 import type { PlannedWrite } from '../command/write.ts';
+import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from '../definition/definition.ts';
+import { MAX_REFUSALS, refusalOf } from '../definition/origins.ts';
+import { type HostSettings, settingsOfHost } from '../definition/settings.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
 import { type BootChange, planChange, planRemoval } from '../hosts/host-changes.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn } from '../hosts/host-record.ts';
-import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from './definition.ts';
 import type { Present } from './present.ts';
-import { type HostSettings, settingsOfHost } from './settings.ts';
 import { PHASE, type Step, unchanged } from './steps.ts';
 
 export interface HostOptions {
@@ -32,6 +33,7 @@ export class HostPlanner {
   /** By address: the host that has it now, and the name of the host that the files give it to. */
   readonly #owners = new Map<string, ManagedHost>();
   readonly #claims = new Map<string, string>();
+  readonly #refusals: string[] = [];
   readonly #isInRange: (address: string) => boolean;
 
   constructor(definition: Definition, present: Present, options: HostOptions) {
@@ -45,28 +47,53 @@ export class HostPlanner {
       for (const address of addresses) {
         const other = this.#claims.get(address);
         if (other !== undefined)
-          throw new CommandError(`the files give ${address} to ${other} and to ${name}; keep one`);
+          this.#refuse(name, `the files give ${address} to ${other} and to ${name}; keep one`);
         this.#claims.set(address, name);
       }
+    if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.failed);
   }
 
   plan(): HostStep[] {
     const { hosts, addresses } = this.#definition;
     const steps: HostStep[] = [];
     for (const host of this.#present.hosts.values())
-      if (this.#isPruned(host)) steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, 0))));
+      if (this.#isPruned(host)) {
+        this.#definition.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
+        steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, 0))));
+      }
     for (const address of this.#present.unnamed.keys())
-      if (this.#isPrunedAddress(address))
+      if (this.#isPrunedAddress(address)) {
+        this.#definition.expectRead(`/addresses/${address}`, `the mapping and rules of ${address}`);
         steps.push(stepOf(PHASE.removal, planChange({ before: this.#alone(address), clients: [] })));
+      }
     for (const [name, host] of hosts) {
       const step = this.#planHost(name, host);
-      if (step.differences.length > 0) steps.push(step);
+      if (step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
     }
     for (const address of addresses.keys()) {
       const step = this.#planAddress(address);
-      if (step !== null && step.differences.length > 0) steps.push(step);
+      if (step !== null && step.differences.length > 0)
+        steps.push({ ...step, subject: `addresses/${address}` });
     }
+    this.#checkLeftOutRows();
+    if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.conflict);
     return steps;
+  }
+
+  #refuse(host: string, reason: string): void {
+    if (this.#refusals.length <= MAX_REFUSALS)
+      this.#refusals.push(this.#definition.origins.locate(`hosts/${host}`, reason));
+  }
+
+  /** A cleared or merged cell must not cost a host its address. */
+  #checkLeftOutRows(): void {
+    for (const [address, where] of this.#definition.leftOut) {
+      const owner = this.#claims.has(address) ? undefined : this.#owners.get(address);
+      if (owner !== undefined && this.#isReleased(address, owner))
+        this.#refusals.push(
+          `${where}: this row is left out, so ${owner.name} would lose ${address}; correct or remove it`,
+        );
+    }
   }
 
   #isPruned({ name, networks, addresses }: ManagedHost): boolean {
@@ -171,7 +198,7 @@ export class HostPlanner {
     return clients.some((client) => forbids(client) && this.#isInRange(client.address));
   }
 
-  /** Throws a CommandError for an address that belongs to somebody else, unless the user allows taking it. */
+  /** Refuses an address that belongs to somebody else, unless the user allows taking it. */
   #takeAddresses(name: string, addresses: readonly string[]) {
     const owners = new Map<string, Host>();
     const releases: Step['operations'][number][] = [];
@@ -186,15 +213,15 @@ export class HostPlanner {
       else if (this.#options.takesOver) owners.set(address, owner ? hostOf(owner, 0) : this.#alone(address));
       else {
         const holder = owner === undefined ? 'has a mapping or rules already' : `belongs to ${owner.name}`;
-        throw new CommandError(`${address} ${holder}; to give it to ${name}, add --take-over`, EXIT.conflict);
+        this.#refuse(name, `${address} ${holder}; to give it to ${name}, add --take-over`);
       }
     }
     return { owners, releases };
   }
 
   #planBoot(name: string, { cloudInit }: HostDefinition, record: ManagedHost | null): BootChange | null {
-    const { isTable, exclude } = this.#definition;
-    const isPruned = !isTable && !exclude.includes(CLOUD_INIT) && this.#isInPruned(record?.networks ?? []);
+    const isPruned =
+      !this.#definition.exclude.includes(CLOUD_INIT) && this.#isInPruned(record?.networks ?? []);
     if (cloudInit === undefined && !isPruned) return null;
     const files = [...(cloudInit ?? [])];
     const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
@@ -202,6 +229,9 @@ export class HostPlanner {
     const present = summaries(this.#present.bootFiles.get(name) ?? []);
     const differences = differencesBetween(present, summaries(files), `file ${name}/`);
     if (differences.length === 0) return null;
+    for (const { place, to } of differences)
+      if (to === null && cloudInit === undefined)
+        this.#definition.expectRead(`/${CLOUD_INIT}/${name}`, `the ${place}`);
     const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
     return { differences, cloudInit: Object.fromEntries(encoded), operations: [], warnings: [] };
   }

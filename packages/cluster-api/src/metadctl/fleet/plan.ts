@@ -4,8 +4,8 @@ import { type Difference, recordDifferences } from '../../operator/differences.t
 import { grantOf, NO_GRANT } from '../../operator/grant.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
+import { type Definition, withParts } from '../definition/definition.ts';
 import { planRange } from '../networks/range.ts';
-import { type Definition, withParts } from './definition.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, type HostStep, stepOf } from './plan-hosts.ts';
 import { type Present, readPresent, rootsOf } from './present.ts';
@@ -23,7 +23,14 @@ export interface Part {
   readonly send: (version: number) => Promise<WriteResult>;
   /** Tries it on the present state, without its conditions. */
   readonly preview: () => Promise<WritePreview | null>;
+  /** Takes out the step with the operation at this position. Null: a refusal has named none. */
+  readonly split: (position: number | null) => {
+    readonly refused: Refused | null;
+    readonly rest: Part | null;
+  };
 }
+
+export type Refused = Pick<Step, 'differences' | 'subject'>;
 
 export interface Plan {
   readonly version: number;
@@ -66,23 +73,36 @@ export async function makePlan(
     const coarse = stepsAt(1);
     if (fitsOneWrite(coarse)) steps = coarse;
   }
-  const { client, signal } = session;
-  const batches = partsOf(steps).map((part) => ({
-    differences: part.flatMap((step) => step.differences),
-    send: (version: number) => client.batch(batchOf(part, version), { signal }),
-    preview: () => client.dryRun.batch({ do: batchOf(part, 0).do }, { signal }),
-  }));
+  const batches = partsOf(steps).map((part) => batchPart(part, session));
   const { written, removed } = planNetworks(definition, present, prunedRecords, session);
   return { version: present.version, parts: [...written, ...batches, ...removed] };
 }
 
+function batchPart(steps: readonly Step[], session: ManageSession): Part {
+  const { client, signal } = session;
+  return {
+    differences: steps.flatMap((step) => step.differences),
+    send: (version) => client.batch(batchOf(steps, version), { signal }),
+    preview: () => client.dryRun.batch({ do: batchOf(steps, 0).do }, { signal }),
+    split(position) {
+      const owners = steps.flatMap((step) => step.operations.map(() => step));
+      const refused = (steps.length === 1 ? steps[0] : owners[position ?? -1]) ?? null;
+      const others = steps.filter((step) => step !== refused);
+      return { refused, rest: refused === null || others.length === 0 ? null : batchPart(others, session) };
+    },
+  };
+}
+
 /** The settings of a network are a write of their own, so the preview of the hosts can't show this refusal. */
-function expectUsableSessions({ hosts, networks }: Definition): void {
+function expectUsableSessions({ hosts, networks, origins }: Definition): void {
   for (const [name, { addresses = [], settings }] of hosts) {
     const network = addresses.map(networkNameOf).find((one) => networks.get(one)?.neutron);
     if (network !== undefined && settings?.session === 'required')
       throw new CommandError(
-        `${name} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them`,
+        origins.locate(
+          `hosts/${name}`,
+          `${name} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them`,
+        ),
         EXIT.conflict,
       );
   }
@@ -99,7 +119,8 @@ function withData(records: readonly HostStep[], data: Map<string, Step[]>): Step
   return [...[...data.values()].flat(), ...steps];
 }
 
-function planRanges({ ranges }: Definition, present: Present, prune: ReadonlySet<string>): Step[] {
+function planRanges(definition: Definition, present: Present, prune: ReadonlySet<string>): Step[] {
+  const { ranges } = definition;
   const names = new Set([
     ...ranges.keys(),
     ...[...present.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
@@ -110,13 +131,14 @@ function planRanges({ ranges }: Definition, present: Present, prune: ReadonlySet
     .sort((a, b) => bitsOf(b) - bitsOf(a))
     .flatMap((range) => {
       const [found, wanted] = [present.ranges.get(range), ranges.get(range)];
+      if (wanted === undefined) definition.expectRead(`/ranges/${range}`, `the range ${range}`);
       const grant = found === undefined ? null : grantOf(found);
       const plan = planRange(
         { range, grant, version: 0 },
         wanted ? withParts(grant ?? NO_GRANT, wanted) : null,
       );
       // Even a new or a removed range can restrict: it decides which other range serves its addresses.
-      const step = stepOf(wanted ? PHASE.access : PHASE.removal, plan);
+      const step = { ...stepOf(wanted ? PHASE.access : PHASE.removal, plan), subject: `ranges/${range}` };
       if (plan.differences.length > 0) return [step];
       return grant === null
         ? [{ ...step, differences: [{ place: `range ${range}`, from: null, to: '(empty)' }] }]
@@ -126,11 +148,12 @@ function planRanges({ ranges }: Definition, present: Present, prune: ReadonlySet
 
 /** A batch can't contain the settings of networks, so each is a write of its own. */
 function planNetworks(
-  { networks }: Definition,
+  definition: Definition,
   present: Present,
   prune: ReadonlySet<string>,
   { client, signal }: ManageSession,
 ) {
+  const { networks } = definition;
   const [written, removed]: [Part[], Part[]] = [[], []];
   for (const name of new Set([...networks.keys(), ...prune])) {
     const [found, wanted] = [present.networks.get(name), networks.get(name)];
@@ -141,18 +164,22 @@ function planNetworks(
       (one) => one.place !== place || !found || !wanted,
     );
     if (differences.length === 0) continue;
+    if (wanted === undefined) definition.expectRead(`/networks/${name}`, `the settings of ${name}`);
+    const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });
     const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
     const preview = () => client.dryRun.network(name, wanted ? after : null, { signal });
     if (wanted)
       written.push({
         differences,
         preview,
+        split,
         send: (version) => client.networks.put(name, after, options(version)),
       });
     else
       removed.push({
         differences,
         preview,
+        split,
         send: (version) => client.networks.delete(name, options(version)),
       });
   }

@@ -1,27 +1,40 @@
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
-import { statusOf } from '../command/command-error.ts';
+import { printable } from '../../operator/text.ts';
+import { EXIT, statusOf } from '../command/command-error.ts';
 import { type Previewed, previewed } from '../command/preview.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { NO_UNDO, type WriteFlags } from '../command/write.ts';
-import type { Part, Plan } from './plan.ts';
+import { CLOUD_INIT, type Definition } from '../definition/definition.ts';
+import { MAX_REFUSALS, type Origins, refusalOf } from '../definition/origins.ts';
+import { reviewBootFiles } from './boot-review.ts';
+import type { Part, Plan, Refused } from './plan.ts';
 
-/** Lets the cluster try each part. Returns all changes and warnings, and throws what a write would throw. */
+export interface PlanPreview {
+  readonly changes: readonly Difference[];
+  readonly warnings: readonly string[];
+  /** The node's own words for the warnings, which the writes repeat. */
+  readonly reported: readonly string[];
+}
+
+/** Lets the cluster try each part. Returns all changes and warnings. Throws the refusals, each with its place in the files. */
 export async function previewPlan(
-  { parts }: Plan,
+  plan: Plan,
+  definition: Definition,
   flags: WriteFlags,
-): Promise<{ readonly changes: readonly Difference[]; readonly warnings: readonly string[] }> {
+): Promise<PlanPreview> {
+  const { parts } = plan;
+  const boot = reviewBootFiles(definition, plan);
   const changes = parts.flatMap((part) => part.differences);
   const places = new Set(changes.map(({ place }) => place));
-  const warnings = new Set<string>();
+  const reported = new Set<string>();
+  const trial = new Trial(definition.origins, flags, boot.refusals);
   try {
     for (const [i, part] of parts.entries()) {
       showProgress(`checking part ${i + 1} of ${parts.length}`);
-      const { preview, warnings: found } = await (i === 0
-        ? previewed(part.preview(), flags)
-        : tryLater(part, flags));
-      for (const warning of found) warnings.add(warning);
-      if (flags.dry_run && preview?.undo === false) warnings.add(NO_UNDO);
+      const { preview, warnings } = await trial.run(part, { isFirst: i === 0 });
+      for (const warning of warnings) reported.add(warning);
+      if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
       for (const change of preview === null ? [] : unplanned(places, preview)) {
         changes.push(change);
         places.add(change.place);
@@ -30,19 +43,63 @@ export async function previewPlan(
   } finally {
     hideProgress();
   }
-  return { changes, warnings: [...warnings] };
+  if (trial.refusals.size > 0) throw refusalOf([...trial.refusals].map(printable), trial.exitCode);
+  const warnings = [...boot.warnings, ...[...reported].filter((warning) => !boot.covers(warning))];
+  return { changes, warnings, reported: [...reported] };
 }
 
-/** A part is tried without those before it, which may remove what it conflicts with. */
-async function tryLater(part: Part, flags: WriteFlags): Promise<Previewed> {
-  try {
-    return await previewed(part.preview(), flags);
-  } catch (error) {
-    if (statusOf(error) !== 409 || !(error instanceof Error)) throw error;
-    const reason = error.message.replace(/^do\[\d+\]: /, '');
-    return {
-      preview: null,
-      warnings: [`a later write is refused, unless an earlier one changes this: ${reason}`],
-    };
+const NO_PREVIEW: Previewed = { preview: null, warnings: [] };
+const POSITION = /^do\[(\d+)\](?: value)?: /;
+
+/** Collects refusals. A node names only the first of a write, so the write is tried again without the refused step. */
+class Trial {
+  readonly refusals: Set<string>;
+  exitCode: number = EXIT.failed;
+  readonly #origins: Origins;
+  readonly #flags: WriteFlags;
+  #refusedTrials = 0;
+
+  constructor(origins: Origins, flags: WriteFlags, refusals: readonly string[]) {
+    this.refusals = new Set(refusals);
+    this.#origins = origins;
+    this.#flags = flags;
   }
+
+  /** `isFirst`: the part needs no other change. Else such a change may remove what it conflicts with. */
+  async run(part: Part, { isFirst }: { readonly isFirst: boolean }): Promise<Previewed> {
+    if (this.#refusedTrials > MAX_REFUSALS) return NO_PREVIEW;
+    try {
+      return await previewed(part.preview(), this.#flags);
+    } catch (error) {
+      const status = statusOf(error);
+      if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
+      const position = POSITION.exec(error.message)?.[1];
+      const reason = error.message.replace(POSITION, '');
+      const { refused, rest } = part.split(position === undefined ? null : Number(position));
+      const text = refused === null ? reason : this.#origins.locate(subjectOf(refused, reason), reason);
+      if (status === 409 && !isFirst)
+        return {
+          preview: null,
+          warnings: [`a later write is refused, unless an earlier one changes this: ${text}`],
+        };
+      if (status === 409) this.exitCode = EXIT.conflict;
+      this.refusals.add(text);
+      this.#refusedTrials += 1;
+      return rest === null ? NO_PREVIEW : await this.run(rest, { isFirst: false });
+    }
+  }
+}
+
+/** Finds the value, the boot file or the item in the files that a refusal is about. */
+function subjectOf({ differences, subject }: Refused, reason: string): string {
+  const written = differences.filter(({ to }) => to !== null);
+  for (const { place } of written) {
+    const [, host, file] = /^file ([^/]+)\/(.+)$/.exec(place) ?? [];
+    if (file !== undefined && reason.startsWith(file)) return `${CLOUD_INIT}/${host}/${file}`;
+    if (place.startsWith('/') && ` ${reason} `.includes(` ${place} `)) return place;
+  }
+  if (subject !== undefined) return subject;
+  // The limits of data are all on sizes.
+  const sizeOf = ({ place, to }: Difference) => place.length + (to?.length ?? 0);
+  return written.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.place ?? '';
 }

@@ -10,6 +10,8 @@ export const PHASE = { removal: 0, access: 1, data: 2, addition: 3 } as const;
 export interface Step {
   readonly phase: (typeof PHASE)[keyof typeof PHASE];
   readonly differences: readonly Difference[];
+  /** Its item in the files, as `Origins` names it. Data have none. */
+  readonly subject?: string;
   /** They describe the state after the earlier steps. Their versions are set when they are sent. */
   readonly conditions: readonly BatchCondition[];
   readonly operations: readonly (BatchOperation | BatchPatch)[];
@@ -83,7 +85,7 @@ export function unchanged(
 
 export function joined(first: Step, second: Step): Step {
   return {
-    phase: first.phase,
+    ...first,
     differences: [...first.differences, ...second.differences],
     conditions: [...first.conditions, ...second.conditions],
     operations: [...first.operations, ...second.operations],

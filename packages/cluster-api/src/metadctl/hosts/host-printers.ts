@@ -5,6 +5,7 @@ import { formatYaml } from '../../operator/files/format-yaml.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { withoutControls } from '../command/output.ts';
 import { isHostName } from '../grants/names.ts';
+import { cellText, guarded, keyOf } from '../tables/cells.ts';
 
 /** A host with the addresses to list. */
 export interface ListedHost {
@@ -28,7 +29,7 @@ export async function hostPrinter(
   session: ManageSession,
 ): Promise<HostPrinter> {
   const cells = await readCells(columns, session);
-  return format === 'csv' ? csvPrinter(columns, cells, session) : inventoryPrinter(cells, session);
+  return format === 'csv' ? csvPrinter(columns, cells, session) : inventoryPrinter(columns, cells, session);
 }
 
 async function readCells(columns: readonly string[], { client, signal }: ManageSession): Promise<Cells> {
@@ -44,15 +45,22 @@ async function readCells(columns: readonly string[], { client, signal }: ManageS
 
 /** One row for each address, as `apply` reads it. */
 function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: ManageSession): HostPrinter {
-  for (const column of columns)
-    if (column !== column.toLowerCase())
-      warn(`apply would store the column ${column} as another key, ${column.toLowerCase()}`);
+  for (const column of columns) {
+    if (['name', 'address'].includes(keyOf(column)))
+      warn(`apply refuses a table with a second column ${column}`);
+    else if (column !== keyOf(column))
+      warn(`apply would store the column ${column} as another key, ${keyOf(column)}`);
+    const isExact = (value = '') => cellText(guarded(value)) === value;
+    const [name] = [...cells].find(([, values]) => !isExact(values.get(column))) ?? [];
+    if (name !== undefined)
+      warn(
+        `the ${column} of ${name} has white space that apply drops if it writes the value; metadctl export keeps it`,
+      );
+  }
   const printRows = (rows: string[][]): void => {
-    // Some spreadsheets also split at semicolons and tabs, and skip leading spaces.
-    const safe = rows.map((row) =>
-      row.map((cell) => cell.replace(/^(?=[\s']*[=+\-@\uff1d\uff0b\uff0d\uff20])/, "'")),
-    );
-    const text = stringify(safe, { quoted_match: /[;\t\r]/, eof: false });
+    // Some spreadsheets also split at semicolons and tabs.
+    const safe = rows.map((row) => row.map(guarded));
+    const text = stringify(safe, { quoted_match: /[;\t\r]|^\s|\s$/, eof: false });
     if (rows.length > 0) print(process.stdout.isTTY ? withoutControls(text) : text);
   };
   printRows([['name', 'address', ...columns]]);
@@ -71,13 +79,49 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
   };
 }
 
+/** Returns a different name for each text. Ansible allows only ASCII letters, digits and `_` in variables and groups. */
+function identifiersOf(
+  prefix: string,
+  texts: readonly string[],
+  warn: ManageSession['warn'],
+): Map<string, string> {
+  const alike = Map.groupBy(texts, (text) => text.replace(/\W/g, '_'));
+  const taken = new Set(alike.keys());
+  const names = new Map<string, string>();
+  for (const [plain, group] of alike)
+    for (const text of group) {
+      let name = plain;
+      if (group.length > 1 && text !== plain) {
+        name = text.replace(/\W/gu, (sign) => `_${sign.codePointAt(0)?.toString(16)}_`);
+        while (taken.has(name)) name += '_';
+        taken.add(name);
+        warn(`several names would become ${prefix}${plain}, so ${JSON.stringify(text)} is ${prefix}${name}`);
+      }
+      names.set(text, prefix + name);
+    }
+  return names;
+}
+
+/**
+ * `!unsafe` keeps Ansible from running a template, or taking text for a list. But from ansible-core 2.19 on, it also cancels
+ * the quotes, so that `NO` is false. No text with a bracket or `#jinja2` is a YAML number, date or boolean.
+ */
+function ansibleText(value: string): string {
+  const quoted = formatYaml(value, { isQuoted: true }).trimEnd();
+  return /[{[]|#jinja2/.test(value) ? `!unsafe ${quoted}` : quoted;
+}
+
 /** A YAML inventory with a group for each network. */
-function inventoryPrinter(cells: Cells, { print, warn }: ManageSession): HostPrinter {
+function inventoryPrinter(
+  columns: readonly string[],
+  cells: Cells,
+  { print, warn }: ManageSession,
+): HostPrinter {
   const groups = new Map<string, Set<string>>();
-  const identifier = (name: string) => name.replace(/\W/g, '_');
-  // Ansible would run a template in a value, and a variable such as ansible_connection would steer it.
+  // Without the prefix, a column such as ansible_connection would steer Ansible.
+  const variables = identifiersOf('metad_', columns, warn);
   const variable = ([column, value]: readonly [string, string]) =>
-    `      metad_${identifier(column)}: !unsafe ${formatYaml(value, { isQuoted: true }).trimEnd()}`;
+    `      ${variables.get(column)}: ${ansibleText(value)}`;
   print('all:\n  hosts:');
   return {
     add(hosts) {
@@ -87,7 +131,7 @@ function inventoryPrinter(cells: Cells, { print, warn }: ManageSession): HostPri
           warn(`left out ${JSON.stringify(name)}: Ansible could take this name for a pattern`);
           return [];
         }
-        for (const group of [first, ...others].map((one) => `network_${identifier(networkNameOf(one))}`))
+        for (const group of [first, ...others].map(networkNameOf))
           groups.set(group, (groups.get(group) ?? new Set()).add(name));
         return [
           `    "${name}":`,
@@ -99,9 +143,14 @@ function inventoryPrinter(cells: Cells, { print, warn }: ManageSession): HostPri
     },
     end() {
       if (groups.size > 0) print('  children:');
+      const identifiers = identifiersOf('network_', [...groups.keys()], warn);
       for (const [group, names] of groups)
         print(
-          [`    ${group}:`, '      hosts:', ...[...names].map((name) => `        "${name}":`)].join('\n'),
+          [
+            `    ${identifiers.get(group)}:`,
+            '      hosts:',
+            ...[...names].map((name) => `        "${name}":`),
+          ].join('\n'),
         );
     },
   };

@@ -6,7 +6,7 @@ import { canonicalClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/intern
 import { z } from 'zod';
 import { branchesAbove } from '../../operator/files/tree.ts';
 import { CommandError } from '../command/command-error.ts';
-import { Definition } from '../fleet/definition.ts';
+import { Definition } from '../definition/definition.ts';
 
 const MAX_KEYS = 2_000_000;
 const MAX_BYTES = 1024 ** 3;

@@ -39,7 +39,7 @@ export interface ParsedText extends Parsed {
 /** Parses YAML or JSON. `name` is for messages. Throws a FileError with the line. */
 export function parseTree(text: string, name: string, { isJson = false } = {}): ParsedText {
   const { tree, form, source } = new TreeBuilder({ text, name, isJson }, null).build();
-  return { tree, form, where: (keys) => `${name}:${lineAt(source.text, offsetOf(source, keys))}` };
+  return { tree, form, where: locatorOf(source) };
 }
 
 interface Source {
@@ -51,15 +51,20 @@ interface Source {
 /** The offset of each member of each object and list. */
 type Offsets = Map<Tree, Map<string, number>>;
 
-function offsetOf(source: Source, keys: readonly PropertyKey[]): number {
+/** The first call parses the text again, because offsets would double the memory of every file. */
+function locatorOf(source: Source): Parsed['where'] {
   const offsets: Offsets = new Map();
-  let part = new TreeBuilder(source, offsets).build().tree;
-  let offset = 0;
-  for (const key of keys.map(String)) {
-    offset = offsets.get(part)?.get(key) ?? offset;
-    part = new Map(typeof part === 'string' ? [] : Object.entries(part)).get(key) ?? '';
-  }
-  return offset;
+  let root: Tree | undefined;
+  return (keys) => {
+    root ??= new TreeBuilder(source, offsets).build().tree;
+    let [part, offset] = [root, 0];
+    for (const key of keys.map(String)) {
+      const found = offsets.get(part)?.get(key);
+      offset = found ?? offset;
+      part = found === undefined ? '' : (Object(part)[key] ?? '');
+    }
+    return `${source.name}:${lineAt(source.text, offset)}`;
+  };
 }
 
 /** YAML would take the comment and the document after it for one text. */

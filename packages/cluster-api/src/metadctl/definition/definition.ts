@@ -1,6 +1,10 @@
+import { parentOf } from '@metad/kv-store';
 import type { BootFile } from '@metad/metad-api/client';
 import { Leaves } from '../../operator/files/leaves.ts';
 import type { Grant } from '../../operator/grant.ts';
+import { printable } from '../../operator/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { Origins } from './origins.ts';
 import type { HostSettings, NetworkSettings } from './settings.ts';
 
 /** An omitted part stays as it is in the cluster. */
@@ -28,6 +32,27 @@ export class Definition {
   /** A table can't list ranges, networks or addresses without a host, so their absence means nothing. */
   isTable = false;
   readonly warnings: string[] = [];
+  readonly origins = new Origins(this.data);
+  /** For the plan: the meaning of the columns of each table. */
+  readonly columns: string[] = [];
+  /** By path: cells before their spaces were removed. A cluster with this value already matches the table. */
+  readonly untrimmed = new Map<string, string>();
+  /** The place of each address in a row that was left out. */
+  readonly leftOut = new Map<string, string>();
+  /** Empty or skipped files and folders, by the part that they would define, such as `/data/roles`. With the reason. */
+  readonly unread = new Map<string, string>();
+
+  /** Throws a CommandError unless the absence of a part is the user's statement. `what` is about to be pruned. */
+  expectRead(part: string, what: string): void {
+    for (let up = this.unread.size === 0 ? null : part; up !== null; up = parentOf(up))
+      if (this.unread.has(up))
+        throw new CommandError(
+          printable(
+            `${this.unread.get(up)}, so --prune would remove ${what}; correct that, or move it away if the removal is meant`,
+          ),
+          EXIT.conflict,
+        );
+  }
 
   get isEmpty(): boolean {
     const { data, hosts, addresses, ranges, networks } = this;

@@ -6,8 +6,8 @@ import { z } from 'zod';
 import { FileError } from '../../base/process/file-error.ts';
 import { isMembers, type Parsed, partOf, type Tree } from '../../operator/files/tree.ts';
 import { grantOf } from '../../operator/grant.ts';
+import { CLOUD_INIT, type Definition, type PartialGrant } from '../definition/definition.ts';
 import { parseAddress, parseHostName, parseNetwork, parseRange } from '../grants/names.ts';
-import { CLOUD_INIT, type Definition, type PartialGrant } from './definition.ts';
 import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './settings.ts';
 
 export const SECTIONS = ['data', 'hosts', 'addresses', 'ranges', 'networks', 'exclude'] as const;
@@ -70,8 +70,13 @@ export function addSection(definition: Definition, section: Section, part: Parse
   if (part.tree === '') return;
   if (section === 'exclude') definition.exclude.push(...check(EXCLUDE, part));
   else if (!isMembers(part.tree)) fail(part, `${section}: expected lines such as "NAME: …"`);
-  else if (section === 'data') definition.data.add(ROOT, part);
+  else if (section === 'data') addData(definition, ROOT, part);
   else for (const name of Object.keys(part.tree)) addItem(definition, section, name, partOf(part, name));
+}
+
+export function addData({ data, origins }: Definition, base: string, part: Parsed): void {
+  data.add(base, part);
+  origins.noteValues(base, part.where);
 }
 
 export function addItem(
@@ -84,6 +89,7 @@ export function addItem(
     const name = parseName(parse, written, () => part.where([]));
     if (items.has(name)) fail(part, `${name} occurs twice in ${section}; keep one`);
     items.set(name, item);
+    definition.origins.note(`${section}/${name}`, part.where);
   };
   if (section === 'networks') add(definition.networks, parseNetwork, check(NETWORK, part));
   else if (section === 'hosts') {
@@ -97,7 +103,12 @@ export function addItem(
       settings,
       cloudInit: cloudInit && new Map(Object.entries(cloudInit) as [BootFile, Buffer][]),
     });
-    if (data) definition.data.add(dataPathOf(written), partOf(part, 'data'));
+    for (const file of Object.keys(cloudInit ?? {}))
+      definition.origins.note(
+        `${CLOUD_INIT}/${written}/${file}`,
+        partOf(partOf(part, 'cloudInit'), file).where,
+      );
+    if (data) addData(definition, dataPathOf(written), partOf(part, 'data'));
   } else {
     check(ONLY_GRANT, part);
     add(definition[section], section === 'ranges' ? parseRange : parseAddress, readGrant(part));
