@@ -24,7 +24,49 @@ const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 const MAX_PEM_BYTES = 1024 * 1024;
 const TIMEOUT_MS = 120_000;
 
+/** The source has answered with an error. */
+export class Refusal extends CommandError {
+  /** Null for gRPC. */
+  readonly httpStatus: number | null;
+  readonly text: string;
+
+  constructor(url: string, { status, text }: { readonly status: number | null; readonly text: string }) {
+    super(`${url} answered${status === null ? '' : ` ${status}`}: ${text.trim().slice(0, 200)}`);
+    this.httpStatus = status;
+    this.text = text;
+  }
+}
+
+export class OversizeResponse extends CommandError {}
+
 export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSignal): Downloader {
+  const tls = tlsOptionsOf(source, flags);
+  const send = source.protocol === 'https:' ? httpsRequest : httpRequest;
+  return async (path, { body, headers } = {}) => {
+    const url = `${source.origin}${source.pathname.replace(/\/$/, '')}${path}`;
+    const { status, text } = await withinTime(url, signal, async (signal) => {
+      const request = send(url, {
+        method: body === undefined ? 'GET' : 'POST',
+        headers: { accept: 'application/json', ...headers },
+        signal,
+        agent: false,
+        ...tls,
+      });
+      // A later error also ends the response, which reports it.
+      request.on('error', () => undefined).end(body && JSON.stringify(body));
+      const response: IncomingMessage = (await once(request, 'response'))[0];
+      return { status: response.statusCode ?? 0, text: (await bytesOf(response)).toString() };
+    });
+    if (status !== 200) throw new Refusal(url, { status, text });
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw unexpected(url, 'JSON');
+    }
+  };
+}
+
+export function tlsOptionsOf(source: URL, flags: SourceFlags) {
   if ((flags.source_cert === undefined) !== (flags.source_key === undefined))
     throw new CommandError('--source-cert and --source-key: set both', EXIT.usage);
   if (source.protocol !== 'https:' && (flags.source_ca ?? flags.source_cert) !== undefined)
@@ -32,37 +74,23 @@ export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSign
   const [ca, cert, key] = [flags.source_ca, flags.source_cert, flags.source_key].map((file) =>
     file === undefined ? undefined : readUserBytes(file, MAX_PEM_BYTES),
   );
-  const send = source.protocol === 'https:' ? httpsRequest : httpRequest;
-  return async (path, { body, headers } = {}) => {
-    const url = `${source.origin}${source.pathname.replace(/\/$/, '')}${path}`;
-    const timeout = AbortSignal.timeout(TIMEOUT_MS);
-    let response: IncomingMessage;
-    let text: string;
-    try {
-      const request = send(url, {
-        method: body === undefined ? 'GET' : 'POST',
-        headers: { accept: 'application/json', ...headers },
-        signal: AbortSignal.any([signal, timeout]),
-        agent: false,
-        ca,
-        cert,
-        key,
-      });
-      // A later error also ends the response, which reports it.
-      request.on('error', () => undefined).end(body && JSON.stringify(body));
-      [response] = await once(request, 'response');
-      text = await textOf(response);
-    } catch (error) {
-      const reason = timeout.aborted ? `no complete response within ${TIMEOUT_MS / 1000} s` : explain(error);
-      throw new CommandError(`cannot read ${url}: ${reason}`, EXIT.unavailable);
-    }
-    try {
-      if (response.statusCode === 200) return JSON.parse(text);
-    } catch {
-      throw unexpected(url, 'JSON');
-    }
-    throw new CommandError(`${url} answered ${response.statusCode}: ${text.trim().slice(0, 200)}`);
-  };
+  return { ca, cert, key };
+}
+
+/** Runs one request with the time limit. Throws a CommandError that says why it has failed. */
+export async function withinTime<Result>(
+  url: string,
+  signal: AbortSignal,
+  request: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  try {
+    return await request(AbortSignal.any([signal, timeout]));
+  } catch (error) {
+    const reason = timeout.aborted ? `no complete response within ${TIMEOUT_MS / 1000} s` : explain(error);
+    const Failure = error instanceof OversizeResponse ? OversizeResponse : CommandError;
+    throw new Failure(`cannot read ${url}: ${reason}`, EXIT.unavailable);
+  }
 }
 
 /** Node's own messages about TLS are meant for programmers. */
@@ -76,15 +104,15 @@ function explain(error: unknown): string {
   return reasonOf(error);
 }
 
-async function textOf(response: IncomingMessage): Promise<string> {
+export async function bytesOf(response: AsyncIterable<Buffer>): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response) {
     bytes += chunk.length;
-    if (bytes > MAX_RESPONSE_BYTES) throw new Error('the response is larger than 256 MiB');
+    if (bytes > MAX_RESPONSE_BYTES) throw new OversizeResponse('the response is larger than 256 MiB');
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString();
+  return Buffer.concat(chunks);
 }
 
 export function unexpected(source: string, expected: string): CommandError {

@@ -8,6 +8,8 @@ import { apply, plural } from '../fleet/apply.ts';
 import { makePlan } from '../fleet/plan.ts';
 import { Cargo } from './cargo.ts';
 import { downloaderFor, type SourceFlags } from './download.ts';
+import { Etcd } from './etcd.ts';
+import { grpcDownloaderFor } from './etcd-grpc.ts';
 import { readConsul } from './from-consul.ts';
 import { readEtcd } from './from-etcd.ts';
 import { readMetad } from './from-metad.ts';
@@ -61,5 +63,6 @@ async function load(source: Source, cargo: Cargo, flags: ImportFlags, signal: Ab
     name === undefined || file === undefined
       ? null
       : { name, password: withoutLastBreak(readUserText(file)) };
-  return readEtcd(download, cargo, { prefix, groups, login });
+  const grpc = grpcDownloaderFor(source.url, flags, signal);
+  return readEtcd(await Etcd.open({ gateway: download, grpc }, login), cargo, { prefix, groups });
 }

@@ -1,0 +1,141 @@
+import { connect, type IncomingHttpHeaders } from 'node:http2';
+import {
+  bytesOf,
+  type Downloader,
+  Refusal,
+  type SourceFlags,
+  tlsOptionsOf,
+  unexpected,
+  withinTime,
+} from './download.ts';
+
+// etcd takes the common name of a client certificate for the user, but only over gRPC: its JSON gateway refuses such a
+// certificate. The import needs only two unary calls with a dozen fields, so it does without a gRPC library.
+
+type Fields = ReadonlyMap<number, readonly (Buffer | bigint)[]>;
+
+interface Call {
+  readonly method: string;
+  /** The field number and the type of each member of the gateway's request, as in etcd's rpc.proto. */
+  readonly request: Readonly<Record<string, readonly [number, 'base64' | 'utf8' | 'number']>>;
+  /** Returns the gateway's document. */
+  readonly answer: (fields: Fields) => object;
+}
+
+const CALLS: Readonly<Record<string, Call>> = {
+  '/v3/auth/authenticate': {
+    method: '/etcdserverpb.Auth/Authenticate',
+    request: { name: [1, 'utf8'], password: [2, 'utf8'] },
+    answer: (fields) => ({ token: fields.get(2)?.[0]?.toString() }),
+  },
+  '/v3/kv/range': {
+    method: '/etcdserverpb.KV/Range',
+    request: {
+      key: [1, 'base64'],
+      range_end: [2, 'base64'],
+      limit: [3, 'number'],
+      revision: [4, 'number'],
+      count_only: [9, 'number'],
+    },
+    answer: (fields) => ({
+      header: { revision: textOf(decode(fields.get(1)?.[0]), 3) },
+      kvs: fields
+        .get(2)
+        ?.map(decode)
+        .map((kv) => ({ key: textOf(kv, 1), value: textOf(kv, 5), lease: textOf(kv, 6) })),
+      more: fields.has(3),
+      count: textOf(fields, 4),
+    }),
+  },
+};
+
+/** A flag for compression, and the length. */
+const FRAME_BYTES = 5;
+const [VARINT, BYTES] = [0, 2];
+
+/** Answers like the JSON gateway of the etcd at `source`. */
+export function grpcDownloaderFor(source: URL, flags: SourceFlags, signal: AbortSignal): Downloader {
+  const tls = tlsOptionsOf(source, flags);
+  return async (path, { body = {}, headers } = {}) => {
+    const call = CALLS[path];
+    if (call === undefined) throw new Error(`no gRPC call for ${path}`);
+    const message = encode(call.request, body);
+    const frame = Buffer.alloc(FRAME_BYTES);
+    frame.writeUInt32BE(message.length, 1);
+    const url = source.origin + call.method;
+    const { bytes, status } = await withinTime(url, signal, async (signal) => {
+      const session = connect(source.origin, tls);
+      try {
+        const fields = {
+          ':method': 'POST',
+          ':path': call.method,
+          'content-type': 'application/grpc',
+          te: 'trailers',
+        };
+        const stream = session.request({ ...fields, ...headers }, { signal });
+        session.on('error', (error) => stream.destroy(error));
+        // A refusal has its status in the headers, and a response in the trailers.
+        const status: IncomingHttpHeaders = {};
+        for (const event of ['response', 'trailers']) stream.on(event, (some) => Object.assign(status, some));
+        stream.end(Buffer.concat([frame, message]));
+        return { bytes: await bytesOf(stream), status };
+      } finally {
+        session.destroy();
+      }
+    });
+    const code = Number(status['grpc-status']);
+    if (code === 0) return call.answer(decode(bytes.subarray(FRAME_BYTES)));
+    if (Number.isNaN(code)) throw unexpected(url, 'gRPC');
+    throw new Refusal(url, { status: null, text: JSON.stringify({ code, message: status['grpc-message'] }) });
+  };
+}
+
+function encode(request: Call['request'], body: object): Buffer {
+  const parts = Object.entries(body).flatMap(([member, value]) => {
+    const [field = 0, type] = request[member] ?? [];
+    if (type === undefined || value === undefined) return [];
+    if (type === 'number') return [varint(8 * field + VARINT), varint(value)];
+    const bytes = Buffer.from(value, type);
+    return [varint(8 * field + BYTES), varint(bytes.length), bytes];
+  });
+  return Buffer.concat(parts);
+}
+
+function varint(value: number | string | boolean): Buffer {
+  const bytes: number[] = [];
+  let rest = BigInt(value);
+  for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
+  return Buffer.from([...bytes, Number(rest)]);
+}
+
+/** Fields with their default value are absent. */
+function decode(message: Buffer | bigint | undefined): Fields {
+  const bytes = typeof message === 'object' ? message : Buffer.alloc(0);
+  const fields = new Map<number, (Buffer | bigint)[]>();
+  let at = 0;
+  const next = (): bigint => {
+    for (let [value, shift] = [0n, 0n]; at < bytes.length && shift < 70n; shift += 7n) {
+      const byte = bytes.readUInt8(at++);
+      value |= BigInt(byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+    throw unexpected('etcd', 'a whole message');
+  };
+  while (at < bytes.length) {
+    const [tag, value] = [Number(next()), next()];
+    const end = tag % 8 === BYTES ? at + Number(value) : at;
+    if (end > bytes.length || (tag % 8 !== VARINT && tag % 8 !== BYTES))
+      throw unexpected('etcd', 'a whole message');
+    const values = fields.get(tag >> 3) ?? [];
+    values.push(tag % 8 === BYTES ? bytes.subarray(at, end) : value);
+    fields.set(tag >> 3, values);
+    at = end;
+  }
+  return fields;
+}
+
+/** The gateway writes bytes as base64, and numbers as text. */
+function textOf(fields: Fields, field: number): string | undefined {
+  const [value] = fields.get(field) ?? [];
+  return typeof value === 'object' ? value.toString('base64') : value?.toString();
+}
