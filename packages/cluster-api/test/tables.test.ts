@@ -62,6 +62,8 @@ test.each<[string, string, ...string[]]>([
     'app 10.2.0.5 host=kvm-a',
     'db 10.2.0.6 host=kvm-a',
   ],
+  ['a switch named VM', 'host,vm,ip\napp,yes,10.2.0.5', 'app 10.2.0.5 vm=yes'],
+  ['an instance id', 'hostname,instance,ip\napp,i-7,10.2.0.5', 'app 10.2.0.5 instance=i-7'],
   ['a host and its full name', 'host,hostname,ip\napp,app.lan,10.2.0.5', 'app 10.2.0.5 hostname=app.lan'],
   [
     'a wrapped heading',

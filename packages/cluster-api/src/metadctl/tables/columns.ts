@@ -33,12 +33,14 @@ export interface Columns {
 // Headings are compared by their letters and digits only.
 
 /** Beside these, `Host` is the hypervisor. */
-const GUEST = /^(?:vm|virtualmachine|guest|instance)(?:name)?$/;
+const GUEST = /^(?:(?:vm|virtualmachine|guest)(?:name)?|instancename)$/;
+/** A column `VM` may only say whether the machine is one. */
+const SWITCH = /^(?:yes|no|true|false|[ynx01])$/i;
 /** The first kind that a table has counts. */
 const NAMES = [
   /^name$/,
   new RegExp(`^hostname$|${GUEST.source}`),
-  /^(?:(?:server|computer|machine)(?:name)?|(?:device|node|system)name)$/,
+  /^(?:(?:server|computer|machine)(?:name)?|instance|(?:device|node|system)name)$/,
   /^(?:dnsname|fqdn)$/,
 ];
 const HOST = /^host$/;
@@ -132,9 +134,12 @@ class Chooser {
     const hasNames = (at: number) =>
       this.#rows.length === 0 || this.#rows.some((row) => isHostName(textAt(row, at)));
     const [host] = matching(this.#headings, HOST).filter(hasNames);
-    const kinds = NAMES.map((kind) => matching(this.#headings, kind));
+    const isNoSwitch = (at: number) => !this.#rows.every((row) => SWITCH.test(textAt(row, at)));
+    const guests = matching(this.#headings, GUEST);
+    const isUsable = (at: number) => !guests.includes(at) || this.#rows.length === 0 || isNoSwitch(at);
+    const kinds = NAMES.map((kind) => matching(this.#headings, kind).filter(isUsable));
     // An empty column `Name` must not make guests take the names of their hypervisors.
-    const [decisive] = [...(kinds[0] ?? []), ...matching(this.#headings, GUEST)];
+    const [decisive] = [...(kinds[0] ?? []), ...guests.filter(isUsable)];
     const best = kinds.map((columns) => columns.filter(hasNames)).find((columns) => columns.length > 0) ?? [];
     const isRival =
       host !== undefined && decisive === undefined && !best.some((at) => this.#isShared(host, at));
