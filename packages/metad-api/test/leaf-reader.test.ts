@@ -56,7 +56,7 @@ test('a step has a few hundred small leaves, or a few large ones', () => {
 });
 
 test('after the first page, values of 1 MiB are read one at a time', () => {
-  const replica = replicaWith(20, 'x'.repeat(2 ** 20));
+  const replica = replicaWith(28, 'x'.repeat(2 ** 20));
   replica.state.read((view) => {
     const limits: number[] = [];
     const watched = Object.create(view, {
@@ -67,8 +67,8 @@ test('after the first page, values of 1 MiB are read one at a time', () => {
         },
       },
     });
-    expect(finish(new LeafReader(watched, UNLIMITED).read(ALL))).toHaveLength(20);
-    expect(limits).toEqual([8, ...Array.from({ length: 13 }, () => 1)]);
+    expect(finish(new LeafReader(watched, UNLIMITED).read(ALL))).toHaveLength(28);
+    expect(limits).toEqual([16, ...Array.from({ length: 13 }, () => 1)]);
   });
 });
 
