@@ -1,7 +1,7 @@
 import type { AppendEntries, AppendEntriesResponse, Message, NodeId } from '@metad/raft-core';
 
 /** Long enough for a client that sends one write after another, and too short for a reader to notice. */
-const HOLD_MS = 1;
+const HOLD_MS = 3;
 
 /**
  * Sends the core's messages, in order for each peer. While writes follow each other closely, it holds back an append
