@@ -11,6 +11,7 @@ import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureApply } from './suites/apply.ts';
 import { measureConsole } from './suites/console.ts';
+import { measureDelivery } from './suites/delivery.ts';
 import { measureElections } from './suites/elections.ts';
 import { measureFailover } from './suites/failover.ts';
 import { measureFleet } from './suites/fleet.ts';
@@ -38,6 +39,7 @@ const SUITES = {
   tree: measureTree,
   large: measureLargeValues,
   operator: measureOperator,
+  delivery: measureDelivery,
   console: measureConsole,
   apply: measureApply,
   identity: measureIdentity,
@@ -62,6 +64,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
+  delivery    with 100,000 hosts: cached reads with and without the request log, and metadctl readers;
+              metadctl rollout with 10,000 waiting hosts on three voters and a learner
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
   console     opening a branch and finding a host in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls

@@ -31,6 +31,7 @@ const TABLES = {
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'goal'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'goal'],
   ...(CHROMIUM !== undefined && { console: ['the console with', 'find a host by address', 'goal'] }),
+  delivery: ['cached reads of', 'readers of', 'rollout with', 'goal'],
   large: ['one write of', 'alone', 'beside 28 values of 1 MB'],
   apply: ['apply of a table', 'goal'],
   overwrites: ['overwrites; MB', 'the most of each'],

@@ -151,6 +151,17 @@ test('the frames for invited learners keep their bytes', () => {
   `);
 });
 
+test('the frames of a survey keep their bytes', () => {
+  const frames: PeerFrame[] = [
+    { type: 'surveyCall', id: 2, question: 'q' },
+    { type: 'surveyAnswer', id: 2, outcome: { type: 'answered', text: 't' } },
+    { type: 'surveyAnswer', id: 2, outcome: { type: 'silent', reason: 'it is not serving' } },
+  ];
+  const bodies = frames.map((frame) => encodeFrame(frame).subarray(FRAME_HEADER_BYTES));
+  expect(bodies.map((body) => decodeFrame(body))).toEqual(frames);
+  expect(bodies.map((body) => body.toString('hex'))).toEqual(['930c02a171', '930d02a174', '930d02a0']);
+});
+
 test('release 0.1.0 gets only frames that it can read', () => {
   const result = { type: 'applied', version: version(8), isFinal: true } as const;
   const outcome = { type: 'done', logId: LOG_ID, result, membership: MEMBERSHIP } as const;

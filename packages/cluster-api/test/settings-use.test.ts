@@ -88,6 +88,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
     words: ['--allowed_origins', 'https://panel.example.com'],
     metad: { allowedOrigins: ['https://panel.example.com'] },
   },
+  access_log: { words: ['--access_log'] },
   console: { words: ['--console=false'] },
   insecure: { words: ['--insecure'] },
   tls_cert: { words: ['--tls_cert', certFile, '--tls_key', keyFile] },

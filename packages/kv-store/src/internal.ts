@@ -5,6 +5,7 @@
  * @module
  */
 
+export type { AccessPrior, EarlierAccess } from './apply/earlier-access.ts';
 export { redatedKeys } from './apply/key-dates.ts';
 export { type KeySet, readKeySet, type SettingsReader } from './apply/key-set.ts';
 export { PASS_SETTING, readPass, readUses, USES_SETTING } from './apply/learner-passes.ts';
@@ -17,6 +18,7 @@ export {
   INVITATIONS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LEASES_LEVEL,
+  SURVEYS_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';
 export * from './commands/issuer.ts';
@@ -24,6 +26,7 @@ export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
 export { createDirectory } from './files/durable-file.ts';
+export type { ClientKind } from './state/grant-texts.ts';
 export type { Preview } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';

@@ -22,7 +22,7 @@ export { spacedBarriers } from './identity/spaced-barriers.ts';
 export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from './identity/token-claims.ts';
 export { HEALTH, UP } from './manage/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write.ts';
-export { clusterTimeOf } from './replica.ts';
+export { clusterTimeOf, type SurveyOutcome } from './replica.ts';
 export type { RequestVariables } from './routes/context.ts';
 export { withdrawalBetween } from './routes/guard.ts';
 export { parseJson } from './routes/json-body.ts';

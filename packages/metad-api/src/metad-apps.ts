@@ -8,6 +8,7 @@ import { NodeExchange } from './http/node-http.ts';
 import { type AuditEntry, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
+import { Scans } from './manage/audience/scans.ts';
 import { Crossings } from './manage/crossings/crossings.ts';
 import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/node-routes.ts';
@@ -23,6 +24,7 @@ import { Freshness } from './read/freshness.ts';
 import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
 import { clusterTimeOf, type Replica } from './replica.ts';
+import { type ObservationOptions, Observations } from './requests/observations.ts';
 import type { Guard, GuardOptions } from './routes/guard.ts';
 import { OpenPasses } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
@@ -41,6 +43,8 @@ export interface MetadApps extends CompatibleMembers {
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
   readonly claimants: Claimants;
+  /** The request log of this node, for the surveys of other members. */
+  readonly observations: Pick<Observations, 'answer' | 'followStatus'>;
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
   budgets(): BudgetsInUse;
@@ -60,7 +64,7 @@ export interface BudgetsInUse {
   readonly queue: BudgetUse;
 }
 
-export interface MetadDependencies {
+export interface MetadDependencies extends ObservationOptions {
   readonly replica: Replica;
   readonly settings: MetadSettings;
   /** Signs identity tokens. Default: there are none. */
@@ -117,6 +121,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const callers = new Callers({ ...dependencies, settings, feed, networks });
   const claimants = createClaimants({ feed, profiles, callers, maxRecords });
   const common = { feed, clock };
+  const observations = new Observations({ ...dependencies, ...common, profiles, callers });
   const catchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
@@ -162,6 +167,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     streams: opener,
     callers,
     observer,
+    recorder: observations.recorder,
     onIgnoredWait: dependencies.onIgnoredWait,
   });
   const manage = createManageApp({
@@ -177,6 +183,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       callers,
       sessions,
       crossings: new Crossings(feed),
+      observations,
+      scans: new Scans(replica.state, feed),
       settings,
       clock,
     },
@@ -202,6 +210,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       passes.doubtAll();
     },
     claimants,
+    observations,
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
     cache: () => answers.cacheUse,

@@ -22,7 +22,14 @@ export interface Replica {
   status(): ReplicaStatus;
   /** The cluster's time in milliseconds since 1970, as of the last read barrier. Default: this node's clock. */
   clusterTime?(): number;
+  /** Passes a question to `MetadApps.observations` of another member. Never rejects. Default: no member answers. */
+  survey?(node: number, question: string): Promise<SurveyOutcome>;
 }
+
+export type SurveyOutcome =
+  | { readonly type: 'answered'; readonly text: string }
+  /** `reason` completes "the node has not answered: …". */
+  | { readonly type: 'silent'; readonly reason: string };
 
 export function clusterTimeOf(replica: Replica): number {
   return replica.clusterTime?.() ?? Date.now();
@@ -89,4 +96,7 @@ export interface ReplicaStatus {
   readonly quarantine?: string | null;
   /** The host names in the addresses of the members, in lower case. */
   readonly memberHosts?: readonly string[];
+  /** The ids of this node and of all members. Default: this node is alone. */
+  readonly id?: number;
+  readonly members?: readonly number[];
 }

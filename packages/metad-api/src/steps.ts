@@ -68,3 +68,12 @@ export async function inTurns<T extends object>(steps: Steps<T>): Promise<T> {
     await nextTurn();
   }
 }
+
+/** Runs one step in each turn of the event loop, like a long answer. */
+export async function stepwise<T>(steps: Steps<T>): Promise<T> {
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+    await nextTurn();
+  }
+}

@@ -134,7 +134,7 @@ describe.for(['leader', 'follower'] as const)('the %s', (role) => {
     }
   });
 
-  test('ignores digests, clocks, disks and answers without a call, and tells neither a token nor its status', async () => {
+  test('ignores digests, clocks, disks and answers without a call, and tells no token, status or request', async () => {
     const open = await link();
     expect(await open.after(...Object.values(otherFramesOf(scene())).flat())).toBe('open');
     expect(await open.find((frame) => frame.type === 'tokenAnswer' && frame.outcome)).toMatchObject({
@@ -144,6 +144,7 @@ describe.for(['leader', 'follower'] as const)('the %s', (role) => {
     expect(Object.keys(asked.writable_bytes ?? {})).not.toContain(String(learner.id));
     expect(others).toHaveLength(2);
     expect(open.received.map(({ type }) => type)).not.toContain('statusAnswer');
+    expect(open.received.map(({ type }) => type)).not.toContain('surveyAnswer');
   });
 
   test('closes the link at a frame that is too long or malformed', async () => {

@@ -91,6 +91,11 @@ async function reportBoot(): Promise<void> {
   await send({ ...guest, path: '/openstack/latest/password', body: btoa('an encrypted password') });
 }
 
+async function askAsGuests(): Promise<void> {
+  for (const path of ['/self/node', '/self/rack']) await cluster.metadata(1, path, '10.0.0.12');
+  await cluster.metadata(1, '/latest/meta-data', '10.0.0.77');
+}
+
 /** Waits for the keys of all voters, and saves the token of a host. */
 async function saveToken(): Promise<void> {
   const { hosts, identity } = cluster.client([1, 2], { token: TOKEN });
@@ -117,6 +122,7 @@ async function transcriptOf({ commands }: Chapter): Promise<string> {
   let text = '';
   for (const command of commands) {
     if (command.startsWith('metadctl host wait')) await reportBoot();
+    if (command === 'metadctl requests web-2') await askAsGuests();
     if (command === 'metadctl identity keys') await saveToken();
     const newest = Math.max(0, ...[...text.matchAll(SHOWN_VERSION)].map(([, , version]) => Number(version)));
     let line = command.replaceAll('VERSION', String(newest));
@@ -142,6 +148,7 @@ function normalize(text: string): string {
     .replace(/\d{4}-\d\d-\d\d/g, '2027-01-31')
     .replace(/(?<=2027-01-31[ T])\d\d:\d\d/g, '09:30')
     .replace(/(?<=09:30:)\d\d/g, '00')
+    .replace(/\b\ds ago/g, '2s ago')
     .replace(/(?<=^nbf: +)\S+/gm, '2027-01-31T09:29:05.000Z')
     .replace(/(?<=^exp: +)\S+/gm, '2027-01-31T09:35:00.000Z')
     .replace(/^[0-9a-f]{32}(?= +(\d))/gm, (_, node) => hash('md5', node))

@@ -83,6 +83,18 @@ export const CHAPTERS: readonly Chapter[] = [
     ],
   },
   {
+    group: 'Delivery',
+    about: 'Find out [who can see a value, who has asked, and who has a change](operations/delivery.md).',
+    commands: [
+      'metadctl host add web-2 10.0.0.12 --path role=/roles/web',
+      'metadctl readers /roles/web/password',
+      'metadctl requests web-2',
+      'metadctl requests --unknown',
+      'metadctl put /nodes/web-2/zone b',
+      'metadctl rollout VERSION --wait --timeout 1s',
+    ],
+  },
+  {
     group: 'Networks',
     about:
       'Serve whole [ranges](operations/ranges-and-layers.md), and set up the [networks](operations/networks.md) of tenants.',

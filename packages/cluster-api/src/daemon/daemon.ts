@@ -214,7 +214,8 @@ function createParts(
   const store = Store.open(config.dataDir, { cacheBytes: cacheSizes(config.limits).writerBytes });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
-    return new NodeParts({ ...options, store, advertise, signToken: (order) => http.signToken(order) });
+    const handlers = { signToken: http.signToken.bind(http), survey: http.survey.bind(http) };
+    return new NodeParts({ ...options, store, advertise, http: handlers });
   } catch (error) {
     store.close();
     throw error;

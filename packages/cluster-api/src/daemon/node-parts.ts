@@ -60,7 +60,7 @@ export interface NodePartsOptions {
   /** `HOST:PORT` at which the other nodes reach this one. */
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
-  readonly signToken: NonNullable<PeerHandlers['signToken']>;
+  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'survey'>>;
   /** The node cannot continue: the process must end with this reason. */
   readonly onFault: (error: unknown) => void;
 }
@@ -172,7 +172,7 @@ export class NodeParts {
   }
 
   #createLearners(): InvitedLearners {
-    const { config, logger, signToken } = this.#options;
+    const { config, logger, http } = this.#options;
     return new InvitedLearners({
       node: this.node,
       state: this.#replicated,
@@ -183,7 +183,7 @@ export class NodeParts {
       requiredLevel: () => this.#features.required,
       membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
       leaderCalls: { executeForwarded: (call) => this.#leaderCalls.executeForwarded(call) },
-      signToken,
+      signToken: http.signToken,
       snapshot: (frame, channel) => this.snapshots.receive(frame, channel),
       onEvent: (event) => this.#notePeerEvent(event),
       logger,
@@ -252,7 +252,7 @@ export class NodeParts {
         this.node.sendCommitIndex();
         return outcome;
       },
-      signToken: this.#options.signToken,
+      ...this.#options.http,
       snapshot: (frame, channel) => {
         this.self.adopt(channel.peer.cluster);
         this.snapshots.receive(frame, channel);

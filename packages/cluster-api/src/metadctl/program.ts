@@ -1,6 +1,9 @@
 import { Command } from 'commander';
 import { PACKAGE_VERSION } from '../base/process/program.ts';
 import { addDeprecatedCommands } from '../deprecated.ts';
+import { readersCommand } from './audience/readers.ts';
+import { requestsCommand } from './audience/requests.ts';
+import { rolloutCommand } from './audience/rollout.ts';
 import { BACKUP_COMMANDS } from './backups/backup-commands.ts';
 import { eraseCommand } from './cluster/erase.ts';
 import { foundCommand } from './cluster/found.ts';
@@ -30,6 +33,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
   'Data:': DATA_COMMANDS,
   'History:': { history: historyCommand, undo: undoCommand, diff: diffCommand, erase: eraseCommand },
   'Hosts:': { host: hostCommand, explain: explainCommand },
+  'Delivery:': { readers: readersCommand, requests: requestsCommand, rollout: rolloutCommand },
   'Networks:': { range: rangeCommand, network: networkCommand },
   'Files:': { export: exportCommand, apply: applyCommand, import: importCommand },
   'Cluster:': {

@@ -1,12 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLink } from './link.ts';
 import type { SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { DigestMark } from './wire/frame.ts';
+import { silent } from './wire/survey-call.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 /** The links that invited learners open with this node. */
@@ -41,6 +42,12 @@ export abstract class LinkRouting {
 
   signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
     return this.linkTo(to)?.signToken(order, timeoutMs) ?? Promise.resolve(unsigned(noLink(to)));
+  }
+
+  survey(to: NodeId, question: string, timeoutMs: number): Promise<SurveyOutcome> {
+    return (
+      this.linkTo(to)?.survey(question, timeoutMs) ?? Promise.resolve(silent('there is no connection to it'))
+    );
   }
 
   linkedPeer(node: NodeId): PeerIdentity | null {

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { HOSTS_LEVEL, WireError } from '@metad/kv-store/internal';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import { HOSTS_LEVEL, SURVEYS_LEVEL, WireError } from '@metad/kv-store/internal';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
@@ -22,11 +22,12 @@ import {
 } from './wire/frame.ts';
 import { messageBytesAtMost } from './wire/message-codec.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
+import { silent } from './wire/survey-call.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 export type LinkHandlers = Pick<
   PeerHandlers,
-  'receive' | 'call' | 'signToken' | 'status' | 'snapshot' | 'digests' | 'clock' | 'disk'
+  'receive' | 'call' | 'signToken' | 'status' | 'survey' | 'snapshot' | 'digests' | 'clock' | 'disk'
 >;
 
 export interface LinkOptions {
@@ -60,6 +61,7 @@ export class PeerLink {
   readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
   readonly #tokenCalls = new OpenCalls(unsigned);
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
+  readonly #surveys = new OpenCalls(silent);
   readonly #closeSignal = new AbortController();
   /** Number of the peer's calls that are being carried out. */
   #answering = 0;
@@ -166,6 +168,15 @@ export class PeerLink {
     return outcome;
   }
 
+  /** Asks the peer about its request log. */
+  survey(question: string, timeoutMs: number): Promise<SurveyOutcome> {
+    if (this.peer.levels.known < SURVEYS_LEVEL)
+      return Promise.resolve(silent('its release records no requests'));
+    const { id, outcome } = this.#surveys.expect(timeoutMs);
+    this.#sendIfRoom({ type: 'surveyCall', id, question });
+    return outcome;
+  }
+
   /**
    * Called after each ping interval. It counts intervals, not time: after this process was stalled, they count as
    * one.
@@ -227,6 +238,7 @@ export class PeerLink {
     this.#calls.abandon(`the connection to node ${this.peer.node} broke: ${reason}`);
     this.#tokenCalls.abandon(reason);
     this.#statusCalls.abandon(reason);
+    this.#surveys.abandon('its connection has closed');
     this.#closeSignal.abort();
     this.#options.onClosed(this, reason);
   }
@@ -366,6 +378,14 @@ export class PeerLink {
         return;
       case 'statusAnswer':
         this.#statusCalls.settle(frame.id, frame.text);
+        return;
+      case 'surveyCall':
+        void this.#options.handlers
+          .survey?.(frame.question)
+          .then((outcome) => this.#sendIfRoom({ type: 'surveyAnswer', id: frame.id, outcome }));
+        return;
+      case 'surveyAnswer':
+        this.#surveys.settle(frame.id, frame.outcome);
         return;
       case 'snapshot':
         this.#options.handlers.snapshot(frame.frame, this.snapshots);

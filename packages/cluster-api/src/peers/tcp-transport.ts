@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
 import { assert, type LogId, type NodeId, type NodeRecord, ZERO_LOG_ID } from '@metad/raft-core';
 import type { DialOutcome } from './dial.ts';
 import { type DialResult, PeerDialer } from './dialer.ts';
@@ -56,6 +56,8 @@ export interface TcpTransport extends PeerTransport {
   hasOutdatedLinks(): boolean;
   /** Asks a voter to sign an identity token. */
   signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome>;
+  /** Asks a member about its request log. */
+  survey(to: NodeId, question: string, timeoutMs: number): Promise<SurveyOutcome>;
 }
 
 /** Creates a transport whose connections are opened by an HTTP Upgrade. */

@@ -1,4 +1,4 @@
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
 import type { LogId, Message, NodeId, NodeRecord } from '@metad/raft-core';
 import type { LinkDirection } from './events.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
@@ -29,6 +29,8 @@ export interface PeerHandlers {
   signToken?(order: TokenOrder): Promise<TokenOutcome>;
   /** Returns the status of an invited learner, as JSON. Never rejects. Default: no answer. */
   status?(): Promise<string>;
+  /** Answers a question about this node's request log. Never rejects. Default: no answer. */
+  survey?(question: string): Promise<SurveyOutcome>;
   /** Takes a frame of a snapshot transfer. Answers go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   /** Takes the digests of what a peer has applied. */

@@ -37,6 +37,9 @@ export const TAGS_LEVEL = 4;
 /** A membership may have invited learners. */
 export const INVITATIONS_LEVEL = 4;
 
+/** A node that knows this level answers surveys of its request log. */
+export const SURVEYS_LEVEL = 4;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
 export const MAX_FEATURE_LEVEL = 4;
 

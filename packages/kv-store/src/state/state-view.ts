@@ -11,6 +11,7 @@ import { OWN_KEYS_LEVEL } from '../commands/feature-level.ts';
 import { isAtOrBelow, rangeBelow } from '../commands/path.ts';
 import { type Version, version } from '../commands/version.ts';
 import { decodeLogId, type LogIdRow } from '../log/entry-codec.ts';
+import { GrantTexts } from './grant-texts.ts';
 import { type KeptBranch, KeptBranches } from './kept-branches.ts';
 import { VersionEffects } from './version-effects.ts';
 
@@ -51,6 +52,7 @@ export class StateView {
   #additions: ReturnType<typeof prepareAdditions> | null = null;
   #registry: RegistryView | null = null;
   #effects: VersionEffects | null = null;
+  #grants: GrantTexts | null = null;
   /** Cached until the transaction ends. */
   #state: StateRow | null = null;
 
@@ -219,6 +221,16 @@ export class StateView {
     this.#open();
     this.#effects ??= new VersionEffects(this.#db);
     return this.#effects;
+  }
+
+  /**
+   * The mappings and rules of many clients.
+   * @internal
+   */
+  grants(): GrantTexts {
+    this.#open();
+    this.#grants ??= new GrantTexts(this.#db);
+    return this.#grants;
   }
 
   /**

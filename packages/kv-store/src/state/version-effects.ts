@@ -1,9 +1,11 @@
 import type Database from 'better-sqlite3';
 import { ClientRows } from '../apply/client-rows.ts';
 import { type AccessPrior, EarlierAccess } from '../apply/earlier-access.ts';
+import { IS_UNDOABLE } from '../apply/kept-values.ts';
 import { asideTables } from '../apply/large-edits.ts';
 import { decodeValues, type PriorValue } from '../apply/prior-values.ts';
 import { RegistryView } from '../apply/registry-view.ts';
+import type { ChangeKind } from '../commands/command.ts';
 import { LEASES_LEVEL } from '../commands/feature-level.ts';
 import { type HostGrants, hostClaimedBy, hostNamedBy } from '../commands/host-model.ts';
 import { rangeBelow, segmentsOf } from '../commands/path.ts';
@@ -79,6 +81,17 @@ export class VersionEffects {
   *kept(version: Version): Generator<AccessPrior> {
     yield* this.#statements.keptAccess.iterate(version);
     for (const kind of ['file', 'data']) yield* this.#statements.keptOf.iterate(version, kind);
+  }
+
+  /** A page of the old values of one kind, as `kept` has them, but without those of the data. Null: they are not all kept. */
+  keptPage(version: Version, kind: ChangeKind, page: { readonly after: string; readonly limit: number }) {
+    if (this.#statements.isWhole.get(version) !== 1 || this.hasTables(version)) return null;
+    return this.#statements.keptPage.all(version, kind, page.after, page.limit);
+  }
+
+  /** The present mappings, rules and records, with these old values put back. */
+  earlier(priors: Iterable<AccessPrior>): EarlierAccess {
+    return new EarlierAccess(this.#rows, this.#registry, priors);
   }
 
   /** Whether the version was a very large deletion. */
@@ -195,6 +208,15 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     keptOf: db.prepare<[version: number, kind: string], AccessPrior>(`${kept} = ?`).raw(),
+    isWhole: db
+      .prepare<[version: number], 0 | 1>(`SELECT ${IS_UNDOABLE} FROM undo WHERE version = ?`)
+      .pluck(),
+    keptPage: db
+      .prepare<[version: number, kind: string, after: string, limit: number], AccessPrior>(
+        `SELECT kind, name, iif(kind = 'data', NULL, before) FROM main.kept
+         WHERE version = ? AND kind = ? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER)`,
+      )
+      .raw(),
     lastKept: db
       .prepare<[after: number, limit: number], number | null>(
         'SELECT max(version) FROM (SELECT version FROM undo WHERE version > ? ORDER BY version LIMIT ?)',

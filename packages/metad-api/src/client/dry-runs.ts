@@ -1,4 +1,5 @@
 import { isString } from './answer.ts';
+import type { Reach } from './audience.ts';
 import type { CallOptions } from './call.ts';
 import {
   type Batch,
@@ -21,6 +22,13 @@ export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'trunca
   readonly warnings: readonly string[];
   /** Whether the write could be undone. */
   readonly undo: boolean;
+  /** If it was asked for, the credential may read hosts and rules, and the node is newer than release 0.3.0. */
+  readonly reach?: Reach;
+}
+
+export interface PreviewOptions extends CallOptions {
+  /** Also counts the hosts that the write reaches. The node goes through all hosts for that. */
+  readonly reach?: boolean | undefined;
 }
 
 /**
@@ -39,7 +47,10 @@ export class DryRuns {
   }
 
   /** A batch can contain every write of data, mappings, rules, hosts and ranges. */
-  batch(batch: Batch<BatchOperation | BatchPatch>, options: CallOptions = {}): Promise<WritePreview | null> {
+  batch(
+    batch: Batch<BatchOperation | BatchPatch>,
+    options: PreviewOptions = {},
+  ): Promise<WritePreview | null> {
     return this.#ask({ method: 'POST', target: '/v1/batch-preview', body: batch }, options);
   }
 
@@ -49,7 +60,7 @@ export class DryRuns {
       overwrite,
       expose,
       ...options
-    }: CallOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
+    }: PreviewOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
   ): Promise<WritePreview | null> {
     return this.#ask(
       { method: 'POST', target: '/v1/undo-preview', body: { version, overwrite, expose } },
@@ -68,9 +79,10 @@ export class DryRuns {
     return await this.#ask({ method, target, body: settings ?? undefined, condition }, options);
   }
 
-  async #ask(request: WriteRequest, options: CallOptions): Promise<WritePreview | null> {
+  async #ask(request: WriteRequest, { reach, ...options }: PreviewOptions): Promise<WritePreview | null> {
+    const target = reach ? `${request.target}?reach=true` : request.target;
     try {
-      const { version, document } = await this.#calls.preview(request, options);
+      const { version, document } = await this.#calls.preview({ ...request, target }, options);
       return { version, ...expectDocument(document, isPreview, 'the preview of a write') };
     } catch (error) {
       if (error instanceof MetadError && isMissingRoute(error)) return null;

@@ -1,4 +1,17 @@
 export type { MetadataState, MetadataTree, MetadataValue } from './answer.ts';
+export type {
+  Audience,
+  GuestRequest,
+  GuestRequests,
+  Reach,
+  Reader,
+  RequestOptions,
+  Rollout,
+  RolloutHost,
+  RolloutOptions,
+  RolloutState,
+  SilentNode,
+} from './audience.ts';
 export type { CallOptions } from './call.ts';
 export type { ConnectionOptions } from './connection.ts';
 export type {
@@ -18,7 +31,7 @@ export type {
   Refusal,
   RuleSets,
 } from './documents.ts';
-export type { DryRuns, WritePreview } from './dry-runs.ts';
+export type { DryRuns, PreviewOptions, WritePreview } from './dry-runs.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,

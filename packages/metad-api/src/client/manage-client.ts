@@ -1,4 +1,5 @@
 import type { MetadataState } from './answer.ts';
+import { Audience } from './audience.ts';
 import type { CallOptions } from './call.ts';
 import {
   type Batch,
@@ -102,6 +103,8 @@ export class MetadManageClient {
   readonly cluster: ManagedCluster;
   /** Shows what a write would do, without writing. */
   readonly dryRun: DryRuns;
+  /** Who can see a path, who has asked, and who has a version. */
+  readonly audience: Audience;
   readonly #calls: ManageCalls;
 
   /** Throws a TypeError when an endpoint is not a URL. */
@@ -119,6 +122,7 @@ export class MetadManageClient {
     this.credentials = new ManagedCredentials(this.#calls);
     this.cluster = new ManagedCluster(this.#calls);
     this.dryRun = new DryRuns(this.#calls);
+    this.audience = new Audience(this.#calls);
   }
 
   /** The newest version in any answer so far. 0 before the first answer. */

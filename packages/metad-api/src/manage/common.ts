@@ -12,6 +12,7 @@ import type { TreeAnswers, TreeQuestion } from '../read/tree-answers.ts';
 import type { Document } from '../render/document.ts';
 import { nameOf, problemAnswer, renderDocument } from '../render/render.ts';
 import type { Replica } from '../replica.ts';
+import type { Observations } from '../requests/observations.ts';
 import type { Content, PortContext, ProblemForm, RequestVariables } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { CONSISTENCY, queryOf, wholeNumber } from '../routes/schemas.ts';
@@ -22,6 +23,7 @@ import type { ClientProfiles } from '../view/client-profiles.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
+import type { Scans } from './audience/scans.ts';
 import type { Crossings } from './crossings/crossings.ts';
 import { findLevelProblem } from './hosts/level.ts';
 
@@ -40,6 +42,8 @@ export interface ManageParts {
   readonly callers: Callers;
   readonly sessions: Sessions;
   readonly crossings: Crossings;
+  readonly observations: Observations;
+  readonly scans: Scans;
   readonly settings: MetadSettings;
   readonly clock: Clock;
 }

@@ -1,13 +1,24 @@
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { Reach } from '../client/audience.ts';
 import type { Identity } from '../credentials/credential.ts';
 import { type Document, record } from '../render/document.ts';
-import { response } from '../routes/schemas.ts';
+import { queryOf, response } from '../routes/schemas.ts';
 import { StepMeter, type Steps } from '../steps.ts';
-import { documentContent } from './common.ts';
+import { documentContent, FORMAT_QUERY } from './common.ts';
 import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from './history/changes.ts';
 import { mayReadChange } from './history-scope.ts';
 import type { Review } from './write-review.ts';
+
+export const PREVIEW_QUERY = queryOf(
+  z.object({
+    ...FORMAT_QUERY,
+    reach: z
+      .enum(['true', 'false'], 'expected "true" or "false"')
+      .optional()
+      .describe('Count the hosts, addresses and ranges that the write reaches'),
+  }),
+);
 
 export const PREVIEW_RESPONSES = {
   200: response(
@@ -20,6 +31,10 @@ export const PREVIEW_RESPONSES = {
           truncated: z.boolean().describe('Whether there are more changes than these'),
           warnings: z.array(z.string()),
           undo: z.boolean().describe('Whether the write could be undone'),
+          reach: z
+            .object({ hosts: z.int(), addresses: z.int(), ranges: z.int(), exact: z.boolean() })
+            .optional()
+            .describe('With `reach=true`, if the sender may read hosts and rules'),
         })
         .meta({ id: 'WritePreview' }),
     ),
@@ -28,7 +43,7 @@ export const PREVIEW_RESPONSES = {
 
 export function* previewDocument(
   { result, changes, isTruncated }: Preview,
-  { warnings, isUndoBlocked }: Review,
+  { warnings, isUndoBlocked, reach }: Review & { readonly reach: Reach | null },
   identity: Identity,
 ): Steps<{ readonly document: Document }> {
   const [list, meter] = [new ChangeList(), new StepMeter()];
@@ -41,5 +56,6 @@ export function* previewDocument(
     if (meter.isFullWith(costOf(change), 0)) yield;
   }
   const undo = !isUndoBlocked && !('isFinal' in result);
-  return { document: record({ ...list.members('changes'), truncated: isTruncated, warnings, undo }) };
+  const more = { truncated: isTruncated, warnings, undo, ...(reach && { reach: record({ ...reach }) }) };
+  return { document: record({ ...list.members('changes'), ...more }) };
 }

@@ -26,13 +26,14 @@ import type { PortContext, PortEnv, RequestVariables, Result } from '../routes/c
 import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
 import { inTurns } from '../steps.ts';
+import { reachIfAsked } from './audience/reach.ts';
 import { notAnAddress } from './commands/named-network.ts';
 import type { TreeKind } from './commands/tree-commands.ts';
 import { contentOf, documentAnswer, type ManageParts } from './common.ts';
 import { withoutPresentModes } from './hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from './hosts/host-review.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
-import { PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
+import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
 import { type Review, readAccessChanges, reviewWrite } from './write-review.ts';
 
@@ -95,11 +96,12 @@ export async function write(c: PortContext, plan: Plan, parts: ManageParts): Pro
 }
 
 /** The twin of a route that writes nothing. It has a path of its own, because an older node would ignore a parameter. */
-export function previewOf<Route extends { readonly summary: string }>(
+export function previewOf<Route extends { readonly summary: string; readonly request: object }>(
   route: Route,
   names: { readonly path: string; readonly operationId: string },
 ): Route {
-  return { ...route, ...names, summary: `Preview: ${route.summary}`, responses: PREVIEW_RESPONSES };
+  const request = { ...route.request, query: PREVIEW_QUERY };
+  return { ...route, ...names, request, summary: `Preview: ${route.summary}`, responses: PREVIEW_RESPONSES };
 }
 
 /** Like `write`, for a route that changes the result. A preview takes the same way, except that it is not replicated. */
@@ -175,14 +177,16 @@ async function replicate(
 
 async function preview(
   { command, plan, request, review, mayReadRules }: Ready,
-  { replica }: ManageParts,
+  parts: ManageParts,
 ): Promise<Result> {
-  const outcome = (await replica.preview?.(command)) ?? NO_PREVIEWS;
+  const outcome = (await parts.replica.preview?.(command)) ?? NO_PREVIEWS;
   if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
   const { result, version } = outcome;
   if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
+  const reach = mayReadRules ? await reachIfAsked(request, outcome, command.operations, parts) : ok(null);
+  if (reach.type === 'problem') return reach.problem;
   const { document } = await inTurns(
-    previewDocument(outcome, await review(outcome.access), request.identity),
+    previewDocument(outcome, { ...(await review(outcome.access)), reach: reach.value }, request.identity),
   );
   return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
 }

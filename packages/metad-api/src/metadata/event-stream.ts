@@ -55,12 +55,25 @@ export class EventStream implements Timed {
   #lastId: Version | null;
   #lastDigest: string | null = null;
   #end: WaitEnd | null = null;
+  /** The version of the last state that was written, and of the last one that has left this process. */
+  #written: number;
+  #flushed: number;
 
   constructor(request: StreamRequest, streams: EventStreams) {
     this.fields = request.fields;
     this.#request = request;
     this.#streams = streams;
     this.#lastId = request.since;
+    this.#written = this.#flushed = request.since ?? 0;
+  }
+
+  /** See `OpenRequest`. */
+  get sentVersion(): number {
+    return this.#isBlocked ? this.#flushed : this.#written;
+  }
+
+  get isCurrent(): boolean {
+    return !this.#isBlocked && this.#waiter?.state === 'parked';
   }
 
   /** Resolves when the client or this node has ended the stream. */
@@ -120,6 +133,7 @@ export class EventStream implements Timed {
       // The condition of this node may have changed during the wait.
       if (this.#end === null && (await this.#request.findProblem()) !== null) this.stop();
       if (this.#end === null) seen = await this.#sendState(sink);
+      if (this.#end === null) this.#written = seen ?? 0;
     }
   }
 
@@ -184,13 +198,14 @@ export class EventStream implements Timed {
     if (this.#waiter?.state !== 'parked') return null;
     const version = this.#streams.settledVersion;
     if (version === null || (this.#lastId !== null && version <= this.#lastId)) return null;
-    this.#lastId = version;
+    this.#lastId = this.#written = version;
     return version;
   }
 
   #write(sink: EventSink, chunk: string | Buffer): void {
     if (sink.write(chunk) || this.#isBlocked) return;
     this.#isBlocked = true;
+    this.#flushed = this.#written;
     sink.onceWritable(() => {
       this.#isBlocked = false;
       this.#unreadHeartbeats = 0;
@@ -232,13 +247,8 @@ export class EventStreams {
     });
   }
 
-  /**
-   * The version of the state, or null until all its changes are delivered. Meanwhile a wait may have judged earlier changes
-   * by newer rules, and only the delivery of those rules ends it.
-   */
   get settledVersion(): Version | null {
-    const { version, deliveredVersion } = this.#feed;
-    return deliveredVersion < version ? null : version;
+    return this.#feed.settledVersion;
   }
 
   add(stream: EventStream): void {

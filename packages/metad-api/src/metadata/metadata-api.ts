@@ -39,6 +39,7 @@ import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
 import type { Freshness, Verdict } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
+import type { Recorder } from '../requests/recorder.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
 import { type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';
@@ -49,6 +50,7 @@ import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/wait
 import type { Waiters } from '../wait/waiters.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
+import { OpenWait } from './open-wait.ts';
 import type { PermittedAnswers } from './permitted-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
 import type { StreamOpener } from './stream-opener.ts';
@@ -77,6 +79,7 @@ interface MetadataParts {
   readonly passes: OpenPasses;
   readonly transfers: Transfers;
   readonly observer: Observer;
+  readonly recorder: Recorder;
   readonly settings: MetadSettings;
   readonly onIgnoredWait: ((client: string | null, value: string) => void) | undefined;
 }
@@ -118,6 +121,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       feed: parts.feed,
       sessions: parts.sessions,
       passes: parts.passes,
+      recorder: parts.recorder,
       fieldsFor: (request) => this.#fieldsFor(request),
     };
   }
@@ -161,6 +165,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const query = target.type === 'ok' ? target.value.query : null;
     const form = { format, pretty: isPretty(query) };
     reply.addressTo(caller, form);
+    if (target.type === 'ok') reply.path = target.value.path;
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isFollowing(request, query)))
       return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
     const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
@@ -305,6 +310,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       if (waiter === null) return;
       const drop = (): void => waiters.end(waiter, 'gone');
       read.reply.onWithdrawn = drop;
+      read.reply.noteOpen('wait', new OpenWait(waiter, options.since));
       read.leave = read.reply.request.onGone(drop);
       // These clients get no body that they would take for a change: 304, or 503.
       if (read.has !== null || read.reply.request.header('x-metad-stale') === 'refuse')

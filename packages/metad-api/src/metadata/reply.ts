@@ -18,6 +18,8 @@ import { readPreviousVersion } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import { problemAnswer } from '../render/render.ts';
+import type { OpenRequest } from '../requests/client-record.ts';
+import type { Recorder, Visit } from '../requests/recorder.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
 import { PASS_ENDED, type Pass, type PassEnd, type Sessions } from '../sessions/sessions.ts';
 import { SELF } from '../view/mapping.ts';
@@ -31,13 +33,17 @@ export interface ReplyContext {
   readonly feed: ChangeFeed;
   readonly sessions: Sessions;
   readonly passes: OpenPasses;
+  readonly recorder: Recorder;
   /** Header fields for any answer to this request: alternating names and values. */
   fieldsFor(request: ApiRequest): readonly string[];
 }
 
 /** The way back to the client of one request. It sends one answer or one stream, and reports how the request ended. */
-export class Reply {
+export class Reply implements Visit {
   readonly request: ApiRequest;
+  caller: Caller | null = null;
+  path: string | null = null;
+  entry: Visit['entry'];
   /** Set when a read is admitted. No data are sent after it has ended. */
   pass: Pass | null = null;
   /** Ends the wait or the stream of this request, when its pass ends. */
@@ -48,6 +54,8 @@ export class Reply {
   #isForNeutron = false;
   #hasBegun = false;
   #isWatched = false;
+  #isWithdrawn = false;
+  #open: OpenRequest | null = null;
   readonly #writer: ResponseWriter;
   readonly #exchange: Exchange;
   #route: string;
@@ -70,8 +78,29 @@ export class Reply {
     return this.#hasBegun;
   }
 
+  get requestId(): string {
+    return this.#exchange.requestId;
+  }
+
+  get sentVersion(): number {
+    return this.#open?.sentVersion ?? 0;
+  }
+
+  /** After a handover the wait of the previous owner may still be parked for a moment. */
+  get isCurrent(): boolean {
+    return this.#open?.isCurrent === true && this.#findEnd() === null;
+  }
+
+  /** Tells the request log that the request stays open. */
+  noteOpen(kind: 'wait' | 'stream', open: OpenRequest): void {
+    this.#open = open;
+    if (!this.#hasBegun) this.#context.recorder.hold(this, kind);
+  }
+
   /** Names the receiver, and the format that it accepts. */
-  addressTo({ client, via }: Caller, form: Form): void {
+  addressTo(caller: Caller, form: Form): void {
+    const { client, via } = caller;
+    this.caller = caller;
     this.#exchange.client = client ?? undefined;
     this.#isForNeutron = via === 'neutron';
     this.#form = form;
@@ -95,6 +124,7 @@ export class Reply {
 
   /** Refuses the request now, whatever it waits for. */
   withdraw(end: PassEnd): void {
+    this.#isWithdrawn = true;
     this.send(() => this.#refusal(end));
     this.onWithdrawn?.(end);
   }
@@ -115,13 +145,17 @@ export class Reply {
   /** Sends the events of `stream` until it ends. */
   stream(stream: EventStream): void {
     const fields = [...stream.fields, ...this.#context.fieldsFor(this.request)];
+    this.noteOpen('stream', stream);
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
     this.onWithdrawn = (end) =>
       stream.withdraw(end === 'tokenNeeded' ? STOPPING : farewell(this.#lastOwnVersion));
     stream
       .run(sink)
-      .finally(() => this.#releasePass())
+      .finally(() => {
+        this.#releasePass();
+        this.#context.recorder.release(this);
+      })
       .then(
         () => this.#exchange.end(STREAM_ROUTE, 200),
         (error: unknown) => {
@@ -183,6 +217,7 @@ export class Reply {
       });
     this.#writer.answer(withFields(answer, fieldsFor(this.request)), this.#exchange.requestId);
     this.#hasBegun = true;
+    this.#context.recorder.noteAnswer(this, admitted, end !== null || this.#isWithdrawn);
   }
 
   #fail(error: unknown): void {

@@ -12,8 +12,10 @@ import { namesIn } from '../routes/schemas.ts';
 const PRETTY = 'pretty';
 /** Release 0.2.0 ignored these parameters, so only the routes of hosts refuse them. */
 const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over', 'text'];
+/** Release 0.3.0 ignored these everywhere. They only select what a read shows. */
+const LATER_PARAMETERS = ['host', 'unknown', 'state', 'active', 'reach'];
 /** Other empty parameters count as absent. With these, an unset shell variable would select the wrong hosts. */
-const SELECTORS = ['network', 'address', 'id', 'instance_id'];
+const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
 export function checkTarget(endpoints: Endpoints): MiddlewareHandler<PortEnv> {
@@ -62,6 +64,7 @@ function findUnsupported(
 ): Problem | null {
   if (query === null || need === null || declared === undefined) return null;
   const own = [
+    ...LATER_PARAMETERS,
     ...(declared.tags?.includes('hosts') ? [] : HOST_PARAMETERS),
     ...namesIn(declared.request?.query),
     ...(declared.parameters ?? []).map((one) => Object(one).name),

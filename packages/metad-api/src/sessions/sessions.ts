@@ -280,6 +280,11 @@ export class Sessions {
   }
 }
 
+/** Whether the request has a session token, valid or not. */
+export function hasToken(request: Sender): boolean {
+  return TOKEN_HEADERS.some((name) => request.header(name) !== undefined);
+}
+
 /** Without a tenure, it is the text that release 0.2.0 signs. So its tokens stay valid during an upgrade. */
 function subjectOf(client: string, owner: Owner | null): string {
   return owner?.bindsTokens ? `${client} ${owner.tenure}` : client;

@@ -13,7 +13,11 @@ export interface Boot extends HostFacts {
 }
 
 /** Null if the host has no boot files. `client` is one of its addresses. */
-export function bootOf(registry: RegistryView, host: string, client: string): Boot | null {
+export function bootOf(
+  registry: Pick<RegistryView, 'files' | 'host'>,
+  host: string,
+  client: string,
+): Boot | null {
   const files = registry.files(host);
   const record = files.length === 0 ? undefined : registry.host(host);
   if (record === undefined) return null;
@@ -32,7 +36,7 @@ function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts,
 }
 
 /** Returns the file or the list of files that a host with boot files finds at a source path; null for none. */
-export function readBootFile(registry: RegistryView, boot: Boot, path: string): Buffer | null {
+export function readBootFile(registry: Pick<RegistryView, 'file'>, boot: Boot, path: string): Buffer | null {
   const file = (name: string) =>
     boot.files.some((one) => one.name === name) ? registry.file(boot.host, name) : undefined;
   const found = findInSeed({ metaData: membersIn(file('meta-data')), file, host: boot }, path);

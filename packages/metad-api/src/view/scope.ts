@@ -52,7 +52,7 @@ export function scopeKey(profile: ClientProfile, path: string): object | string 
 }
 
 /** The parts of the data tree from which the answer is made. */
-function sourcesOf(profile: ClientProfile, path: string): readonly MappedSource[] {
+export function sourcesOf(profile: ClientProfile, path: string): readonly MappedSource[] {
   const direct = { targets: [path], below: ROOT };
   const seed = seedPath(profile, path);
   // Only the data tell whether there is a seed, and any write can change that.

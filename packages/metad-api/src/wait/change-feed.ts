@@ -39,6 +39,15 @@ export class ChangeFeed {
     return this.#delivered;
   }
 
+  /**
+   * The version of the state, or null until all its changes are delivered. Meanwhile a wait may have judged earlier changes
+   * by newer rules, and only the delivery of those rules ends it.
+   */
+  get settledVersion(): Version | null {
+    const { version } = this;
+    return this.#delivered < version ? null : version;
+  }
+
   /** False after `stop`: no more changes are delivered. */
   get isLive(): boolean {
     return this.#isLive;

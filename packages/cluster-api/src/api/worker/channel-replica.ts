@@ -18,7 +18,7 @@ import type {
   ReplicaStatus,
   Result,
 } from '@metad/metad-api';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
 import { ThreadWatch } from '../../base/process/vitals.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
@@ -32,6 +32,7 @@ import {
   type ToHttp,
 } from './messages.ts';
 import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
+import { SurveyChannel } from './survey-channel.ts';
 
 /** The replica in the HTTP thread. It reads the state itself, and sends everything else to the consensus thread. */
 export class ChannelReplica implements Replica {
@@ -42,6 +43,7 @@ export class ChannelReplica implements Replica {
   /** Takes the request of another node for an identity token. */
   onTokenOrder = (_order: TokenOrder, answer: (outcome: TokenOutcome) => void): void =>
     answer(unsigned('this node signs no tokens'));
+  readonly surveys = new SurveyChannel((message) => this.#post(message));
   readonly #database: StateDatabase;
   readonly #channel: MessagePort;
   readonly #maxEntryBytes: number;
@@ -105,6 +107,7 @@ export class ChannelReplica implements Replica {
         return;
       case 'stop':
         this.#watch.stop();
+        this.surveys.stop();
         this.#onStop();
         return;
       case 'applied':
@@ -142,6 +145,10 @@ export class ChannelReplica implements Replica {
         this.onTokenOrder(message.order, (outcome) =>
           this.#post({ type: 'tokenDone', id: message.id, outcome }),
         );
+        return;
+      case 'survey':
+      case 'surveyed':
+        this.surveys.receive(message);
         return;
       case 'metrics':
         settle(this.#metrics, message.id, message.text);
@@ -208,6 +215,10 @@ export class ChannelReplica implements Replica {
   /** Lets another node sign an identity token. */
   forwardToken(to: number, order: TokenOrder): Promise<TokenOutcome> {
     return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, order }));
+  }
+
+  survey(node: number, question: string): Promise<SurveyOutcome> {
+    return this.surveys.ask(node, question);
   }
 
   /** Returns the metrics of the consensus thread, in the text format of Prometheus. */

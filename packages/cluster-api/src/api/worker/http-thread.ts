@@ -1,7 +1,7 @@
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
 import { assert, isVoter, nodeId, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { HTTP_THREAD_HEAP } from '../../base/process/heap.ts';
@@ -16,6 +16,7 @@ import type { WriteTrace } from '../../node/metrics/write-trace.ts';
 import { OpenCalls } from '../../peers/open-calls.ts';
 import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
+import { silent } from '../../peers/wire/survey-call.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import type { ClusterApi } from '../routes/cluster-api.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
@@ -32,6 +33,7 @@ import {
 } from './messages.ts';
 import { Outbox } from './outbox.ts';
 import { unpackProposals } from './packing.ts';
+import { SURVEY_TIMEOUT_MS, SurveyChannel } from './survey-channel.ts';
 
 /** How long a voter may take to sign a token. It may have to wait for an election. */
 const TOKEN_TIMEOUT_MS = 2500;
@@ -48,7 +50,7 @@ export interface ServedNode {
   readonly stateFile: string;
   readonly router: CallRouter;
   readonly previews: Pick<Previews, 'run'>;
-  readonly transport: Pick<TcpTransport, 'signToken'>;
+  readonly transport: Pick<TcpTransport, 'signToken' | 'survey'>;
   /** The cluster's time; null if it is not known yet. */
   readonly now: () => number | null;
   readonly metrics: () => Promise<string>;
@@ -72,6 +74,7 @@ export class HttpThread {
   readonly #outbox: Outbox;
   readonly #tasks = new Map<number, AbortController>();
   readonly #tokenCalls = new OpenCalls(unsigned);
+  readonly #surveys = new SurveyChannel((message) => this.#outbox.post(message));
   #served: ServedNode | null = null;
   #watch: ThreadWatch | null = null;
   #opened: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
@@ -99,6 +102,7 @@ export class HttpThread {
       this.#worker.on('exit', (code) => {
         this.#watch?.stop();
         this.#tokenCalls.abandon('this node is stopping');
+        this.#surveys.stop();
         if (!this.#stopping) this.#fail(new Error(`the HTTP thread ended with code ${code}`));
         resolve();
       });
@@ -117,7 +121,13 @@ export class HttpThread {
     const { node, stateFile } = served;
     this.#served = served;
     this.#appliedVersion.set(node.version);
-    const serve: Serve = { type: 'serve', stateFile, status: replicaStatus(node) };
+    this.#surveys.answer = (to, question) => served.transport.survey(nodeId(to), question, SURVEY_TIMEOUT_MS);
+    const serve: Serve = {
+      type: 'serve',
+      stateFile,
+      status: replicaStatus(node),
+      isRestart: node.version > 0,
+    };
     this.#channel.postMessage(serve);
     this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));
     node.onApplied((batch) => this.#postBatch(batch));
@@ -139,6 +149,12 @@ export class HttpThread {
     const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
     this.#outbox.post({ type: 'signToken', id, order });
     return outcome;
+  }
+
+  /** Lets the thread answer a member's question about its request log. */
+  survey(question: string): Promise<SurveyOutcome> {
+    if (this.#served === null || this.#stopping) return Promise.resolve(silent('it is not serving'));
+    return this.#surveys.ask(this.#served.node.id, question);
   }
 
   /** Goes on serving, but closes each connection after its next answer. */
@@ -205,6 +221,10 @@ export class HttpThread {
         return;
       case 'tokenDone':
         this.#tokenCalls.settle(message.id, message.outcome);
+        return;
+      case 'survey':
+      case 'surveyed':
+        this.#surveys.receive(message);
         return;
       case 'metrics':
         this.#service.metrics().then(
@@ -291,7 +311,8 @@ function replicaStatus(node: Node): ReplicaStatus {
   const removal = isRemoved ? (node.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
-  const votes = isVoter(node.status().membership.membership, node.id);
+  const { membership } = node.status().membership;
+  const votes = isVoter(membership, node.id);
   return {
     caughtUp,
     showsLastState,
@@ -302,6 +323,8 @@ function replicaStatus(node: Node): ReplicaStatus {
     lackOfRoom,
     quarantine,
     memberHosts,
+    id: node.id,
+    members: [...membership.nodes.keys()],
   };
 }
 

@@ -35,6 +35,7 @@ import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { invitationRoutes } from './invitation-routes.ts';
 import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
+import { accessLog, answerSurveys } from './request-log.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
 /** How long open requests may take to end when the node stops. */
@@ -143,7 +144,7 @@ interface ServiceOptions {
 
 function serveNode(
   { config, channel, ...data }: WorkerData,
-  { stateFile, status }: Serve,
+  { stateFile, status, isRestart }: Serve,
   { ports, logger }: ServiceOptions,
 ): Service {
   const post = (message: ToConsensus) => channel.postMessage(message);
@@ -177,13 +178,14 @@ function serveNode(
     else logger.error({ err, requestId }, 'a request failed');
   };
   const signer = startSigner(replica, { config, logger, onError });
-  const apps = createApps(replica, { config, ports, logger, signer, onError });
+  const apps = createApps(replica, { config, ports, logger, signer, onError, isRestart });
   const demand = new ChangeDemand({
     waiting: () => apps.waiters(),
     onChange: (isWatched) => replica.setWatched(isWatched),
   });
   /** Clients may take any answer of the metadata port for data. So it refuses connections while the node can't serve. */
   const followStatus = (): void => {
+    apps.observations.followStatus();
     const isServing = findServingProblem(replica.status()) === null;
     for (const port of ports.open.metadata)
       port
@@ -252,10 +254,12 @@ function createApps(
     logger,
     signer,
     onError,
+    isRestart,
   }: ServiceOptions & {
+    readonly isRestart: boolean;
     readonly config: NodeConfig;
     readonly signer: Signer;
-    readonly onError: (error: unknown, requestId: string) => void;
+    readonly onError: (error: unknown, requestId?: string) => void;
   },
 ): MetadApps {
   const metrics = new HttpMetrics();
@@ -292,8 +296,11 @@ function createApps(
     },
     onUnidentified: (peer, reason) => mistakes.noteUnidentified(peer, reason),
     onAudit: auditLog(logger),
+    onAccess: config.accessLog ? accessLog(logger) : undefined,
+    isRestart,
     onError,
   });
+  answerSurveys(replica.surveys, apps, onError);
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   invitationRoutes(apps.manage.app, replica);

@@ -5,6 +5,7 @@ import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
+import type { SurveyMessage } from './survey-channel.ts';
 
 /** The HTTP thread starts with this. It can open its ports, but not serve yet. */
 export interface HttpThreadData {
@@ -19,6 +20,8 @@ export interface Serve {
   /** The database of the state. The HTTP thread opens its own connection. */
   readonly stateFile: string;
   readonly status: ReplicaStatus;
+  /** Whether the node had a state when it started. */
+  readonly isRestart: boolean;
 }
 
 /** Each thread answers a `ping` of the other with a `pong`. See ThreadWatch. */
@@ -30,6 +33,7 @@ type TokenDone = { readonly type: 'tokenDone'; readonly id: number; readonly out
 /** HTTP thread → consensus thread. The answer to a request has the same `id`. */
 export type ToConsensus =
   | Liveness
+  | SurveyMessage
   | {
       readonly type: 'propose';
       readonly proposals: PackedProposals;
@@ -70,6 +74,7 @@ export interface HttpPorts {
  */
 export type ToHttp =
   | Liveness
+  | SurveyMessage
   | { readonly type: 'applied'; readonly batch: PackedBatch }
   | { readonly type: 'status'; readonly status: ReplicaStatus }
   /** Outcomes of proposals. `batch` has the changes that were applied before. */

@@ -79,6 +79,8 @@ export interface NodeConfig {
   readonly allowedOrigins: readonly string[];
   /** Whether the manage port serves the web console. Default: it does. */
   readonly console?: boolean;
+  /** Whether each request to the metadata port is logged. Default: no. */
+  readonly accessLog?: boolean;
 
   readonly heartbeatIntervalMs: number;
   /** At least five times `heartbeatIntervalMs`. */

@@ -304,6 +304,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     trustedProxies: settings.trusted_proxies ?? [],
     insecure: settings.insecure,
     console: settings.console,
+    accessLog: settings.access_log,
     allowedOrigins: settings.allowed_origins ?? [],
     allowedHosts: allowedHosts(settings, derived.advertiseCluster),
     heartbeatIntervalMs: settings.heartbeat_interval,

@@ -158,6 +158,7 @@ export const SETTINGS = z.object({
   neutron_secret_file: clients(path().nullable(), '<path>', null, 'File with the Neutron secret'),
   manage_token: secret(clients)(token().nullable(), '<token>', null, 'Secret of the manage port'),
   manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
+  access_log: clients(flag(), null, 'false', 'Log each request to the metadata port, whatever the log level'),
   console: clients(
     flag(),
     null,

@@ -1,5 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } from '@metad/metad-api/client';
+import type {
+  Batch,
+  BatchOperation,
+  BatchPatch,
+  Reach,
+  WritePreview,
+  WriteResult,
+} from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
@@ -9,6 +16,7 @@ import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
 import { previewed } from './preview.ts';
+import { describeReach } from './reach.ts';
 
 /** The options of every command that writes. */
 export interface WriteFlags {
@@ -22,6 +30,8 @@ interface Plan {
   readonly needsConsent?: boolean;
   /** Printed together with those of the cluster. */
   readonly warnings?: readonly string[];
+  /** Known for a dry run, and before a question. */
+  readonly reach?: Reach | undefined;
 }
 
 export interface PlannedWrite extends Plan {
@@ -63,11 +73,13 @@ async function complete(
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite | SingleWrite> {
   if (plan.differences.length === 0) return plan;
-  const asking = 'send' in plan ? plan.preview() : client.dryRun.batch(plan.batch, { signal });
+  const reach = flags.dry_run || needsQuestion(plan, flags);
+  const asking = 'send' in plan ? plan.preview() : client.dryRun.batch(plan.batch, { signal, reach });
   const { preview, warnings } = await previewed(asking, flags);
   const places = new Set(plan.differences.map(({ place }) => place));
   return {
     ...plan,
+    reach: preview?.reach,
     differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
     warnings: [
       ...(plan.warnings ?? []),
@@ -89,7 +101,8 @@ async function carryOut(
   const asks = needsQuestion(plan, flags);
   if (asks) {
     plan.warnings?.forEach(session.warn);
-    await confirm(question(differences.length - removed, removed), session.signal);
+    const reach = plan.reach === undefined ? '' : `${describeReach(plan.reach)} `;
+    await confirm(reach + question(differences.length - removed, removed), session.signal);
   }
   showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
 }
@@ -158,18 +171,19 @@ function showResult(
   { show, warn }: ManageSession,
   shown: readonly string[] = [],
 ): void {
-  const { differences } = plan;
+  const { differences, reach } = plan;
   const warnings = joinWarnings(plan.warnings ?? [], result?.warnings ?? []);
   for (const warning of warnings) if (!shown.includes(warning)) warn(warning);
   const version = result?.version ?? null;
   show(
-    { version, changes: differences, ...(warnings.length > 0 && { warnings }) },
-    { table: () => resultText(differences, result), value: () => String(version ?? '') },
+    { version, changes: differences, ...(reach && { reach }), ...(warnings.length > 0 && { warnings }) },
+    { table: () => resultText(plan, result), value: () => String(version ?? '') },
   );
 }
 
-function resultText(differences: readonly Difference[], result: WriteResult | null): string {
-  if (result === null) return differences.length === 0 ? 'Nothing to change.' : '';
+function resultText({ differences, reach }: Plan, result: WriteResult | null): string {
+  if (result === null)
+    return differences.length === 0 ? 'Nothing to change.' : reach ? describeReach(reach) : '';
   // A write that changed nothing has the version of an earlier one.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
   return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;

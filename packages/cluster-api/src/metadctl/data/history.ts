@@ -13,6 +13,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { previewed } from '../command/preview.ts';
+import { describeReach } from '../command/reach.ts';
 import { joinWarnings, undoAdvice } from '../command/write.ts';
 import { isForbidden } from './selection.ts';
 
@@ -90,13 +91,20 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   const { client, signal, output, print, show, warn } = session;
   const entry = await findEntry(client, version, signal);
   const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
-  const { preview, warnings } = await withAdvice(previewed(client.dryRun.undo(version, how), flags));
+  const asking = client.dryRun.undo(version, { ...how, reach: flags.dry_run || !flags.yes });
+  const { preview, warnings } = await withAdvice(previewed(asking, flags));
+  const reach = preview?.reach;
   const changes = undoDifferences(entry, preview);
   const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
-  const text = describeUndo(version, entry, changes && formatDifferences(changes, max));
+  const described = describeUndo(version, entry, changes && formatDifferences(changes, max));
+  const text = reach === undefined ? described : `${described}\n${describeReach(reach)}`;
   if (output === 'table' && !flags.dry_run) print(text);
   warnings.forEach(warn);
-  const found = (all: readonly string[]) => ({ changes, ...(all.length > 0 && { warnings: all }) });
+  const found = (all: readonly string[]) => ({
+    changes,
+    ...(reach && { reach }),
+    ...(all.length > 0 && { warnings: all }),
+  });
   if (flags.dry_run)
     return show(entry && { ...entry, ...found(warnings) }, {
       table: () => text,

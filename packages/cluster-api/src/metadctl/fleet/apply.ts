@@ -10,6 +10,7 @@ import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
+import { describeReach } from '../command/reach.ts';
 import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
 import { Definition } from './definition.ts';
 import { readFolder } from './folder.ts';
@@ -63,10 +64,15 @@ export async function apply(
   const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
   definition.warnings.forEach(session.warn);
   const plan = await makePlan(definition, options, session);
-  const { changes, warnings: foreseen } = await previewPlan(plan, flags).catch((error: unknown) => {
+  const {
+    changes,
+    warnings: foreseen,
+    reach,
+  } = await previewPlan(plan, flags).catch((error: unknown) => {
     throw explain(error, [], session.signal.aborted);
   });
   if (session.output === 'table' && changes.length > 0) session.print(describePlan(plan, changes, flags));
+  if (session.output === 'table' && reach !== undefined) session.print(describeReach(reach));
   warnOf(foreseen, session);
   const writes = changes.length > 0 && !flags.dry_run;
   if (writes && !flags.yes) {
@@ -81,7 +87,13 @@ export async function apply(
   );
   warnOf(warnings.slice(foreseen.length), session);
   session.show(
-    { version: versions.at(-1) ?? null, versions, changes, warnings: [...definition.warnings, ...warnings] },
+    {
+      version: versions.at(-1) ?? null,
+      versions,
+      changes,
+      ...(reach && { reach }),
+      warnings: [...definition.warnings, ...warnings],
+    },
     {
       table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, writes)),
       value: () => versions.join('\n'),

@@ -22,7 +22,7 @@ export interface Part {
   readonly differences: readonly Difference[];
   readonly send: (version: number) => Promise<WriteResult>;
   /** Tries it on the present state, without its conditions. */
-  readonly preview: () => Promise<WritePreview | null>;
+  readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
 }
 
 export interface Plan {
@@ -70,7 +70,7 @@ export async function makePlan(
   const batches = partsOf(steps).map((part) => ({
     differences: part.flatMap((step) => step.differences),
     send: (version: number) => client.batch(batchOf(part, version), { signal }),
-    preview: () => client.dryRun.batch({ do: batchOf(part, 0).do }, { signal }),
+    preview: (reach?: boolean) => client.dryRun.batch({ do: batchOf(part, 0).do }, { signal, reach }),
   }));
   const { written, removed } = planNetworks(definition, present, prunedRecords, session);
   return { version: present.version, parts: [...written, ...batches, ...removed] };

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { nextOf } from '../../operator/grant.ts';
 import { printable } from '../../operator/text.ts';
+import { formatLastAsked, type LastAsked, readLastAsked } from '../audience/requests.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -20,12 +21,15 @@ export function showCommand(options: ProgramOptions): Command {
       withClient(command, options, async (session) => {
         const { host, clients } = await readExisting(text, session);
         const warnings = await readWarnings(host, session);
+        const asked = await readLastAsked(host, session);
         const documents = documentsOf(host, clients).map((one) => ({
           ...one,
+          ...(asked && { lastRequest: asked.request }),
           ...(warnings.length > 0 && { warnings }),
         }));
         session.show(documents, {
-          table: () => [formatHost(host), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
+          table: () =>
+            [formatHost(host, asked), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
           value: () => clients.map(({ address }) => address).join('\n'),
         });
       }),
@@ -60,7 +64,7 @@ export function documentsOf(host: Host, clients: readonly Client[]): object[] {
   return clients.map((client) => ({ name, address: client.address, ...shownGrant(client), ...shared }));
 }
 
-function formatHost(host: Host): string {
+function formatHost(host: Host, asked: LastAsked | null): string {
   const { clients } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${clients.map(({ address }) => address).join(' ') || '(no address)'}`;
@@ -70,10 +74,10 @@ function formatHost(host: Host): string {
     ...formatGrant(grant),
   ]);
   if (!differs(clients))
-    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host), ...next].join('\n');
+    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, asked), ...next].join('\n');
   return [
     title,
-    ...formatRecord(host),
+    ...formatRecord(host, asked),
     ...clients.flatMap((client) => ['', client.address, ...formatGrant(client)]),
     ...next,
     '',
@@ -81,8 +85,9 @@ function formatHost(host: Host): string {
   ].join('\n');
 }
 
-function formatRecord({ record }: Host): string[] {
-  if (record === null) return [];
+function formatRecord({ record }: Host, asked: LastAsked | null): string[] {
+  const lastAsked = asked === null ? '' : formatLastAsked(asked);
+  if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
   const { id, instanceId, tenant = '', session = '', networks, files } = record;
   const { audiences = [], claims = [] } = identityMembers(record.identity);
   const rows = Object.entries({
@@ -94,6 +99,7 @@ function formatRecord({ record }: Host): string[] {
     claims: claims.join(' '),
     networks: networks.join() === 'default' ? '' : networks.join(' '),
     'boot files': files.join(' '),
+    'last asked': lastAsked,
   }).filter(([, value]) => value !== '');
   return [formatTable(rows.map(([label, value]) => [`  ${label}:`, printable(value)]))];
 }

@@ -41,7 +41,7 @@ export interface LearnerLinksOptions {
 
 const LIMITS: PeerLimits = {
   ...DEFAULT_PEER_LIMITS,
-  // The largest frames of a learner are a report and its status.
+  // The largest frames of a learner are a report, its status and a page of its request log.
   maxReceivedFrameBytes: 256 * 1024,
   maxQueuedBytes: 16 * 1024 * 1024,
   maxCallsPerLink: 1024,

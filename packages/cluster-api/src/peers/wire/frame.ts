@@ -1,5 +1,5 @@
 import { WireError, WireReader } from '@metad/kv-store/internal';
-import type { TokenOrder } from '@metad/metad-api/internal';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
 import { type LogIndex, logIndex, type Message, unreachable } from '@metad/raft-core';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import {
@@ -13,6 +13,7 @@ import {
 import { readMessage, writeMessage } from './message-codec.ts';
 import { readList } from './record-codec.ts';
 import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
+import { readSurveyOutcome, writeSurveyOutcome } from './survey-call.ts';
 import {
   readTokenOrder,
   readTokenOutcome,
@@ -39,6 +40,9 @@ export type PeerFrame =
   /** A voter asks an invited learner for its status. The answer is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
+  /** A node asks a member about its request log. Question and answer are JSON. */
+  | { readonly type: 'surveyCall'; readonly id: number; readonly question: string }
+  | { readonly type: 'surveyAnswer'; readonly id: number; readonly outcome: SurveyOutcome }
   /** A frame of a snapshot transfer, in either direction. */
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */
@@ -105,6 +109,8 @@ const TOKEN_CALL = 8;
 const TOKEN_ANSWER = 9;
 const STATUS_CALL = 10;
 const STATUS_ANSWER = 11;
+const SURVEY_CALL = 12;
+const SURVEY_ANSWER = 13;
 
 function writeFrame(frame: PeerFrame): unknown[] {
   switch (frame.type) {
@@ -122,6 +128,10 @@ function writeFrame(frame: PeerFrame): unknown[] {
       return [STATUS_CALL, frame.id];
     case 'statusAnswer':
       return [STATUS_ANSWER, frame.id, frame.text];
+    case 'surveyCall':
+      return [SURVEY_CALL, frame.id, frame.question];
+    case 'surveyAnswer':
+      return [SURVEY_ANSWER, frame.id, writeSurveyOutcome(frame.outcome)];
     case 'ping':
       return frame.sentAt === null ? [PING] : [PING, frame.sentAt];
     case 'pong':
@@ -154,6 +164,10 @@ function readFrame(reader: WireReader): PeerFrame {
   if (kind === STATUS_CALL && fields === 2) return { type: 'statusCall', id: reader.integer() };
   if (kind === STATUS_ANSWER && fields === 3)
     return { type: 'statusAnswer', id: reader.integer(), text: reader.string() };
+  if (kind === SURVEY_CALL && fields === 3)
+    return { type: 'surveyCall', id: reader.integer(), question: reader.string() };
+  if (kind === SURVEY_ANSWER && fields === 3)
+    return { type: 'surveyAnswer', id: reader.integer(), outcome: readSurveyOutcome(reader) };
   if (kind === PING && fields === 1) return { type: 'ping', sentAt: null };
   if (kind === PING && fields === 2) return { type: 'ping', sentAt: reader.integer() };
   if (kind === PONG && fields === 3)

@@ -1,0 +1,144 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Rollout, RolloutHost, RolloutState } from '@metad/metad-api/client';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { duration, formatMs } from '../../base/config/values.ts';
+import { printable } from '../../operator/text.ts';
+import { CommandError } from '../command/command-error.ts';
+import { flagOf } from '../command/flag.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { hideProgress, showProgress } from '../command/progress.ts';
+import { parseVersion } from '../data/history.ts';
+import { ago, limitUpTo, warnOfSilence } from './requests.ts';
+
+interface RolloutFlags {
+  readonly wait?: true;
+  readonly timeout: number;
+  readonly active?: number;
+  readonly state?: readonly RolloutState[];
+  readonly limit: number;
+}
+
+const STATES: readonly RolloutState[] = ['delivered', 'behind', 'idle', 'unknown'];
+const LIMITS = { standard: 100, max: 1000 };
+const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
+const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
+const MIN_PAUSE_MS = 250;
+/** The last look may outlast the time limit by this much, if a node is slow. */
+const LAST_READ_MS = 20_000;
+
+const NOTES = `
+A host is delivered if it was sent the changed values, behind if it asks for
+them and was not sent them, and idle if it has never asked for them. It is
+unknown if a restart, a limit or a silent node hides its requests.
+
+With --wait, the exit code is 0 when no host is behind or unknown, and 1 if
+some still are after the time limit.`;
+
+/** `rollout`: who has been sent a version. */
+export function rolloutCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'rollout',
+    'Show which hosts were sent the changes of a version, and which are behind.',
+  )
+    .argument('<version>', 'The version of a write', parseVersion)
+    .option('--wait', 'Wait until no host is behind or unknown')
+    .addOption(
+      new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
+        .argParser(flagOf(duration(WAIT_MS)))
+        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard))
+        .implies({ wait: true }),
+    )
+    .option(
+      '--active <time>',
+      'Count only open requests, and those of this last time',
+      flagOf(duration(ACTIVE_MS)),
+    )
+    .option('--state <states>', 'List the hosts in these states instead of behind,unknown', parseStates)
+    .option('--limit <number>', 'Maximum number of hosts to list', limitUpTo(LIMITS.max), LIMITS.standard)
+    .addHelpText('after', NOTES)
+    .action((version: number, flags: RolloutFlags, command: Command) =>
+      withClient(command, options, async (session) => {
+        const rollout = await follow(version, flags, session).finally(hideProgress);
+        warnOfSilence(rollout.silent, session);
+        session.show(rollout, {
+          table: () => formatRollout(rollout),
+          value: () => rollout.hosts.map(nameOf).join('\n'),
+        });
+        if (!flags.wait || rollout.complete) return;
+        const { behind, unknown } = rollout.counts;
+        const left = `${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
+        throw new CommandError(
+          `version ${version} is not delivered after ${formatMs(flags.timeout)}: ${left}`,
+        );
+      }),
+    );
+}
+
+function parseStates(text: string): RolloutState[] {
+  const states = text.split(',').map((name) => STATES.find((state) => state === name));
+  if (states.every((state) => state !== undefined)) return states;
+  throw new InvalidArgumentError(`Expected some of ${STATES.join(', ')}, separated by commas.`);
+}
+
+async function follow(
+  version: number,
+  flags: RolloutFlags,
+  { client, signal }: ManageSession,
+): Promise<Rollout> {
+  const { state: states, limit, active, wait, timeout } = flags;
+  const query = { states, limit, signal, activeSeconds: active && Math.ceil(active / 1000) };
+  const endsAt = performance.now() + (wait ? timeout : 0);
+  for (;;) {
+    const begunAt = performance.now();
+    // One look may take as long as the whole wait, so that the command outlasts a lost quorum.
+    const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);
+    const rollout = await client.audience.rollout(version, { ...query, timeoutMs });
+    const now = performance.now();
+    if (rollout.complete || now >= endsAt) return rollout;
+    showProgress(summaryOf(rollout));
+    // A look at a large fleet takes a while. The node is left alone for as long again.
+    await setTimeout(Math.min(Math.max(MIN_PAUSE_MS, now - begunAt), endsAt - now), undefined, { signal });
+  }
+}
+
+function numberOf(count: number): string {
+  return count.toLocaleString('en');
+}
+
+function summaryOf({ version, counts }: Rollout): string {
+  return `Version ${version}: ${STATES.map((state) => `${numberOf(counts[state])} ${state}`).join(', ')}.`;
+}
+
+function nameOf({ host, address, range }: RolloutHost): string {
+  return host ?? address ?? range ?? '';
+}
+
+function formatRollout(rollout: Rollout): string {
+  const { hosts, truncated, exact, counts } = rollout;
+  const rows = hosts.map((one) => [
+    one.state,
+    one.host ?? '-',
+    one.address ?? one.range ?? '-',
+    String(one.node ?? '-'),
+    one.path ?? '-',
+    String(one.version ?? '-'),
+    one.time === null ? '-' : ago(one.time),
+    [one.waiting ? 'waiting' : null, one.reason].filter((note) => note !== null).join('; '),
+  ]);
+  const headings = ['STATE', 'HOST', 'ADDRESS', 'NODE', 'PATH', 'SENT', 'ASKED', 'NOTE'];
+  const table = formatTable([headings, ...rows.map((row) => row.map(printable))]).replace(/ +$/gm, '');
+  return [
+    ...(rows.length > 0 ? [table] : []),
+    ...(truncated ? ['  … and more'] : []),
+    ...(exact ? [] : ['The changes of this version are not kept, so it counts as a change of everything.']),
+    STATES.some((state) => counts[state] > 0)
+      ? summaryOf(rollout)
+      : `Version ${rollout.version} concerns no host.`,
+  ].join('\n');
+}

@@ -1,0 +1,62 @@
+import type Database from 'better-sqlite3';
+import { type Version, version } from '../commands/version.ts';
+
+/** `address`: the clients of hosts. `unnamed`: those that have a mapping or rules, and no host. */
+export type ClientKind = 'address' | 'unnamed';
+
+/**
+ * The paths that decide what a client may read, as JSON: its rules as `[[path, mode], …]`, or without rules the values of its
+ * mapping as `[value, …]`.
+ */
+export type GrantText = readonly [client: string, text: string];
+
+/** Reads the mappings and rules of many clients quickly, without compiling them. Must run inside a transaction. */
+export class GrantTexts {
+  readonly #statements: ReturnType<typeof prepareStatements>;
+
+  constructor(db: Database.Database) {
+    this.#statements = prepareStatements(db);
+  }
+
+  /** The first `limit` clients after `after`, in byte order. */
+  page(kind: ClientKind, { after, limit }: { readonly after: string; readonly limit: number }): GrantText[] {
+    return this.#statements.page.all(kind, after, limit);
+  }
+
+  /** Whether the client has a mapping or rules. */
+  has(client: string): boolean {
+    return this.#statements.has.get({ client }) === 1;
+  }
+
+  /** The last version that set the rules or a key of the client. */
+  setAt(client: string): Version {
+    return version(this.#statements.setAt.get({ client }) ?? 0);
+  }
+}
+
+function mappingOf(client: string): string {
+  return `mapping WHERE path >= '/' || ${client} || '/' AND path < '/' || ${client} || '0'`;
+}
+
+function prepareStatements(db: Database.Database) {
+  return {
+    page: db
+      .prepare<[kind: string, after: string, limit: number], GrantText>(
+        `SELECT name, coalesce(
+           (SELECT rules FROM rules WHERE host = name), (SELECT json_group_array(value) FROM ${mappingOf('name')}))
+         FROM registry WHERE kind = ? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER)`,
+      )
+      .raw(),
+    has: db
+      .prepare<{ client: string }, 0 | 1>(
+        `SELECT EXISTS (SELECT 1 FROM ${mappingOf(':client')}) OR EXISTS (SELECT 1 FROM rules WHERE host = :client)`,
+      )
+      .pluck(),
+    setAt: db
+      .prepare<{ client: string }, number | null>(
+        `SELECT max(version) FROM (
+           SELECT version FROM ${mappingOf(':client')} UNION ALL SELECT version FROM rules WHERE host = :client)`,
+      )
+      .pluck(),
+  };
+}

@@ -1,0 +1,209 @@
+import { isString } from './answer.ts';
+import { isList, isRecord } from './documents.ts';
+import { type Query, targetOf } from './exchange.ts';
+import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
+import type { Page, PageOptions } from './managed-records.ts';
+import { MetadError } from './metad-error.ts';
+
+/** An address or a range that can see something at or below a path. */
+export interface Reader {
+  readonly host: string | null;
+  /** Null for a range. */
+  readonly address: string | null;
+  readonly range: string | null;
+  /** The path of one value that it sees. Null if it sees only boot files. */
+  readonly value: string | null;
+  /** Up to 16 keys of its mapping that show such values below `/self`. Without one, it reads them by their own paths. */
+  readonly keys: readonly string[];
+  /** The path of the rule that allows `value`. Null if it has no rules, and so may read the targets of its mapping. */
+  readonly rule: string | null;
+  /** The names of its boot files that count as `/nodes/HOST/cloud-init/NAME`, if they are at or below the path. */
+  readonly bootFiles: readonly string[];
+}
+
+/** Who can read a value that a write changes, or gets another mapping, other rules or other boot files. */
+export interface Reach {
+  readonly hosts: number;
+  /** Those without a host. */
+  readonly addresses: number;
+  readonly ranges: number;
+  /** False: the write has more changes than a preview lists, and the numbers are estimates. */
+  readonly exact: boolean;
+}
+
+export interface SilentNode {
+  readonly node: number;
+  readonly reason: string;
+}
+
+/** The latest request of one address for one path, at one node. */
+export interface GuestRequest {
+  /** ISO 8601: the last response, or the start of an open request. */
+  readonly time: string;
+  readonly node: number;
+  readonly address: string;
+  /** False: the request names no client, and `address` is that of its proxy. */
+  readonly identified: boolean;
+  /** The host that has the address, if it had it then. */
+  readonly host: string | null;
+  readonly method: string;
+  /** Any text that the guest chose. A long one is cut, and ends with `…`. */
+  readonly path: string;
+  readonly kind: 'read' | 'wait' | 'stream';
+  /** Null before the first response. */
+  readonly status: number | null;
+  readonly version: number;
+  /** Whether a long poll or a stream is open. */
+  readonly waiting: boolean;
+  readonly count: number;
+  /** Why it was refused. The guest was not told. */
+  readonly reason: string | null;
+}
+
+export interface GuestRequests {
+  /** The newest first. */
+  readonly requests: readonly GuestRequest[];
+  readonly truncated: boolean;
+  readonly silent: readonly SilentNode[];
+  /** Requests before these times may be missing. */
+  readonly gaps: readonly {
+    readonly node: number;
+    readonly cause: 'restart' | 'removal' | 'limit';
+    readonly time: string;
+  }[];
+}
+
+/** Pass at most one of `host`, `address` and `unknown`. */
+export interface RequestOptions extends ManageReadOptions {
+  readonly host?: string | undefined;
+  readonly address?: string | undefined;
+  /** The last request of each address that belongs to nobody. */
+  readonly unknown?: boolean | undefined;
+  /** At most 500, default 100. */
+  readonly limit?: number | undefined;
+}
+
+/**
+ * - `delivered`: it was sent the changed values that it asks for.
+ * - `behind`: it asks for a changed value, and was not sent it.
+ * - `idle`: it has never asked for one.
+ * - `unknown`: a restart, a limit or a silent node hides what it asks for.
+ */
+export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown';
+
+/** A host, an address without one, or a range whose addresses are unknown. */
+export interface RolloutHost {
+  readonly state: RolloutState;
+  readonly host: string | null;
+  readonly address: string | null;
+  readonly range: string | null;
+  /** This and the next four describe the request that decides. */
+  readonly node: number | null;
+  readonly path: string | null;
+  /** The last one that was sent for this path. */
+  readonly version: number | null;
+  readonly time: string | null;
+  readonly waiting: boolean;
+  /** Why it is unknown, or why its last request was refused. */
+  readonly reason: string | null;
+}
+
+export interface Rollout {
+  readonly version: number;
+  /** Whether no host is behind or unknown. */
+  readonly complete: boolean;
+  /** False: the changes of the version are not known, so it concerns every host. */
+  readonly exact: boolean;
+  readonly counts: Readonly<Record<RolloutState, number>>;
+  readonly hosts: readonly RolloutHost[];
+  readonly truncated: boolean;
+  readonly silent: readonly SilentNode[];
+}
+
+export interface RolloutOptions extends ManageReadOptions {
+  /** The states whose hosts are listed. Default: `behind` and `unknown`. */
+  readonly states?: readonly RolloutState[] | undefined;
+  /** Only open requests and those of this many last seconds count. Default: all. */
+  readonly activeSeconds?: number | undefined;
+  /** At most 1000, default 100. */
+  readonly limit?: number | undefined;
+}
+
+const MAX_PAGE_READERS = 1000;
+
+/**
+ * Who can see a path, who has asked, and who has a version: `manage.audience`. A node of release 0.3.0 or older gives `notFound`.
+ *
+ * @example
+ * const { version } = await manage.data.merge('/roles/web', { release: '42' });
+ * const { complete, hosts } = await manage.audience.rollout(version);
+ */
+export class Audience {
+  readonly #calls: ManageCalls;
+
+  constructor(calls: ManageCalls) {
+    this.#calls = calls;
+  }
+
+  /** The addresses of hosts come first, then other addresses, then ranges. */
+  async readersPage(path: string, options: PageOptions = {}): Promise<Page<Reader>> {
+    const { pageSize: limit = MAX_PAGE_READERS, cursor } = options;
+    const { document, version } = await this.#read('readers', path, { limit, cursor }, options);
+    const page = expectDocument(document, isReaderPage, 'a page of readers');
+    return { items: page.readers, cursor: page.cursor, version };
+  }
+
+  /** Reads page after page, so the list may or may not contain changes made meanwhile. */
+  async *readers(path: string, options: PageOptions = {}): AsyncGenerator<Reader, void, undefined> {
+    let { cursor } = options;
+    do {
+      const page = await this.readersPage(path, { ...options, cursor });
+      yield* page.items;
+      cursor = page.cursor;
+    } while (cursor !== null);
+  }
+
+  /** The latest requests on all nodes. It needs no quorum. Fails with `notFound` if there is no such host. */
+  async requests({ host, address, unknown, limit, ...options }: RequestOptions = {}): Promise<GuestRequests> {
+    const query = { host, address, unknown: unknown ? 'true' : undefined, limit };
+    const { document } = await this.#read('requests', '/', query, options);
+    return expectDocument(document, isRequests, 'a list of requests');
+  }
+
+  /** Fails with `gone` if the history lacks the version. */
+  async rollout(
+    version: number,
+    { states, activeSeconds, limit, ...options }: RolloutOptions = {},
+  ): Promise<Rollout> {
+    const query = { state: states?.join(), active: activeSeconds, limit };
+    const { document } = await this.#read('rollout', String(version), query, options);
+    return expectDocument(document, isRollout, 'a rollout');
+  }
+
+  async #read(route: string, path: string, query: Query, options: ManageReadOptions) {
+    const target = targetOf(`/v1/${route}`, path, { ...query, consistency: options.consistency });
+    const answer = await this.#calls.read(target, options);
+    if (answer.document !== null) return answer;
+    const missing = `this node has no /v1/${route}; upgrade it`;
+    const message =
+      query.host === undefined ? missing : `there is no host ${JSON.stringify(query.host)}, or ${missing}`;
+    throw new MetadError('notFound', message, { status: 404, version: answer.version });
+  }
+}
+
+function isReaderPage(page: unknown): page is { readers: readonly Reader[]; cursor: string | null } {
+  const isReader = (one: unknown): one is Reader =>
+    isRecord(one) && isList(one.keys, isString) && isList(one.bootFiles, isString);
+  return isRecord(page) && isList(page.readers, isReader) && (page.cursor === null || isString(page.cursor));
+}
+
+function isRequests(found: unknown): found is GuestRequests {
+  return (
+    isRecord(found) && [found.requests, found.silent, found.gaps].every((list) => isList(list, isRecord))
+  );
+}
+
+function isRollout(found: unknown): found is Rollout {
+  if (!isRecord(found) || typeof found.complete !== 'boolean' || !isRecord(found.counts)) return false;
+  return isList(found.hosts, isRecord) && isList(found.silent, isRecord);
+}

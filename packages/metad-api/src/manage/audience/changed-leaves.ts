@@ -1,0 +1,75 @@
+import { ROOT } from '@metad/kv-store';
+import { sorted } from '../../sort.ts';
+import type { StepMeter, Steps } from '../../steps.ts';
+import type { Access } from '../../view/access.ts';
+import type { Sought } from './candidates.ts';
+
+/** A change with more names than this counts as a change of everything. */
+export const MAX_CHANGED_NAMES = 200_000;
+
+/** Decides about a leaf that the rules allow. A path skips everything at and below it. */
+type Judge = (leaf: string) => Steps<boolean | string>;
+
+/** The paths of the values that a write has set or removed. */
+export class ChangedLeaves implements Sought {
+  /** Sorted, each with a slash at its end. So a branch is one interval, which includes its own path. */
+  readonly #keys: readonly string[];
+  readonly #meter: StepMeter;
+
+  private constructor(keys: readonly string[], meter: StepMeter) {
+    this.#keys = keys;
+    this.#meter = meter;
+  }
+
+  static *of(paths: readonly string[], meter: StepMeter): Steps<ChangedLeaves> {
+    const keys = paths.map((path) => `${path}/`);
+    return new ChangedLeaves(yield* sorted(keys, (a, b) => (a < b ? -1 : Number(a > b))), meter);
+  }
+
+  get isEmpty(): boolean {
+    return this.#keys.length === 0;
+  }
+
+  paths(): string[] {
+    return this.#keys.map((key) => key.slice(0, -1));
+  }
+
+  mayBeIn(branch: string): boolean {
+    const start = startOf(branch);
+    return this.#keys[this.#firstFrom(start)]?.startsWith(start) ?? false;
+  }
+
+  mayBeAllowed(access: Access): Steps<boolean> {
+    return this.some(access, ROOT);
+  }
+
+  /** Whether the rules allow a leaf at or below `branch` for which `judge` returns true. */
+  *some(access: Access, branch: string, judge?: Judge): Steps<boolean> {
+    if (!this.mayBeIn(branch)) return false;
+    for (const start of access.searchPaths(branch).map(startOf)) {
+      for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); ) {
+        const leaf = this.#keys[at]?.slice(0, -1) ?? ROOT;
+        const verdict = access.allows(leaf) && (judge === undefined || (yield* judge(leaf)));
+        if (verdict === true) return true;
+        // `0` is the character after the slash.
+        at = verdict === false ? at + 1 : this.#firstFrom(`${startOf(verdict).slice(0, -1)}0`);
+        if (this.#meter.isFullWith(1, 0)) yield;
+      }
+    }
+    return false;
+  }
+
+  #firstFrom(key: string): number {
+    let [from, to] = [0, this.#keys.length];
+    while (from < to) {
+      const middle = (from + to) >> 1;
+      if ((this.#keys[middle] ?? '') < key) from = middle + 1;
+      else to = middle;
+    }
+    return from;
+  }
+}
+
+function startOf(branch: string): string {
+  return branch === ROOT ? ROOT : `${branch}/`;
+}

@@ -1,0 +1,87 @@
+import type { StateSource, StateView, Version } from '@metad/kv-store';
+import type { Asker } from '../../http/api-request.ts';
+import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../http/problem.ts';
+import { nextTurn, StepMeter } from '../../steps.ts';
+import { type ClientProfile, ClientProfiles } from '../../view/client-profiles.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
+
+/** Like `Steps`, and may also yield a promise to wait for. */
+export type Work<T> = Generator<undefined | Promise<void>, T, undefined>;
+
+export function* awaited<T>(promise: Promise<T>): Work<T> {
+  const results: T[] = [];
+  yield promise.then((result) => void results.push(result));
+  return results[0] as T;
+}
+
+/** Enough to share the profiles of equal hosts. */
+const MAX_PROFILES = 256;
+/** The work of loading a profile, in leaves. */
+export const PROFILE_LEAVES = 32;
+
+/** A look at many clients in one read transaction. */
+export class Scan {
+  readonly view: StateView;
+  readonly version: Version;
+  readonly meter = new StepMeter();
+  /** Not the node's cache, from which a scan would evict the profiles of guests. */
+  readonly #profiles = new ClientProfiles({ maxCachedClients: MAX_PROFILES });
+
+  constructor(view: StateView) {
+    this.view = view;
+    this.version = view.version();
+  }
+
+  profileOf(client: string): ClientProfile {
+    const { view, version } = this;
+    return this.#profiles.load(view, client, { version, changesKnownTo: version });
+  }
+}
+
+/** Each holds a read transaction, and adds a step to each turn of the event loop. */
+const MAX_AT_ONCE = 4;
+/** An open read transaction keeps the write-ahead log from being truncated. */
+const MAX_DURATION_MS = 60_000;
+
+const BUSY = unavailable(
+  `this node is already going through all hosts for ${MAX_AT_ONCE} requests; try again`,
+);
+const LATE = unavailable('going through the hosts took too long; try again later');
+
+/** Runs scans beside the long answers, so that guests never queue behind an operator. */
+export class Scans {
+  readonly #state: StateSource;
+  readonly #feed: ChangeFeed;
+  #running = 0;
+
+  constructor(state: StateSource, feed: ChangeFeed) {
+    this.#state = state;
+    this.#feed = feed;
+  }
+
+  /** Runs one step in each turn of the event loop, and gives up when the client has gone. */
+  async run<T>(asker: Pick<Asker, 'onGone'>, begin: (scan: Scan) => Work<Checked<T>>): Promise<Checked<T>> {
+    if (this.#running === MAX_AT_ONCE) return refuse(BUSY);
+    const cursor = this.#state.openCursor();
+    const deadline = performance.now() + MAX_DURATION_MS;
+    let isGone = false;
+    const leave = asker.onGone(() => {
+      isGone = true;
+    });
+    this.#running += 1;
+    try {
+      const work = cursor.read((view) => begin(new Scan(view)));
+      while (!isGone && performance.now() < deadline) {
+        const step = cursor.read(() => work.next());
+        if (step.done) return step.value;
+        await (step.value ?? nextTurn());
+        if (!this.#feed.isLive) return refuse(unavailable('this node is stopping'));
+      }
+      return refuse(isGone ? CLIENT_GONE : LATE);
+    } finally {
+      this.#running -= 1;
+      leave();
+      cursor.close();
+    }
+  }
+}

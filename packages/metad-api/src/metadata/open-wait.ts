@@ -1,0 +1,19 @@
+import type { Version } from '@metad/kv-store';
+import type { OpenRequest } from '../requests/client-record.ts';
+import type { Waiter } from '../wait/waiter.ts';
+
+/** A long poll in the request log. */
+export class OpenWait implements OpenRequest {
+  readonly sentVersion: number;
+  readonly #waiter: Waiter;
+
+  /** `since` is the version that the client has named. Without one, it may have missed any change before this request. */
+  constructor(waiter: Waiter, since: Version | null) {
+    this.#waiter = waiter;
+    this.sentVersion = since ?? 0;
+  }
+
+  get isCurrent(): boolean {
+    return this.sentVersion > 0 && this.#waiter.state === 'parked';
+  }
+}

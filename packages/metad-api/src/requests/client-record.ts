@@ -1,0 +1,134 @@
+import { isSourcePath } from '../view/cloud-init.ts';
+
+export const REQUEST_KINDS = ['read', 'wait', 'stream'] as const;
+export type RequestKind = (typeof REQUEST_KINDS)[number];
+
+/** A long poll or a stream that is open. */
+export interface OpenRequest {
+  /** The client has been sent every change up to this version, as far as its path shows them. 0: unknown. */
+  readonly sentVersion: number;
+  /** Whether none of the delivered changes since then shows at its path. */
+  readonly isCurrent: boolean;
+}
+
+/** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */
+export class PathEntry {
+  readonly method: string;
+  readonly path: string;
+  kind: RequestKind = 'read';
+  /** 0 before the first response. */
+  status = 0;
+  /** Of the last response, or of this node if that had none. */
+  version = 0;
+  /** See `OpenRequest`. */
+  sentVersion = 0;
+  reason: string | null = null;
+  /** `ClientRecord.placings` when the reason of a 404 was found; 0 for any other reason. */
+  explainedAt = 0;
+  /** In milliseconds of the clock. */
+  time = 0;
+  count = 0;
+  /** Whether the address had a host, a mapping or rules of its own at that time. */
+  wasRegistered = false;
+  open: Set<OpenRequest> | null = null;
+  /** The next older entry. A list takes less memory than an array, and most clients repeat their last request. */
+  next: PathEntry | null = null;
+
+  constructor(method: string, path: string) {
+    this.method = method;
+    this.path = path;
+  }
+}
+
+/** The last read that a client's record has lost. */
+export interface Forgotten {
+  readonly version: number;
+  readonly time: number;
+  /** Whether all lost reads were those of cloud-init's data sources, which ask for dozens of paths. */
+  readonly isOnlyBoot: boolean;
+}
+
+/** Where a client's record counts against the limits. */
+export interface Place {
+  readonly type: 'registered' | 'range' | 'nobody';
+  /** The range, or the network of nobody. Empty for a registered address. */
+  readonly group: string;
+}
+
+/** The latest requests of one client. */
+export class ClientRecord {
+  readonly client: string;
+  /** Grows with each record, so it can be the cursor of a page. */
+  readonly serial: number;
+  place: Place;
+  /** `RequestLog`'s epoch when the place was found; -1 after a change of this client. */
+  epoch: number;
+  /** Counts how often the place was found, so it grows after each change of the client's profile. */
+  placings = 1;
+  newest: PathEntry | null = null;
+  size = 0;
+  forgotten: Forgotten | null = null;
+
+  constructor(client: string, { serial, place, epoch }: Pick<ClientRecord, 'serial' | 'place' | 'epoch'>) {
+    this.client = client;
+    this.serial = serial;
+    this.place = place;
+    this.epoch = epoch;
+  }
+
+  /** Finds an entry and makes it the newest. This is in the path of every read. */
+  touch(method: string, path: string): PathEntry | null {
+    let newer: PathEntry | null = null;
+    for (let entry = this.newest; entry !== null; newer = entry, entry = entry.next) {
+      if (entry.path !== path || entry.method !== method) continue;
+      if (newer !== null) {
+        newer.next = entry.next;
+        entry.next = this.newest;
+        this.newest = entry;
+      }
+      return entry;
+    }
+    return null;
+  }
+
+  add(entry: PathEntry): void {
+    entry.next = this.newest;
+    this.newest = entry;
+    this.size += 1;
+  }
+
+  /** Newest first. */
+  entries(): PathEntry[] {
+    const entries: PathEntry[] = [];
+    for (let entry = this.newest; entry !== null; entry = entry.next) entries.push(entry);
+    return entries;
+  }
+
+  /** Drops the oldest entry without an open request, unless it is from `before` or later. Returns whether it did. */
+  maybeDropOldest(before = Number.POSITIVE_INFINITY): boolean {
+    const entries = this.entries();
+    const at = entries.findLastIndex(({ open }) => open === null);
+    const [newer, oldest] = [entries[at - 1], entries[at]];
+    if (oldest === undefined || oldest.time >= before) return false;
+    if (newer === undefined) this.newest = oldest.next;
+    else newer.next = oldest.next;
+    this.size -= 1;
+    this.forget(oldest);
+    return true;
+  }
+
+  /** Notes that a request is not kept. */
+  forget({ method, path, version, time }: Pick<PathEntry, 'method' | 'path' | 'version' | 'time'>): void {
+    if (method !== 'GET') return;
+    const before = this.forgotten ?? { version, time, isOnlyBoot: true };
+    this.forgotten = {
+      version: Math.max(version, before.version),
+      time: Math.max(time, before.time),
+      isOnlyBoot: before.isOnlyBoot && isSourcePath(path),
+    };
+  }
+
+  isSilentSince(time: number): boolean {
+    return this.entries().every((entry) => entry.open === null && entry.time < time);
+  }
+}

@@ -1,0 +1,55 @@
+import { joinPath } from '@metad/kv-store';
+import type { Caller } from '../hosts/callers.ts';
+import type { Answer } from '../http/answer.ts';
+import type { Sender } from '../http/api-request.ts';
+import { STATUS_OF } from '../http/problem.ts';
+import { hasToken } from '../sessions/sessions.ts';
+import type { ClientProfile } from '../view/client-profiles.ts';
+import { bootAt, seedPath } from '../view/cloud-init.ts';
+import { sourcesOf } from '../view/scope.ts';
+
+// The reasons for refusals, as operators get them. None has any part of a query or a token.
+
+export const HANDOVER = 'the address or the name of the sender changed during the request';
+
+/** For an address without a host, a mapping, rules or a range. */
+export function explainStranger(request: Sender, { via }: Caller): string {
+  const isIgnored = via === 'connection' && request.header('x-forwarded-for') !== undefined;
+  return isIgnored
+    ? 'no host has this address, and its X-Forwarded-For is ignored because it is not a trusted proxy'
+    : 'no host has this address, and no range contains it';
+}
+
+/** Why a client got 404. It reads no data, so its duration shows nothing of them. */
+export function explainMissing(profile: ClientProfile, path: string): string {
+  const { access, hasRules } = profile;
+  if (bootAt(profile, path) !== null) return 'the boot files of the host have nothing at this path';
+  if (access === null) return 'the host has neither a mapping nor rules';
+  const seed = seedPath(profile, path);
+  const sources = sourcesOf(profile, seed).flatMap(({ targets, below }) =>
+    targets.map((target) => joinPath(target, below)),
+  );
+  const open = sources.filter((source) => access.searchPaths(source).length > 0);
+  const [first] = sources;
+  if (first === undefined) return 'the mapping has no such key';
+  if (open.length === 0) {
+    const rule = access.ruling(first);
+    if (rule !== null) return `the rule "forbid ${rule.path}" hides ${first}`;
+    return hasRules ? `no rule allows ${first}` : `no target of the mapping contains ${first}`;
+  }
+  if (seed !== path) return `the seed in ${open.join(', ')} has nothing for this path`;
+  const isAllOpen = sources.every((source) => access.allowsAllBelow(source) === true);
+  return `there is ${isAllOpen ? 'nothing' : 'nothing that the rules allow'} at ${open.join(', ')}`;
+}
+
+/** For any error but a 404. */
+export function explainError(request: Sender, { status, body }: Answer): string {
+  const message = typeof body === 'string' ? body.trimEnd() : '';
+  if (status === STATUS_OF.unauthorized)
+    return hasToken(request)
+      ? 'the session token has expired, or is not for this client'
+      : 'a session token is required, and the request has none';
+  // These messages quote the request. Many begin with the name of a parameter.
+  if (status === STATUS_OF.badRequest) return `invalid ${/^[\w-]+(?=: )/.exec(message)?.[0] ?? 'request'}`;
+  return message.replace(/version \d+/, 'the requested version') || 'this node was not serving';
+}

@@ -1,0 +1,192 @@
+import { z } from 'zod';
+import { StepMeter, type Steps } from '../steps.ts';
+import { type ClientRecord, type PathEntry, REQUEST_KINDS } from './client-record.ts';
+import { MAX_TEXT_CHARACTERS } from './recorder.ts';
+import type { RequestLog } from './request-log.ts';
+import { REQUEST_LIMITS } from './room.ts';
+
+// A survey asks a node about its request log. Questions and answers are JSON. Times are ages, so clocks need not agree.
+
+export const MAX_SURVEYED_CLIENTS = 1000;
+export const MAX_LATEST = 500;
+/** An answer ends before the record that exceeds this. Any one record is smaller, and a learner may send twice as much. */
+const MAX_ANSWER_BYTES = 128 * 1024;
+
+const COUNT = z.int().min(0);
+const NAME = z.string().max(128);
+const TEXT = z.string().max(MAX_TEXT_CHARACTERS);
+
+const QUESTION = z.discriminatedUnion('type', [
+  /** The records of these clients, from the index `from` on. */
+  z.object({ type: z.literal('clients'), clients: z.array(NAME).max(MAX_SURVEYED_CLIENTS), from: COUNT }),
+  /** The records of addresses without a host, a mapping or rules, from the serial `from` on. */
+  z.object({ type: z.literal('unregistered'), from: COUNT }),
+  /** The newest requests. With `ofNobody`, the last one of each address that is not in a range either. */
+  z.object({ type: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
+]);
+export type Question = z.output<typeof QUESTION>;
+
+/** A `PathEntry`. It is a tuple because a rollout reads one for each host, from each node. */
+const REQUEST = z.tuple([
+  z.string().max(32), // method
+  TEXT, // path
+  z.enum(REQUEST_KINDS),
+  COUNT.max(999), // status
+  COUNT, // version
+  COUNT, // sent version
+  TEXT.nullable(), // reason
+  COUNT, // age in ms
+  COUNT, // count
+  COUNT, // open requests
+  z.boolean(), // was registered
+]);
+
+const RECORD = z.object({
+  client: NAME,
+  requests: z.array(REQUEST).max(REQUEST_LIMITS.maxPaths),
+  forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
+});
+export type SurveyedRecord = z.output<typeof RECORD>;
+
+/** An invited learner is not trusted, so every answer is checked. */
+const ANSWER = z.object({
+  version: COUNT,
+  loss: z.object({ cause: z.enum(['restart', 'removal', 'limit']), version: COUNT, ageMs: COUNT }).nullable(),
+  overflows: z.array(z.object({ group: NAME, ageMs: COUNT })),
+  /** The `from` of the next question; null if the answer is complete. */
+  next: COUNT.nullable(),
+  records: z.array(RECORD),
+});
+export type SurveyAnswer = z.output<typeof ANSWER>;
+
+export function readAnswer(text: string): SurveyAnswer | null {
+  return parsed(ANSWER, text);
+}
+
+function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
+  try {
+    return schema.safeParse(JSON.parse(text)).data ?? null;
+  } catch {
+    return null;
+  }
+}
+
+/** Answers a survey from this node's log, whose state has `version`. The answer to an unknown question is empty. */
+export function* answerSurvey(
+  text: string,
+  log: RequestLog,
+  version: number,
+): Steps<{ readonly text: string }> {
+  const question = parsed(QUESTION, text);
+  if (question === null) return { text: '' };
+  const page = new Page(log);
+  const next = yield* fill(page, question, log);
+  const { loss } = log;
+  const head: Omit<SurveyAnswer, 'records'> = {
+    version,
+    loss: loss && { cause: loss.cause, version: loss.version, ageMs: log.now() - loss.time },
+    overflows: log.overflows().map(([group, time]) => ({ group, ageMs: log.now() - time })),
+    next,
+  };
+  return { text: `${JSON.stringify(head).slice(0, -1)},"records":[${page.texts.join()}]}` };
+}
+
+/** The work of writing one record, in leaves. */
+const RECORD_LEAVES = 4;
+
+function* fill(page: Page, question: Question, log: RequestLog): Steps<number | null> {
+  if (question.type === 'latest') return yield* fillLatest(page, question, log);
+  const meter = new StepMeter();
+  const { from } = question;
+  if (question.type === 'clients') {
+    for (const [at, client] of question.clients.entries()) {
+      const record = at < from ? null : log.find(client);
+      if (record !== null && !page.maybeAdd(record)) return at;
+      if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
+    }
+    return null;
+  }
+  for (const { client, serial } of log.records()) {
+    const record = serial < from ? null : log.find(client);
+    if (record !== null && record.place.type !== 'registered' && !page.maybeAdd(record)) return serial;
+    if (meter.isFullWith(record === null ? 0.1 : RECORD_LEAVES, 0)) yield;
+  }
+  return null;
+}
+
+function* fillLatest(
+  page: Page,
+  { limit, ofNobody }: Extract<Question, { type: 'latest' }>,
+  log: RequestLog,
+): Steps<number | null> {
+  const meter = new StepMeter();
+  let found: { readonly record: ClientRecord; readonly entry: PathEntry; readonly time: number }[] = [];
+  let oldest = Number.NEGATIVE_INFINITY;
+  // One more than the limit shows that there are more.
+  const trim = (): void => {
+    found = found.sort((a, b) => b.time - a.time).slice(0, limit + 1);
+    oldest = found[limit]?.time ?? oldest;
+  };
+  for (const { client } of log.records()) {
+    if (meter.isFullWith(1, 0)) yield;
+    const record = log.find(client);
+    if (record === null || (ofNobody && record.place.type !== 'nobody')) continue;
+    for (const entry of record.entries().slice(0, ofNobody ? 1 : undefined))
+      if (entry.time > oldest) found.push({ record, entry, time: entry.time });
+    if (found.length > 2 * MAX_LATEST) trim();
+  }
+  trim();
+  const at = found.findIndex(({ record, entry }, i) => i === limit || !page.maybeAdd(record, [entry]));
+  return at < 0 ? null : at;
+}
+
+/** The records of one answer, as JSON. */
+class Page {
+  readonly texts: string[] = [];
+  readonly #log: RequestLog;
+  #bytes = 0;
+
+  constructor(log: RequestLog) {
+    this.#log = log;
+  }
+
+  /** Returns whether it had room. */
+  maybeAdd(from: ClientRecord, entries = from.entries()): boolean {
+    const now = this.#log.now();
+    const record: SurveyedRecord = {
+      client: from.client,
+      requests: entries.map((one) => requestOf(one, this.#log)),
+    };
+    if (from.forgotten !== null) {
+      const { time, ...forgotten } = from.forgotten;
+      record.forgotten = { ...forgotten, ageMs: now - time };
+    }
+    const text = JSON.stringify(record);
+    this.#bytes += Buffer.byteLength(text);
+    if (this.#bytes > MAX_ANSWER_BYTES && this.texts.length > 0) return false;
+    this.texts.push(text);
+    return true;
+  }
+}
+
+function requestOf(entry: PathEntry, log: RequestLog): z.output<typeof REQUEST> {
+  const { method, path, kind, status, version, reason, time, count, open, wasRegistered } = entry;
+  let sent = entry.sentVersion;
+  // Read first: a request that is current afterwards is so at this version too.
+  const settled = open === null ? 0 : log.settledVersion;
+  for (const one of open ?? []) sent = Math.max(sent, one.sentVersion, one.isCurrent ? settled : 0);
+  const newest = Math.max(version, sent);
+  return [
+    method,
+    path,
+    kind,
+    status,
+    newest,
+    sent,
+    reason,
+    log.now() - time,
+    count,
+    open?.size ?? 0,
+    wasRegistered,
+  ];
+}

@@ -1,0 +1,114 @@
+import { beforeAll, expect, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import { versionOf } from '../../harness/http.ts';
+import { metadctl, type Ran } from '../../harness/metadctl.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+
+// readers, requests and rollout on two voters and an invited learner. The tests build on each other.
+
+const LEARNER = 11;
+const HOSTS = { 'web-1': '10.0.0.1', 'web-2': '10.0.0.2', 'web-3': '10.0.0.3' };
+
+const cluster = useCluster();
+let version = 0;
+
+function run(line: string, node = 1): Promise<Ran> {
+  return metadctl(...line.split(' '), ...cluster.endpoints(node));
+}
+
+async function ok(line: string, node = 1): Promise<string> {
+  const ran = await run(line, node);
+  expect(ran).toMatchObject({ code: 0 });
+  return ran.output;
+}
+
+const readAt = (node: number, address: string, path = '/self') =>
+  cluster.metadata(node, `${path}?min_version=${version}`, address);
+
+beforeAll(async () => {
+  await cluster.form(2, '--access_log', '--log_level', 'warn');
+  const manage = cluster.client([1]);
+  await cluster.addInvited(LEARNER, (await manage.cluster.invite()).invitation);
+  await cluster.start(LEARNER);
+  await manage.data.merge('/roles/web', { port: '80', secret: 'x' });
+  for (const [name, address] of Object.entries(HOSTS))
+    ({ version } = await manage.hosts.put(name, { addresses: [address], mapping: { role: '/roles/web' } }));
+});
+
+test('readers and a dry run say whom a value reaches', async () => {
+  version = Number(await ok('host edit web-3 --forbid /roles/web/secret -o value'));
+  expect(await ok('readers /roles/web/secret -o value')).toBe('10.0.0.1\n10.0.0.2\n');
+  expect(await ok('readers /roles')).toMatch(
+    /^web-3 +10\.0\.0\.3 +role +allow \/roles\/web +\/roles\/web\/port$/m,
+  );
+  expect(await ok('readers /roles --limit 1')).toContain('there may be more readers');
+  expect(await ok('readers /none')).toBe('Nobody can see a value at or below /none.\n');
+  expect(await ok('put /roles/web/secret y --dry-run')).toMatch(/\nThis reaches 2 hosts\.\n$/);
+  expect((await run('delete /roles/*')).output).toContain('"This reaches 3 hosts. Remove 2 values?"');
+  expect(await ok(`undo ${version} --dry-run`)).toContain('This reaches 1 host.');
+});
+
+test('each voter lists the requests of all members, as plain text', async () => {
+  expect(await ok('host show web-3')).toMatch(/last asked: +never\n/);
+  await readAt(LEARNER, HOSTS['web-3'], '/self/role/secret');
+  await readAt(2, '10.0.0.77', '/%1b[2J');
+  for (const voter of [1, 2]) {
+    expect(await ok('requests web-3', voter)).toMatch(
+      new RegExp(
+        `ago +${cluster.idOf(LEARNER)} +10.0.0.3 +web-3 +GET /self/role/secret +404 +${version} +1 +the rule`,
+      ),
+    );
+    expect(await ok('requests --unknown', voter)).toMatch(
+      /\n.* 10\.0\.0\.77 +- +GET \/\\u\{1b\}\[2J +404 .*no host.*\n$/,
+    );
+  }
+  expect(await ok('host show web-3')).toMatch(
+    /last asked: +\w+ ago at node \d+, for \/self\/role\/secret: 404\n/,
+  );
+  expect(await run('requests web-9')).toMatchObject({
+    code: 3,
+    output: expect.stringContaining('no host is called'),
+  });
+  expect((await cluster.manage(LEARNER, 'GET', '/v1/requests')).status).toBe(403);
+  await waitUntil(() => cluster.process(2).log.includes('"path":"/%1B[2J"'), 'a line of the access log');
+  expect(cluster.process(LEARNER).log).not.toContain('"access"');
+});
+
+test('rollout waits for the hosts that are behind, wherever they ask next', async () => {
+  const seen = versionOf(await readAt(LEARNER, HOSTS['web-1']));
+  await readAt(1, HOSTS['web-2']);
+  const waiting = cluster.metadata(LEARNER, `/self?wait=true&prev_version=${seen}`, HOSTS['web-1']);
+  version = Number(await ok('put /roles/web/port 81 -o value'));
+  await waiting;
+  const late = await run(`rollout ${version} --timeout 1s`, 2);
+  expect(late.code).toBe(1);
+  expect(late.output).toMatch(
+    /^behind +web-2 +10\.0\.0\.2 +1 +\/self +\d+ +\w+ ago\n.*1 delivered, 1 behind, 1 idle/m,
+  );
+  const done = run(`rollout ${version} --wait`);
+  await readAt(2, HOSTS['web-2']);
+  expect(await done).toEqual({
+    code: 0,
+    output: `Version ${version}: 2 delivered, 0 behind, 1 idle, 0 unknown.\n`,
+  });
+  expect((await run('rollout 999')).code).toBe(3);
+});
+
+test('a member that is down is named, and its restart leaves its hosts unknown', async () => {
+  const id = cluster.idOf(LEARNER);
+  await cluster.stop(LEARNER);
+  const { code, output } = await run(`rollout ${version} --timeout 1s -o value`);
+  expect(code).toBe(1);
+  expect(output).toMatch(
+    new RegExp(`warning: node ${id} has not answered.*\nweb-1\nweb-3\n.*0 behind and 2 unknown`),
+  );
+  await cluster.start(LEARNER);
+  await readAt(LEARNER, HOSTS['web-1']);
+  const restarted = new RegExp(`^unknown +web-3 .*node ${id} has restarted\n.*2 delivered`, 'm');
+  await waitUntil(async () => restarted.test(await ok(`rollout ${version}`)), 'the link to the learner');
+});
+
+test('a removed member takes its requests with it', async () => {
+  await ok(`member remove ${cluster.idOf(LEARNER)} --yes`);
+  expect(await ok(`rollout ${version}`)).toMatch(/^unknown +web-1 .*a node was removed/m);
+});
