@@ -80,7 +80,8 @@ test('guests are answered during a scan, and a fifth scan is refused', async () 
 test('a preview counts whom a write reaches, if it is asked to', async () => {
   const node = await shop();
   const reachOf = async (operation: object, query = '?reach=true') =>
-    JSON.parse(await (await node.manage('POST', `/v1/batch-preview${query}`, { do: [operation] })).text()).reach;
+    JSON.parse(await (await node.manage('POST', `/v1/batch-preview${query}`, { do: [operation] })).text())
+      .reach;
   const none = { hosts: 0, addresses: 0, ranges: 0, exact: true };
   expect(await reachOf({ delete: '/v1/data/roles' })).toEqual({
     hosts: 2,

@@ -85,6 +85,11 @@ async function measureReads(
     Promise.all(servers.map((one) => ask(one, { ...work, seconds: limit })));
   await askBoth(null);
   await askBoth(seconds);
+  for (const { name, manage } of servers) {
+    const { requests } = JSON.parse(await (await fetch(`${urlOf(manage)}/v1/requests?limit=1`)).text());
+    if (requests.length !== Number(name === 'with'))
+      throw new Error(`the node ${name} the log has the wrong one`);
+  }
   const rates: number[][] = [];
   for (let pass = 0; pass < READ_PASSES_FACTOR * passes; pass += 1) {
     const results = await askBoth(seconds);
@@ -106,7 +111,11 @@ async function measureReads(
   return median(ratios);
 }
 
-async function startCopy(dataDir: string, name: string, nodeFlags: readonly string[]): Promise<Server> {
+async function startCopy(
+  dataDir: string,
+  name: string,
+  nodeFlags: readonly string[],
+): Promise<Server & Member> {
   const copy = `${dataDir}-${name}`;
   cpSync(dataDir, copy, { recursive: true });
   const [port = 0, manage = 0, cluster = 0] = await reservePorts(3);
@@ -116,7 +125,7 @@ async function startCopy(dataDir: string, name: string, nodeFlags: readonly stri
     ...ports.flatMap(([flag, number]) => [`--${flag}`, `127.0.0.1:${number}`]),
   ]);
   await untilReady({ id: 1, manage, child });
-  return { name, port, child };
+  return { name, port, metadata: port, manage, child };
 }
 
 /** Returns the longer of two times: with each host on its first node, and after all have changed nodes. */
@@ -133,9 +142,8 @@ async function measureRollout({ dir, passes, scale }: SuiteOptions): Promise<num
   const untilWaiting = (hosts: number) =>
     until(
       async () =>
-        (await Promise.all(members.map((one) => metricOf(one, 'metad_waiters')))).reduce(
-          (a, b) => a + b,
-        ) === hosts,
+        (await Promise.all(members.map((one) => metricOf(one, 'metad_waiters')))).reduce((a, b) => a + b) ===
+        hosts,
       { what: `${hosts} waiting hosts`, limitMs: 120_000, everyMs: 200 },
     );
   let changes = 0;

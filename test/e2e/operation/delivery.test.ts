@@ -104,11 +104,14 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
   );
   await cluster.start(LEARNER);
   await readAt(LEARNER, HOSTS['web-1']);
-  const restarted = new RegExp(`^unknown +web-3 .*node ${id} has restarted\n.*2 delivered`, 'm');
+  const restarted = new RegExp(
+    `^unknown +web-3 .*node ${id} has restarted\n.*--active.*\n.*2 delivered`,
+    'm',
+  );
   await waitUntil(async () => restarted.test(await ok(`rollout ${version}`)), 'the link to the learner');
 });
 
 test('a removed member takes its requests with it', async () => {
-  await ok(`member remove ${cluster.idOf(LEARNER)} --yes`);
+  await ok(`member remove ${cluster.idOf(LEARNER)}`);
   expect(await ok(`rollout ${version}`)).toMatch(/^unknown +web-1 .*a node was removed/m);
 });

@@ -147,6 +147,8 @@ test.for(releases)(
     expect(
       status.split('\n').filter((line) => /^\d/.test(line) && line.includes(` ${release} `)),
     ).toHaveLength(2);
+    const { silent } = await cluster.client([1]).audience.requests();
+    expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release records no requests' })));
     if (release === '0.1.0') {
       expect(await metadctlFailure('status', ...cluster.endpoints(2))).toContain('release 0.1.0');
       const early = await cluster.manage(1, 'POST', '/v1/undo', { version: 1 });

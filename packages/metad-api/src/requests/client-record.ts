@@ -1,5 +1,8 @@
 import { isSourcePath } from '../view/cloud-init.ts';
 
+/** Begins the name of a sender whose request names no client. So its requests never count for the host with its address. */
+export const UNIDENTIFIED = '?';
+
 export const REQUEST_KINDS = ['read', 'wait', 'stream'] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
 

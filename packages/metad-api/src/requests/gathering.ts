@@ -44,8 +44,8 @@ export interface Members {
   readonly answer: (question: string) => Promise<string>;
 }
 
-/** An honest node needs at most one answer for each record, and has far fewer pages than this in any real fleet. */
-const MAX_PAGES = 1000;
+/** Bounds what a lying learner can make this node hold: about 100 MiB of text. A log with ordinary paths has fewer pages. */
+const MAX_PAGES = 400;
 /** For all pages of one question. */
 const PATIENCE_MS = 10_000;
 

@@ -7,9 +7,15 @@ import { splitTarget } from '../http/target.ts';
 import { type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import type { ClientRecord, OpenRequest, PathEntry, RequestKind } from './client-record.ts';
+import {
+  type ClientRecord,
+  type OpenRequest,
+  type PathEntry,
+  type RequestKind,
+  UNIDENTIFIED,
+} from './client-record.ts';
 import { explainError, explainMissing, explainStranger, HANDOVER } from './reasons.ts';
-import { type RequestLog, UNIDENTIFIED } from './request-log.ts';
+import type { RequestLog } from './request-log.ts';
 
 /** A longer path or reason is cut, and ends with `CUT`. */
 export const MAX_TEXT_CHARACTERS = 160;

@@ -3,7 +3,7 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { ClientRecord, PathEntry, type Place } from './client-record.ts';
+import { ClientRecord, PathEntry, type Place, UNIDENTIFIED } from './client-record.ts';
 import { REQUEST_LIMITS, type RequestLimits, Room } from './room.ts';
 
 /** Requests up to this version and this time may be missing from a log. */
@@ -16,9 +16,9 @@ export interface Loss {
 /** An address that is not registered is forgotten this long after its last request. */
 const KEPT_MS = 24 * 3_600_000;
 
-/** Begins the name of a sender whose request names no client. So its requests never count for the host with its address. */
-export const UNIDENTIFIED = '?';
-/** Stands for all ranges and networks, once too many have overflowed. */
+/** The group of an overflow that concerns no range. */
+const STRANGERS = '';
+/** Stands for all ranges, once too many have overflowed. */
 export const ANY_GROUP = '*';
 const MAX_OVERFLOWS = 100;
 const MAX_SHARED_TEXTS = 4096;
@@ -34,7 +34,7 @@ export class RequestLog {
   readonly #limits: RequestLimits;
   readonly #room: Room;
   readonly #records = new Map<string, ClientRecord>();
-  /** When an address of a range or a network last found no room. */
+  /** When an address of a range, or a stranger, last found no room. */
   readonly #overflows = new Map<string, number>();
   readonly #texts = new Map<string, string>();
   #sweep = this.#records.values();
@@ -71,7 +71,7 @@ export class RequestLog {
     this.loss = { cause, version: this.#feed.version, time: this.now() };
   }
 
-  /** The ranges and networks whose addresses have found no room, with the last time. */
+  /** The groups whose addresses have found no room, with the last time. */
   overflows(): [group: string, time: number][] {
     return [...this.#overflows];
   }
@@ -180,9 +180,11 @@ export class RequestLog {
 
   #maybeAdmit(client: string, place: Place): boolean {
     if (this.#room.maybeTake(client, place)) return true;
-    const isListed = this.#overflows.has(place.group) || this.#overflows.size < MAX_OVERFLOWS;
+    const group = place.type === 'range' ? place.group : STRANGERS;
+    const isListed =
+      this.#overflows.has(group) || this.#overflows.size < MAX_OVERFLOWS || group === STRANGERS;
     if (place.type === 'registered') this.noteLoss('limit');
-    else this.#overflows.set(isListed ? place.group : ANY_GROUP, this.now());
+    else this.#overflows.set(isListed ? group : ANY_GROUP, this.now());
     return false;
   }
 

@@ -1,6 +1,6 @@
 import { addressOf } from '../http/client-name.ts';
 import { networkOf } from '../http/ip-address.ts';
-import type { Place } from './client-record.ts';
+import { type Place, UNIDENTIFIED } from './client-record.ts';
 
 export interface RequestLimits {
   /** Maximum number of addresses in each place. */
@@ -62,5 +62,5 @@ export class Room {
 function sharesOf(client: string, { type, group }: Place): string[] {
   if (type === 'registered') return [];
   const isInSubnet = type === 'nobody' && client.includes(':');
-  return isInSubnet ? [group, `${networkOf(addressOf(client))} ${group}`] : [group];
+  return isInSubnet ? [group, `${networkOf(addressOf(client.replace(UNIDENTIFIED, '')))} ${group}`] : [group];
 }

@@ -107,12 +107,13 @@ export interface LastAsked {
   readonly hasGaps: boolean;
 }
 
-/** Null if the node runs an older release. */
+/** Null if the node runs an older release, or if the host has several addresses and no record, as below feature level 3. */
 export async function readLastAsked(
   { record, clients }: Host,
   session: ManageSession,
 ): Promise<LastAsked | null> {
   const { client, signal } = session;
+  if (record === null && clients.length > 1) return null;
   const who = record === null ? { address: clients[0]?.address } : { host: record.name };
   try {
     const { requests, silent, gaps } = await client.audience.requests({ ...who, limit: LIMITS.max, signal });

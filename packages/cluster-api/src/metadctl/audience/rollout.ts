@@ -40,6 +40,9 @@ unknown if a restart, a limit or a silent node hides its requests.
 With --wait, the exit code is 0 when no host is behind or unknown, and 1 if
 some still are after the time limit.`;
 
+const UNKNOWN_ADVICE =
+  'A host that never asks stays unknown. --active TIME counts only recent requests and restarts.';
+
 /** `rollout`: who has been sent a version. */
 export function rolloutCommand(options: ProgramOptions): Command {
   return manageCommand(
@@ -136,6 +139,7 @@ function formatRollout(rollout: Rollout): string {
   return [
     ...(rows.length > 0 ? [table] : []),
     ...(truncated ? ['  … and more'] : []),
+    ...(counts.unknown > 0 && rollout.silent.length === 0 ? [UNKNOWN_ADVICE] : []),
     ...(exact ? [] : ['The changes of this version are not kept, so it counts as a change of everything.']),
     STATES.some((state) => counts[state] > 0)
       ? summaryOf(rollout)

@@ -1,6 +1,6 @@
 import { ROOT } from '@metad/kv-store';
 import { sorted } from '../../sort.ts';
-import type { StepMeter, Steps } from '../../steps.ts';
+import { LOOK_LEAVES, type StepMeter, type Steps } from '../../steps.ts';
 import type { Access } from '../../view/access.ts';
 import type { Sought } from './candidates.ts';
 
@@ -8,7 +8,7 @@ import type { Sought } from './candidates.ts';
 export const MAX_CHANGED_NAMES = 200_000;
 
 /** Decides about a leaf that the rules allow. A path skips everything at and below it. */
-type Judge = (leaf: string) => Steps<boolean | string>;
+type Judge = (leaf: string) => boolean | string;
 
 /** The paths of the values that a write has set or removed. */
 export class ChangedLeaves implements Sought {
@@ -49,11 +49,11 @@ export class ChangedLeaves implements Sought {
     for (const start of access.searchPaths(branch).map(startOf)) {
       for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); ) {
         const leaf = this.#keys[at]?.slice(0, -1) ?? ROOT;
-        const verdict = access.allows(leaf) && (judge === undefined || (yield* judge(leaf)));
+        const verdict = access.allows(leaf) && (judge?.(leaf) ?? true);
         if (verdict === true) return true;
         // `0` is the character after the slash.
         at = verdict === false ? at + 1 : this.#firstFrom(`${startOf(verdict).slice(0, -1)}0`);
-        if (this.#meter.isFullWith(1, 0)) yield;
+        if (this.#meter.isFullWith(judge === undefined ? 1 : 2 * LOOK_LEAVES, 0)) yield;
       }
     }
     return false;

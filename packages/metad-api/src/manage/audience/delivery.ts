@@ -3,11 +3,8 @@ import type { SeenRequest } from '../../requests/gathering.ts';
 import type { Steps } from '../../steps.ts';
 import type { ClientProfile } from '../../view/client-profiles.ts';
 import { bootAt, isSourcePath, seedPath } from '../../view/cloud-init.ts';
-import { Layers } from '../../view/layers.ts';
-import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { relativeTo, SELF } from '../../view/mapping.ts';
 import { sourcesOf } from '../../view/scope.ts';
-import { isShadowed } from './readers.ts';
 import type { Scan } from './scans.ts';
 import type { VersionChange } from './version-change.ts';
 
@@ -139,7 +136,7 @@ export class DeliveryCheck {
   }
 
   /**
-   * Whether a source shows a changed leaf. Without a type, any way to the leaf counts, but a leaf that is shadowed in the
+   * Whether a source shows a changed leaf. Without a type, any way to the leaf counts, but a leaf that is overridden in the
    * mapping concerns only those that ask for it by its own path.
    */
   *#someLeaf(
@@ -151,38 +148,37 @@ export class DeliveryCheck {
     { isUnsent }: { readonly isUnsent: boolean },
   ): Steps<boolean> {
     const { profile } = receiver;
-    const check = this;
-    function* judge(leaf: string): Steps<boolean | string> {
-      const sent = isUnsent ? yield* check.#findSent(leaf, receiver, type) : null;
-      return sent ?? (yield* check.#shows(leaf, profile, type));
-    }
+    const judge = (leaf: string) =>
+      (isUnsent ? this.#findSent(leaf, receiver, type) : null) ?? this.#shows(leaf, profile, type);
     return profile.access !== null && (yield* this.#change.leaves.some(profile.access, branch, judge));
   }
 
   /** Null if the leaf was not sent. Otherwise a branch around it that was sent as a whole, or false if there is none. */
-  *#findSent(leaf: string, receiver: Receiver, asked: Source['type'] | null): Steps<string | false | null> {
+  #findSent(leaf: string, receiver: Receiver, asked: Source['type'] | null): string | false | null {
     for (const { isFresh, branch, type, receiver: other } of this.#sources) {
       const { profile } = other;
       if (!isFresh || !isAtOrBelow(leaf, branch) || !profile.access?.allows(leaf)) continue;
       const isSameView = other === receiver && (type === 'key' || type === asked || asked === null);
       if (isSameView) return branch;
-      if (yield* this.#shows(leaf, profile, type)) return false;
+      if (this.#shows(leaf, profile, type)) return false;
     }
     return null;
   }
 
   /** For a leaf that the rules allow. */
-  *#shows(leaf: string, { access, mapping }: ClientProfile, type: Source['type'] | null): Steps<boolean> {
+  #shows(leaf: string, { access, mapping }: ClientProfile, type: Source['type'] | null): boolean {
     const isDirect = mapping === null || !isAtOrBelow(leaf, SELF);
     if (type === 'key' || type === 'direct') return type === 'key' || isDirect;
+    // Lists and values above a leaf shadow it too. But the version may have made them, so in doubt the leaf shows.
+    const hasValue = (path: string): boolean =>
+      access?.allows(path) === true && this.#scan.view.value('data', path) !== undefined;
     let isMapped = false;
     for (const { targets } of mapping ?? []) {
-      for (const [layer, target] of [...targets.entries()].reverse()) {
+      for (const [layer, target] of targets.entries()) {
         if (!isAtOrBelow(leaf, target)) continue;
-        if (layer === targets.length - 1) return true;
+        const later = targets.slice(layer + 1).map((other) => joinPath(other, relativeTo(leaf, target)));
+        if (!later.some(hasValue)) return true;
         isMapped = true;
-        const layers = new Layers(new LeafReader(this.#scan.view, METADATA_LIMITS), access, targets);
-        if (!(yield* isShadowed(this.#scan, layers, { layer, path: relativeTo(leaf, target) }))) return true;
       }
     }
     return !isMapped && isDirect;

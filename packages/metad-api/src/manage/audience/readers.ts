@@ -138,7 +138,7 @@ function* firstShownBy(
 }
 
 /** Whether a later layer hides what `layer` has at `path`, which is relative to the key. */
-export function* isShadowed(
+function* isShadowed(
   { meter }: Scan,
   layers: Layers,
   { layer, path }: { readonly layer: number; readonly path: string },

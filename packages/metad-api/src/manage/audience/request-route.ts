@@ -4,17 +4,18 @@ import { z } from 'zod';
 import type { GuestRequest } from '../../client/audience.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
-import { REQUEST_KINDS } from '../../requests/client-record.ts';
-import type { Gathering, SeenRequest } from '../../requests/gathering.ts';
-import { isRegistered, UNIDENTIFIED } from '../../requests/request-log.ts';
+import { REQUEST_KINDS, UNIDENTIFIED } from '../../requests/client-record.ts';
+import type { Gathering, SeenClient, SeenRequest } from '../../requests/gathering.ts';
+import { isRegistered } from '../../requests/request-log.ts';
 import { MAX_LATEST } from '../../requests/survey.ts';
 import type { PortApp } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
 import { needs, queryOf, response } from '../../routes/schemas.ts';
+import { sorted } from '../../sort.ts';
+import { inTurns, StepMeter, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
 import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../common.ts';
 import { respondWith, SILENT, silentNodes } from './documents.ts';
-import { awaited, PROFILE_LEAVES } from './scans.ts';
 
 const STANDARD_LIMIT = 100;
 
@@ -71,7 +72,7 @@ const REQUESTS = z
 
 /** `/v1/requests`: who has asked the metadata ports of all members. */
 export function requestRoute(app: PortApp, parts: ManageParts): void {
-  const { feed, freshness, observations, scans } = parts;
+  const { feed, freshness, observations } = parts;
   const route = createRoute({
     method: 'get',
     path: '/v1/requests',
@@ -95,28 +96,35 @@ export function requestRoute(app: PortApp, parts: ManageParts): void {
       ofNobody: query.unknown === 'true',
     };
     const gathering = observations.gathering();
-    const made = await scans.run(http, function* (scan) {
-      const seen = yield* awaited(
-        clients.value ? gathering.ofClients(clients.value) : gathering.latest(options),
-      );
-      const all = [...seen.values()].flatMap(({ requests }) =>
-        requests.sort(newestFirst).slice(0, options.ofNobody ? 1 : undefined),
-      );
-      const requests: GuestRequest[] = [];
-      let truncated = gathering.hasMore;
-      for (const request of all.sort(newestFirst)) {
-        if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
-        // A node that lags may not know the owner yet.
-        if (options.ofNobody && hasOwner(scan.view, request.client)) continue;
-        if (requests.length < options.limit) requests.push(requestOf(scan.view, request));
-        else truncated = true;
-        if (truncated && requests.length === options.limit) break;
-      }
-      const body = { requests, truncated, silent: silentNodes(gathering), gaps: gapsOf(gathering) };
-      return ok({ body, version: scan.version });
-    });
-    return respondWith(c, made);
+    const seen = await (clients.value ? gathering.ofClients(clients.value) : gathering.latest(options));
+    const { requests, hasMore } = await inTurns(listRequests(seen, options, feed));
+    const truncated = hasMore || gathering.hasMore;
+    const body = { requests, truncated, silent: silentNodes(gathering), gaps: gapsOf(gathering) };
+    return respondWith(c, ok({ body, version: feed.version }));
   });
+}
+
+/** The work of looking up the owner or the range of an address, in leaves. */
+const LOOKUP_LEAVES = 32;
+
+function* listRequests(
+  seen: ReadonlyMap<string, SeenClient>,
+  { limit, ofNobody }: { readonly limit: number; readonly ofNobody: boolean },
+  feed: ManageParts['feed'],
+): Steps<{ readonly requests: readonly GuestRequest[]; readonly hasMore: boolean }> {
+  const all = [...seen.values()].flatMap(({ requests }) =>
+    requests.sort(newestFirst).slice(0, ofNobody ? 1 : undefined),
+  );
+  const meter = new StepMeter();
+  const requests: GuestRequest[] = [];
+  for (const request of yield* sorted(all, newestFirst)) {
+    if (meter.isFullWith(LOOKUP_LEAVES, 0)) yield;
+    // A node that lags may not know the owner yet.
+    if (ofNobody && feed.read((view) => hasOwner(view, request.client))) continue;
+    if (requests.length === limit) return { requests, hasMore: true };
+    requests.push(feed.read((view) => requestOf(view, request)));
+  }
+  return { requests, hasMore: false };
 }
 
 /** Null stands for all. */

@@ -1,9 +1,10 @@
 import { ROOT } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { RolloutHost, RolloutState } from '../../client/audience.ts';
+import { UNIDENTIFIED } from '../../requests/client-record.ts';
 import type { Gathering, SeenClient, SeenRequest } from '../../requests/gathering.ts';
 import { CUT } from '../../requests/recorder.ts';
-import { isRegistered, UNIDENTIFIED } from '../../requests/request-log.ts';
+import { isRegistered } from '../../requests/request-log.ts';
 import { MAX_SURVEYED_CLIENTS } from '../../requests/survey.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { NO_PROFILE } from '../../view/client-profiles.ts';
