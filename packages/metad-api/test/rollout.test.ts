@@ -125,9 +125,10 @@ test('with "active", a host that has read once long ago is idle, and an old open
   await node.read(A, '/self');
   const version = await change();
   await node.hold('/self?wait=true&timeout=600', { client: B });
+  await node.read(C, '/self');
   node.clock.advance(61_000);
   expect(await node.states(version)).toMatchObject({ a: 'behind', b: 'behind' });
-  expect(await node.states(version, 'active=60')).toMatchObject({ a: 'idle', b: 'behind' });
+  expect(await node.states(version, 'active=60')).toMatchObject({ a: 'idle', b: 'behind', c: 'delivered' });
 });
 
 test('a limit leaves a host unknown, but not the paths of its boot', async () => {

@@ -69,6 +69,9 @@ test('each voter lists the requests of all members, as plain text', async () => 
     code: 3,
     output: expect.stringContaining('no host is called'),
   });
+  await expect(cluster.client([1]).audience.requests({ host: 'web-9' })).rejects.toThrow(
+    'there is no host "web-9"',
+  );
   expect((await cluster.manage(LEARNER, 'GET', '/v1/requests')).status).toBe(403);
   await waitUntil(() => cluster.process(2).log.includes('"path":"/%1B[2J"'), 'a line of the access log');
   expect(cluster.process(LEARNER).log).not.toContain('"access"');

@@ -149,6 +149,7 @@ test.for(releases)(
     ).toHaveLength(2);
     const { silent } = await cluster.client([1]).audience.requests();
     expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release records no requests' })));
+    await expect(cluster.client([2]).audience.requests()).rejects.toThrow('has no /v1/requests; upgrade it');
     if (release === '0.1.0') {
       expect(await metadctlFailure('status', ...cluster.endpoints(2))).toContain('release 0.1.0');
       const early = await cluster.manage(1, 'POST', '/v1/undo', { version: 1 });

@@ -51,7 +51,10 @@ test('put stores a value exactly as typed', async () => {
     expect(await run('put', '--', '/x', value)).toMatchObject({ code: 0 });
     expect(await data('/x')).toBe(value);
   }
-  expect(await run('set', '/x', 'a', '--dry-run')).toEqual({ code: 0, output: '~ /x  "" → a\n' });
+  expect(await run('set', '/x', 'a', '--dry-run')).toEqual({
+    code: 0,
+    output: '~ /x  "" → a\nThis reaches 0 hosts.\n',
+  });
   expect(await data('/x')).toBe('');
 });
 
@@ -65,7 +68,7 @@ test('put does not hide a value behind the values below it', async () => {
 });
 
 test('put shows the value that it hides', async () => {
-  const hidden = '- /nodes/db-1/ip          10.0.0.1\n+ /nodes/db-1/ip/v4/main  x\n';
+  const hidden = '- /nodes/db-1/ip          10.0.0.1\n+ /nodes/db-1/ip/v4/main  x\nThis reaches 0 hosts.\n';
   expect(await run('put', '/nodes/db-1/ip/v4/main', 'x', '--dry-run')).toEqual({ code: 0, output: hidden });
   const file = fileWith('ip: { v4: { main: x } }');
   expect(await run('put', '/nodes/db-1', '-f', file, '--dry-run')).toEqual({ code: 0, output: hidden });

@@ -48,7 +48,7 @@ test('a host reads its own data after host add, and more after host edit', async
   expect(edited.code, edited.output).toBe(0);
   expect(await seenBy('10.0.0.11')).toEqual({ node: { zone: 'a' }, role: { port: '80' } });
   const { output } = await run('host', 'show', 'web-1');
-  expect(output.replace(/\b([hi])-[0-9a-f]+/g, '$1-ID')).toBe(`web-1  10.0.0.11
+  expect(output.replace(/\b([hi])-[0-9a-f]+/g, '$1-ID').replace(/\w+ ago/, '1s ago')).toBe(`web-1  10.0.0.11
   /self/node  /nodes/web-1
   /self/role  /roles/web
   allow /nodes/web-1
@@ -56,6 +56,7 @@ test('a host reads its own data after host add, and more after host edit', async
   forbid /roles/web/secret
   id:           h-ID
   instance-id:  i-ID
+  last asked:   1s ago at node 1, for /self: 200
 `);
 });
 

@@ -27,6 +27,11 @@ export function formatSpan(ms: number): string {
   return parts.filter((part) => !part.startsWith('0')).join(' ');
 }
 
+/** The age of an ISO 8601 time: `5m ago`. */
+export function ago(time: string): string {
+  return `${formatSpan(Math.max(0, Date.now() - Date.parse(time)))} ago`;
+}
+
 /** Shortens an ISO 8601 time to minutes: `2027-01-31 00:00 UTC`. */
 export function shortTime(time: string): string {
   return `${time.slice(0, 16).replace('T', ' ')} UTC`;

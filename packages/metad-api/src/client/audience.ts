@@ -182,11 +182,15 @@ export class Audience {
 
   async #read(route: string, path: string, query: Query, options: ManageReadOptions) {
     const target = targetOf(`/v1/${route}`, path, { ...query, consistency: options.consistency });
-    const answer = await this.#calls.read(target, options);
+    const answer = await this.#calls.read(target, options).catch((error: unknown) => {
+      const isMissing = error instanceof MetadError && error.status === 404;
+      throw isMissing
+        ? new MetadError('notFound', `this node has no /v1/${route}; upgrade it`, { status: 404 })
+        : error;
+    });
     if (answer.document !== null) return answer;
-    const missing = `this node has no /v1/${route}; upgrade it`;
-    const message =
-      query.host === undefined ? missing : `there is no host ${JSON.stringify(query.host)}, or ${missing}`;
+    // Only the 404 of a route has a version.
+    const message = `there is no host ${JSON.stringify(query.host)}`;
     throw new MetadError('notFound', message, { status: 404, version: answer.version });
   }
 }

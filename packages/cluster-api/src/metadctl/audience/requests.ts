@@ -1,7 +1,7 @@
 import type { GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
-import { formatSpan, printable } from '../../operator/text.ts';
+import { ago, printable } from '../../operator/text.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import {
   type ManageSession,
@@ -10,7 +10,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { type Host, readNamed } from '../hosts/host-record.ts';
+import { readNamed } from '../hosts/host-record.ts';
 
 interface RequestFlags {
   readonly unknown?: true;
@@ -69,10 +69,6 @@ export function warnOfSilence(silent: readonly SilentNode[], { warn }: Pick<Mana
   for (const { node, reason } of silent) warn(`node ${node} has not answered: ${reason}`);
 }
 
-export function ago(time: string): string {
-  return `${formatSpan(Math.max(0, Date.now() - Date.parse(time)))} ago`;
-}
-
 function formatRequests(requests: readonly GuestRequest[]): string {
   if (requests.length === 0) return 'No request is known.';
   const rows = requests.map((one) => [
@@ -98,40 +94,4 @@ function notesOn({ truncated, gaps }: GuestRequests): string[] {
     return 'The requests to removed nodes are lost.';
   });
   return [...(truncated ? ['There are older requests than these.'] : []), ...new Set(notes)];
-}
-
-/** What `host show` knows of a host's requests. */
-export interface LastAsked {
-  readonly request: GuestRequest | null;
-  /** Whether a node is silent or has lost requests. */
-  readonly hasGaps: boolean;
-}
-
-/** Null if the node runs an older release, or if the host has several addresses and no record, as below feature level 3. */
-export async function readLastAsked(
-  { record, clients }: Host,
-  session: ManageSession,
-): Promise<LastAsked | null> {
-  const { client, signal } = session;
-  if (record === null && clients.length > 1) return null;
-  const who = record === null ? { address: clients[0]?.address } : { host: record.name };
-  try {
-    const { requests, silent, gaps } = await client.audience.requests({ ...who, limit: LIMITS.max, signal });
-    const own = requests.filter(
-      (one) => one.identified && (one.host === (record?.name ?? null) || one.waiting),
-    );
-    return {
-      request: own.find(({ waiting }) => waiting) ?? own[0] ?? null,
-      hasGaps: silent.length + gaps.length > 0,
-    };
-  } catch (error) {
-    if (statusOf(error) === 404) return null;
-    throw error;
-  }
-}
-
-export function formatLastAsked({ request, hasGaps }: LastAsked): string {
-  if (request === null) return hasGaps ? 'unknown' : 'never';
-  const { time, node, path, status, waiting, kind } = request;
-  return `${ago(time)} at node ${node}, for ${path}: ${waiting ? `its ${kind} is open` : status}`;
 }

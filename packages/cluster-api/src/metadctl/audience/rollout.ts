@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Rollout, RolloutHost, RolloutState } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, formatMs } from '../../base/config/values.ts';
-import { printable } from '../../operator/text.ts';
+import { ago, printable } from '../../operator/text.ts';
 import { CommandError } from '../command/command-error.ts';
 import { flagOf } from '../command/flag.ts';
 import {
@@ -14,7 +14,7 @@ import {
 import { formatTable } from '../command/output.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { parseVersion } from '../data/history.ts';
-import { ago, limitUpTo, warnOfSilence } from './requests.ts';
+import { limitUpTo, warnOfSilence } from './requests.ts';
 
 interface RolloutFlags {
   readonly wait?: true;

@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import { nextOf } from '../../operator/grant.ts';
 import { printable } from '../../operator/text.ts';
-import { formatLastAsked, type LastAsked, readLastAsked } from '../audience/requests.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -12,6 +11,7 @@ import { formatTable } from '../command/output.ts';
 import { formatGrant, shownGrant } from '../grants/grant.ts';
 import { identityMembers } from './host-changes.ts';
 import { type Client, differs, firstGrant, HOST_ARGUMENT, type Host, readExisting } from './host-record.ts';
+import { formatLastAsked, type LastAsked, readLastAsked } from './last-asked.ts';
 
 /** `host show`: everything about one host. */
 export function showCommand(options: ProgramOptions): Command {

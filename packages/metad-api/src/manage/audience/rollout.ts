@@ -17,7 +17,7 @@ export interface RolloutOptions {
   /** The states whose hosts are listed. */
   readonly states: readonly RolloutState[];
   readonly limit: number;
-  /** Requests and losses before this time don't count. In ms since 1970. */
+  /** Losses before this time don't count, and reads before it put no host behind. In ms since 1970. */
   readonly activeSince: number;
 }
 
@@ -91,7 +91,13 @@ export class Rollout {
       const known = seen.get(client) ?? NOT_SEEN;
       const [profile, before] = [this.#scan.profileOf(client), change.profileBefore(client, host)];
       const dueVersion = Math.max(change.version, since, touched ?? view.grants().setAt(client));
-      const receiver = { client, profile, before, dueVersion, reads: this.#readsOf(known, since) };
+      const receiver = {
+        client,
+        profile,
+        before,
+        dueVersion,
+        reads: this.#readsOf(known, { since, dueVersion }),
+      };
       receivers.push(receiver);
       gap ??= this.#findGap(since) ?? this.#findOwnGap(receiver, known, since);
       if (meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
@@ -131,20 +137,30 @@ export class Rollout {
     if (profile === NO_PROFILE && before === null) return;
     const range = profile.range ?? before?.range ?? null;
     const dueVersion = Math.max(change.version, view.registry().row('range', range ?? '')?.version ?? 0);
-    const receiver = { client, profile, before, dueVersion, reads: this.#readsOf(known, 0) };
+    const receiver = {
+      client,
+      profile,
+      before,
+      dueVersion,
+      reads: this.#readsOf(known, { since: 0, dueVersion }),
+    };
     const delivery = yield* new DeliveryCheck(this.#scan, change, [receiver]).judge();
     const gap = this.#findGap(0) ?? this.#findOwnGap(receiver, known, 0);
     this.#add({ host: null, address: client, range }, delivery, gap);
   }
 
   /** Leaves out the reads of earlier owners of the address. In doubt a read counts, which can only put the host behind. */
-  #readsOf({ requests }: SeenClient, since: number): SeenRequest[] {
+  #readsOf(
+    { requests }: SeenClient,
+    { since, dueVersion }: { readonly since: number; readonly dueVersion: number },
+  ): SeenRequest[] {
     const isOwn = ({ version, open, wasRegistered, node }: SeenRequest): boolean =>
       version >= since ||
       open > 0 ||
       !wasRegistered ||
       this.#gathering.nodes.some(({ id, version: reached }) => id === node && reached < since);
-    const isActive = ({ open, time }: SeenRequest): boolean => open > 0 || time >= this.#options.activeSince;
+    const isActive = ({ open, time, sentVersion }: SeenRequest): boolean =>
+      open > 0 || time >= this.#options.activeSince || sentVersion >= dueVersion;
     return requests.filter((read) => read.method === 'GET' && isActive(read) && isOwn(read));
   }
 

@@ -1,9 +1,11 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
-import { ok } from '../../http/problem.ts';
-import type { PortApp } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, REST, response } from '../../routes/schemas.ts';
+import { ok } from '../http/problem.ts';
+import type { PortApp } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { needs, queryOf, REST, response } from '../routes/schemas.ts';
+import { findReaders, READER_KINDS, type ReaderCursor } from './audience/readers.ts';
+import { respondWith } from './audience-answer.ts';
 import {
   cursorOf,
   documentContent,
@@ -12,9 +14,7 @@ import {
   type ManageParts,
   nameIn,
   READ_QUERY,
-} from '../common.ts';
-import { respondWith } from './documents.ts';
-import { findReaders, READER_KINDS, type ReaderCursor } from './readers.ts';
+} from './common.ts';
 
 const PAGE = { standard: 100, max: 1000 };
 

@@ -1,21 +1,21 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { z } from 'zod';
-import type { GuestRequest } from '../../client/audience.ts';
-import { canonicalClient } from '../../http/client-name.ts';
-import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
-import { REQUEST_KINDS, UNIDENTIFIED } from '../../requests/client-record.ts';
-import type { Gathering, SeenClient, SeenRequest } from '../../requests/gathering.ts';
-import { isRegistered } from '../../requests/request-log.ts';
-import { MAX_LATEST } from '../../requests/survey.ts';
-import type { PortApp } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response } from '../../routes/schemas.ts';
-import { sorted } from '../../sort.ts';
-import { inTurns, StepMeter, type Steps } from '../../steps.ts';
-import { findRange } from '../../view/ranges.ts';
-import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../common.ts';
-import { respondWith, SILENT, silentNodes } from './documents.ts';
+import type { GuestRequest } from '../client/audience.ts';
+import { canonicalClient } from '../http/client-name.ts';
+import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
+import { REQUEST_KINDS, UNIDENTIFIED } from '../requests/client-record.ts';
+import type { Gathering, SeenClient, SeenRequest } from '../requests/gathering.ts';
+import { isRegistered } from '../requests/request-log.ts';
+import { MAX_LATEST } from '../requests/survey.ts';
+import type { PortApp } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { needs, queryOf, response } from '../routes/schemas.ts';
+import { sorted } from '../sort.ts';
+import { inTurns, StepMeter, type Steps } from '../steps.ts';
+import { findRange } from '../view/ranges.ts';
+import { respondWith, SILENT, silentNodes } from './audience-answer.ts';
+import { documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
 
 const STANDARD_LIMIT = 100;
 

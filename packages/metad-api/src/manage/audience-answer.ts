@@ -1,12 +1,12 @@
 import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
-import type { SilentNode } from '../../client/audience.ts';
-import type { Checked } from '../../http/problem.ts';
-import { type Document, record } from '../../render/document.ts';
-import type { Gathering } from '../../requests/gathering.ts';
-import type { PortContext } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { documentAnswer } from '../common.ts';
+import type { SilentNode } from '../client/audience.ts';
+import type { Checked } from '../http/problem.ts';
+import { type Document, record } from '../render/document.ts';
+import type { Gathering } from '../requests/gathering.ts';
+import type { PortContext } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { documentAnswer } from './common.ts';
 
 // What the answers about readers, requests and rollouts share.
 

@@ -1,15 +1,15 @@
 import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
-import { ok, type Problem, refuse } from '../../http/problem.ts';
-import type { PortApp } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response, wholeNumber } from '../../routes/schemas.ts';
-import { documentContent, ensureReadable, LIMIT, type ManageParts, READ_QUERY, VERSION } from '../common.ts';
-import { respondWith, SILENT, silentNodes } from './documents.ts';
-import { Rollout } from './rollout.ts';
-import type { Scan } from './scans.ts';
-import { VersionChange } from './version-change.ts';
+import { ok, type Problem, refuse } from '../http/problem.ts';
+import type { PortApp } from '../routes/context.ts';
+import { respond } from '../routes/respond.ts';
+import { needs, queryOf, response, wholeNumber } from '../routes/schemas.ts';
+import { Rollout } from './audience/rollout.ts';
+import type { Scan } from './audience/scans.ts';
+import { VersionChange } from './audience/version-change.ts';
+import { respondWith, SILENT, silentNodes } from './audience-answer.ts';
+import { documentContent, ensureReadable, LIMIT, type ManageParts, READ_QUERY, VERSION } from './common.ts';
 
 const LIMITS = { standard: 100, max: 1000 };
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
