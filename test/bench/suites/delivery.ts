@@ -1,15 +1,14 @@
 import { execFile } from 'node:child_process';
-import { cpSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { addressOf, nameOf, SHARED_PATH } from '../../../examples/learner-capacity/fleet.ts';
-import { reservePorts } from '../../harness/ports.ts';
 import { until } from '../cells.mjs';
 import { METAD, untilReady } from '../cluster.mjs';
 import { ask, type SuiteOptions } from '../fleet/comparison.ts';
 import { Followers } from '../fleet/followers.ts';
-import { FleetNode, residentMib, SELF_AS_JSON, type Server, urlOf } from '../fleet/servers.ts';
+import { FleetNode, SELF_AS_JSON, urlOf } from '../fleet/servers.ts';
 import { InvitedCluster, type Member, metricOf } from '../learners/invited-cluster.ts';
 import { end, start } from '../processes.mjs';
 import { digits, printGoals, printTable } from '../report.mjs';
@@ -17,12 +16,12 @@ import { digits, printGoals, printTable } from '../report.mjs';
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
 const MIN_HOSTS = 10;
-/** The difference is small, so it needs more passes than other measurements. */
-const READ_PASSES_FACTOR = 3;
+/** The difference is small, so it needs more time than other measurements. */
+const READ_FACTOR = 4;
 
 const METADCTL = METAD.replace(/metad\.js$/, 'metadctl.js');
 const MAIN = fileURLToPath(new URL('../../../packages/cluster-api/src/main.ts', import.meta.url));
-const WITHOUT_LOG = fileURLToPath(new URL('../programs/without-request-log.ts', import.meta.url));
+const SWITCH = fileURLToPath(new URL('../programs/switch-request-log.ts', import.meta.url));
 
 const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0;
@@ -35,7 +34,7 @@ export async function measureDelivery(options: SuiteOptions): Promise<void> {
   await node.restart();
   const readersMs = await measureReaders(node, count, options);
   await end(node.child, 'SIGTERM');
-  const ratio = await measureReads(node.dir, count, options);
+  const ratio = await measureReads(node, count, options);
   const rolloutMs = await measureRollout({ ...options, dir: join(options.dir, 'cluster') });
   printGoals([
     { goal: 'cached reads / the same without the log', measured: ratio, atLeast: 0.95 },
@@ -70,62 +69,40 @@ async function measureReaders(node: FleetNode, count: number, { passes }: SuiteO
   return ms;
 }
 
-/** Both nodes run from the sources, on copies of one data directory. They are under load together, so noise hits both. */
+/** Two processes differ by more than the log costs. So one node, run from its sources, switches the log on and off. */
 async function measureReads(
-  dataDir: string,
+  node: FleetNode,
   count: number,
   { seconds, passes }: SuiteOptions,
 ): Promise<number> {
-  const servers = [
-    await startCopy(dataDir, 'with', []),
-    await startCopy(dataDir, 'without', ['--import', WITHOUT_LOG]),
-  ];
-  const work = { hosts: { from: 0, count }, question: SELF_AS_JSON };
-  const askBoth = (limit: number | null) =>
-    Promise.all(servers.map((one) => ask(one, { ...work, seconds: limit })));
-  await askBoth(null);
-  await askBoth(seconds);
-  for (const { name, manage } of servers) {
-    const { requests } = JSON.parse(await (await fetch(`${urlOf(manage)}/v1/requests?limit=1`)).text());
-    if (requests.length !== Number(name === 'with'))
-      throw new Error(`the node ${name} the log has the wrong one`);
-  }
-  const rates: number[][] = [];
-  for (let pass = 0; pass < READ_PASSES_FACTOR * passes; pass += 1) {
-    const results = await askBoth(seconds);
-    const failure = results.find(({ failed }) => failed > 0);
-    if (failure) throw new Error(`a read has failed: ${failure.firstFailure}`);
-    rates.push(results.map(({ perCpuSecond }) => perCpuSecond));
-  }
-  const ratios = rates.map(([own = 0, base = 1]) => own / base);
-  printTable(
-    [`cached reads of ${count} hosts`, 'per CPU-second', 'resident MiB'],
-    servers.map((server, i) => [
-      `${server.name} the request log`,
-      digits(median(rates.map((pair) => pair[i] ?? 0)), 0),
-      digits(residentMib(server).now, 0),
-    ]),
-  );
-  console.log(`ratios of the passes: ${ratios.map((one) => digits(one, 3)).join(' ')}\n`);
-  for (const { child } of servers) await end(child, 'SIGKILL');
-  return median(ratios);
-}
-
-async function startCopy(
-  dataDir: string,
-  name: string,
-  nodeFlags: readonly string[],
-): Promise<Server & Member> {
-  const copy = `${dataDir}-${name}`;
-  cpSync(dataDir, copy, { recursive: true });
-  const [port = 0, manage = 0, cluster = 0] = await reservePorts(3);
-  const ports = Object.entries({ listen: port, listen_manage: manage, listen_cluster: cluster });
-  const child = start(process.execPath, [
-    ...[...nodeFlags, MAIN, '--data_dir', copy, '--xff', '--log_level', 'warn'],
-    ...ports.flatMap(([flag, number]) => [`--${flag}`, `127.0.0.1:${number}`]),
+  const ports = { listen: node.metadata, listen_manage: node.manage, listen_cluster: node.cluster };
+  node.child = start(process.execPath, [
+    ...['--import', SWITCH, MAIN, '--data_dir', node.dir, '--xff', '--log_level', 'warn'],
+    ...Object.entries(ports).flatMap(([flag, port]) => [`--${flag}`, `127.0.0.1:${port}`]),
   ]);
-  await untilReady({ id: 1, manage, child });
-  return { name, port, metadata: port, manage, child };
+  await untilReady(node);
+  const work = { hosts: { from: 0, count }, question: SELF_AS_JSON };
+  await ask(node, { ...work, seconds: null });
+  await ask(node, { ...work, seconds });
+  const file = join(node.dir, 'turns');
+  const rates: (readonly [on: number, off: number])[] = [];
+  for (let pass = 0; pass < passes; pass += 1) {
+    writeFileSync(file, '');
+    const { firstFailure } = await ask(node, { ...work, seconds: Math.max(READ_FACTOR * seconds, 1) });
+    if (firstFailure !== null) throw new Error(`a read has failed: ${firstFailure}`);
+    const turns = readFileSync(file, 'utf8')
+      .split('\n')
+      .map((line) => line.split(' ').map(Number));
+    const sum = (mode: number, column: number) =>
+      turns.reduce((total, turn) => total + (turn[0] === mode ? (turn[column] ?? 0) : 0), 0);
+    rates.push([(1e6 * sum(1, 1)) / sum(1, 2), (1e6 * sum(0, 1)) / sum(0, 2)]);
+  }
+  await end(node.child, 'SIGKILL');
+  printTable(
+    [`cached reads of ${count} hosts, per CPU-second`, 'with the log', 'without', 'ratio'],
+    rates.map(([on, off], pass) => [`pass ${pass + 1}`, digits(on, 0), digits(off, 0), digits(on / off, 3)]),
+  );
+  return median(rates.map(([on, off]) => on / off));
 }
 
 /** Returns the longer of two times: with each host on its first node, and after all have changed nodes. */
