@@ -52,6 +52,38 @@ test('lists the latest request for each path on all nodes, and makes no version'
   expect(node.replica.writes).toHaveLength(writes);
 });
 
+test('repeated reads count in full, whatever happens to their entry in between', async () => {
+  const lines: AccessEntry[] = [];
+  const node = new ObservedNode({}, { requestLimits: SMALL, onAccess: (line) => lines.push(line) });
+  await node.addWeb('web', WEB);
+  const repeat = async (path: string, times = 4) => {
+    for (let n = 0; n < times; n += 1) {
+      node.clock.advance(100);
+      await node.read(WEB, path);
+    }
+  };
+  const newest = async () => (await node.requests(`address=${WEB}`)).requests[0];
+  await repeat('/self/node');
+  const version = await node.write('PUT', '/v1/data/nodes/web/a', '1');
+  await repeat('/self/node');
+  expect([await newest(), lines.length]).toMatchObject([{ count: 8, status: 200, version }, 8]);
+  await repeat('/self/node?wait=true&timeout=x', 1);
+  expect(await newest()).toMatchObject({ count: 9, status: 400 });
+  await repeat('/self/node');
+  expect(await newest()).toMatchObject({ count: 13, status: 200, reason: null });
+
+  for (const path of ['/1', '/2', '/3', '/self/node', '/4']) await repeat(path, 1);
+  expect(await pathsOf(node, 'host=web')).toEqual(['/4', '/self/node', '/3', '/2']);
+  for (const path of ['/5', '/6', '/7', '/self/node']) await repeat(path, 1);
+  expect(await newest()).toMatchObject({ path: '/self/node', count: 1 });
+
+  await repeat('/self/node');
+  await node.write('PUT', '/v1/ranges/10.0.0.0/24', { mapping: { node: '/nodes/web' } });
+  await node.write('DELETE', '/v1/hosts/web');
+  await repeat('/self/node');
+  expect(await newest()).toMatchObject({ host: null, status: 200, count: 4 });
+});
+
 test('shows open waits and streams, until they end', async () => {
   const node = new ObservedNode();
   await node.addWeb('web', WEB);

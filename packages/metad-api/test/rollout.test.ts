@@ -22,7 +22,7 @@ test('sorts the hosts that a version concerns, whichever node they ask', async (
   const { node, change } = await shop();
   await node.write('PUT', '/v1/hosts/db', { addresses: ['10.0.0.9'] });
   const before = node.replica.version();
-  for (const client of [A, B, '10.0.0.9']) await node.read(client, '/self');
+  for (const client of [A, B, B, B, '10.0.0.9']) await node.read(client, '/self');
   const version = await change();
   await node.read(A, '/roles/web/port', { at: 2 });
   await node.read(B, '/self/role/tls');
@@ -33,7 +33,7 @@ test('sorts the hosts that a version concerns, whichever node they ask', async (
     counts: { delivered: 1, behind: 1, idle: 1, unknown: 0 },
     hosts: [{ host: 'b', address: B, node: 1, path: '/self', version: before, waiting: false }],
   });
-  await node.read(B, '/self', { at: 2 });
+  await node.read(B, '/self');
   expect(await node.get(`/v1/rollout/${version}`)).toMatchObject({ complete: true, hosts: [] });
 });
 

@@ -82,7 +82,8 @@ async function measureReads(
   ]);
   await untilReady(node);
   const work = { hosts: { from: 0, count }, question: SELF_AS_JSON };
-  await ask(node, { ...work, seconds: null });
+  // The first round fills the cache.
+  for (let round = 0; round < 2; round += 1) await ask(node, { ...work, seconds: null });
   await ask(node, { ...work, seconds });
   const file = join(node.dir, 'turns');
   const rates: (readonly [on: number, off: number])[] = [];

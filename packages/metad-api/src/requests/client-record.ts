@@ -34,6 +34,8 @@ export class PathEntry {
   /** Whether the address had a host, a mapping or rules of its own at that time. */
   wasRegistered = false;
   open: Set<OpenRequest> | null = null;
+  /** Its place in `Repeats`; -1 for none. */
+  slot = -1;
   /** The next older entry. A list takes less memory than an array, and most clients repeat their last request. */
   next: PathEntry | null = null;
 
@@ -79,7 +81,7 @@ export class ClientRecord {
     this.epoch = epoch;
   }
 
-  /** Finds an entry and makes it the newest. This is in the path of every read. */
+  /** Finds an entry and makes it the newest. */
   touch(method: string, path: string): PathEntry | null {
     let newer: PathEntry | null = null;
     for (let entry = this.newest; entry !== null; newer = entry, entry = entry.next) {
@@ -100,24 +102,22 @@ export class ClientRecord {
     this.size += 1;
   }
 
-  /** Newest first. */
+  /** Newest first, if they are settled. */
   entries(): PathEntry[] {
     const entries: PathEntry[] = [];
     for (let entry = this.newest; entry !== null; entry = entry.next) entries.push(entry);
-    return entries;
+    return entries.sort((a, b) => b.time - a.time);
   }
 
-  /** Drops the oldest entry without an open request, unless it is from `before` or later. Returns whether it did. */
-  maybeDropOldest(before = Number.POSITIVE_INFINITY): boolean {
-    const entries = this.entries();
-    const at = entries.findLastIndex(({ open }) => open === null);
-    const [newer, oldest] = [entries[at - 1], entries[at]];
-    if (oldest === undefined || oldest.time >= before) return false;
-    if (newer === undefined) this.newest = oldest.next;
-    else newer.next = oldest.next;
+  /** Drops and returns the oldest entry without an open request, unless it is from `before` or later. */
+  dropOldest(before = Number.POSITIVE_INFINITY): PathEntry | null {
+    const oldest = this.entries().findLast(({ open }) => open === null);
+    if (oldest === undefined || oldest.time >= before) return null;
+    this.touch(oldest.method, oldest.path);
+    this.newest = oldest.next;
     this.size -= 1;
     this.forget(oldest);
-    return true;
+    return oldest;
   }
 
   /** Notes that a request is not kept. */

@@ -72,10 +72,24 @@ export class Recorder {
    * the path of every read.
    */
   noteAnswer(visit: Visit, answer: Answer, isWithdrawn: boolean): void {
+    const { caller, path, request } = visit;
+    const { status, version } = answer;
+    const isPlain = status === 200 && request.method === 'GET' && visit.entry === undefined && !isWithdrawn;
+    const client = isPlain ? caller?.client : null;
+    if (client == null || path === null || version === null) this.#note(visit, answer, isWithdrawn);
+    else if (!this.#log.repeats.maybeCount(client, path, version, this.#log.now())) {
+      const entry = this.#note(visit, answer, isWithdrawn);
+      // The many paths of a boot are asked for once, and would fill the table. A cut path would never find its slot.
+      if (entry !== null && entry.count > 1 && entry.path === path) this.#log.repeats.open(client, entry);
+    } else if (this.#parts.onAccess !== undefined)
+      this.#tell(visit, { kind: 'read', status, version, reason: null });
+  }
+
+  #note(visit: Visit, answer: Answer, isWithdrawn: boolean): PathEntry | null {
     const { status } = answer;
     const path = pathOf(visit);
     // Proxies use it for their health checks.
-    if (path === FAVICON) return;
+    if (path === FAVICON) return null;
     const version = answer.version ?? this.#parts.feed.version;
     // After these the state may be unreadable.
     const isFault = status === STATUS_OF.internal || answer === CONNECTION_RESET;
@@ -95,6 +109,7 @@ export class Recorder {
         entry.sentVersion = version;
     }
     if (this.#parts.onAccess !== undefined) this.#tell(visit, { kind, status, version, reason });
+    return entry;
   }
 
   /** Notes a long poll or a stream that stays open. A long poll ends with `noteAnswer`, a stream with `release`. */
@@ -118,6 +133,7 @@ export class Recorder {
   release(visit: Visit): PathEntry | null {
     const { entry } = visit;
     if (entry == null) return null;
+    this.#log.repeats.close(entry);
     entry.sentVersion = Math.max(entry.sentVersion, visit.sentVersion);
     entry.version = Math.max(entry.version, entry.sentVersion);
     entry.time = this.#log.now();

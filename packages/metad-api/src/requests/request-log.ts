@@ -4,6 +4,7 @@ import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { ClientRecord, PathEntry, type Place, UNIDENTIFIED } from './client-record.ts';
+import { Repeats } from './repeats.ts';
 import { REQUEST_LIMITS, type RequestLimits, Room } from './room.ts';
 
 /** Requests up to this version and this time may be missing from a log. */
@@ -29,6 +30,7 @@ const REGISTERED: Place = { type: 'registered', group: '' };
 export class RequestLog {
   /** The last loss, if there was one. */
   loss: Loss | null = null;
+  readonly repeats = new Repeats();
   readonly #feed: ChangeFeed;
   readonly #clock: Clock;
   readonly #limits: RequestLimits;
@@ -81,7 +83,7 @@ export class RequestLog {
     return this.#records.get(client);
   }
 
-  /** The record for a new request; null if there is no room. This is in the path of every read. */
+  /** The record for a new request; null if there is no room. */
   recordFor(client: string): ClientRecord | null {
     const known = this.#records.get(client);
     if (known !== undefined && (known.epoch === this.#epoch || this.#maybeKeep(known))) return known;
@@ -97,13 +99,16 @@ export class RequestLog {
   /** The entry for a new request. A new path takes free room, or replaces one of the same client. Null if all are open. */
   entryFor(record: ClientRecord, method: string, path: string): PathEntry | null {
     const known = record.touch(method, path);
-    if (known !== null) return known;
+    if (known !== null) {
+      this.repeats.close(known);
+      return known;
+    }
     const { ownPaths, maxPaths, sharedPaths } = this.#limits;
     if (record.size >= ownPaths) {
       const mayGrow =
         record.place.type === 'registered' && record.size < maxPaths && this.#sharedPaths < sharedPaths;
       if (mayGrow) this.#sharedPaths += 1;
-      else if (!record.maybeDropOldest()) {
+      else if (!this.#maybeDropOldest(record)) {
         record.forget({ method, path, version: this.#feed.version, time: this.now() });
         return null;
       }
@@ -127,6 +132,7 @@ export class RequestLog {
   find(client: string): ClientRecord | null {
     const record = this.#records.get(client);
     if (record === undefined || (record.epoch !== this.#epoch && !this.#maybeKeep(record))) return null;
+    this.#settle(record);
     if (record.place.type === 'registered' || !record.isSilentSince(this.#oldest)) return record;
     this.#delete(record);
     return null;
@@ -146,7 +152,10 @@ export class RequestLog {
     else if (change.type !== 'data') {
       for (const client of change.hosts) {
         const record = this.#records.get(client);
-        if (record !== undefined) record.epoch = -1;
+        if (record === undefined) continue;
+        record.epoch = -1;
+        // Its next request must find its new place.
+        this.#closeRepeats(record);
       }
     }
   }
@@ -188,7 +197,23 @@ export class RequestLog {
     return false;
   }
 
+  #settle(record: ClientRecord): void {
+    for (let entry = record.newest; entry !== null; entry = entry.next) this.repeats.settle(entry);
+  }
+
+  #closeRepeats(record: ClientRecord): void {
+    for (let entry = record.newest; entry !== null; entry = entry.next) this.repeats.close(entry);
+  }
+
+  #maybeDropOldest(record: ClientRecord, before?: number): boolean {
+    this.#settle(record);
+    const dropped = record.dropOldest(before);
+    if (dropped !== null) this.repeats.close(dropped);
+    return dropped !== null;
+  }
+
   #delete(record: ClientRecord): void {
+    this.#closeRepeats(record);
     this.#records.delete(record.client);
     this.#room.giveBack(record.client, record.place);
     this.#sharedPaths -= Math.max(0, record.size - this.#limits.ownPaths);
@@ -203,7 +228,7 @@ export class RequestLog {
       const record = done ? null : this.find(value.client);
       // Otherwise the paths of earlier boots would keep the shared room for good.
       while (record !== null && record.size > ownPaths && this.#sharedPaths > sharedPaths / 2) {
-        if (!record.maybeDropOldest(this.#oldest)) break;
+        if (!this.#maybeDropOldest(record, this.#oldest)) break;
         this.#sharedPaths -= 1;
       }
     }
