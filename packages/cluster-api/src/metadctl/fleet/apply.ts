@@ -10,6 +10,7 @@ import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
+import { describeReach } from '../command/reach.ts';
 import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
 import { CLOUD_INIT, Definition } from '../definition/definition.ts';
 import { readFolder } from '../definition/read-folder.ts';
@@ -79,12 +80,14 @@ export async function apply(
     changes,
     warnings: foreseen,
     reported,
+    reach,
   } = await previewPlan(plan, definition, flags).catch((error: unknown) => {
     throw explain(error, [], session.signal.aborted);
   });
   const { columns } = definition;
   const describe = () => [...columns.map(printable), describePlan(plan, changes, flags)].join('\n');
   if (session.output === 'table' && changes.length > 0) session.print(describe());
+  if (session.output === 'table' && reach !== undefined) session.print(describeReach(reach));
   warnOf(foreseen, session);
   const writes = changes.length > 0 && !flags.dry_run;
   if (writes && !flags.yes) {
@@ -100,7 +103,14 @@ export async function apply(
   warnOf(late, session);
   const warnings = [...definition.warnings, ...foreseen, ...late];
   session.show(
-    { version: versions.at(-1) ?? null, versions, changes, warnings, ...(columns.length > 0 && { columns }) },
+    {
+      version: versions.at(-1) ?? null,
+      versions,
+      changes,
+      ...(reach && { reach }),
+      warnings,
+      ...(columns.length > 0 && { columns }),
+    },
     {
       table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, writes)),
       value: () => versions.join('\n'),

@@ -22,7 +22,7 @@ export interface Part {
   readonly differences: readonly Difference[];
   readonly send: (version: number) => Promise<WriteResult>;
   /** Tries it on the present state, without its conditions. */
-  readonly preview: () => Promise<WritePreview | null>;
+  readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
   /** Takes out the step with the operation at this position. Null: a refusal has named none. */
   readonly split: (position: number | null) => {
     readonly refused: Refused | null;
@@ -83,7 +83,7 @@ function batchPart(steps: readonly Step[], session: ManageSession): Part {
   return {
     differences: steps.flatMap((step) => step.differences),
     send: (version) => client.batch(batchOf(steps, version), { signal }),
-    preview: () => client.dryRun.batch({ do: batchOf(steps, 0).do }, { signal }),
+    preview: (reach) => client.dryRun.batch({ do: batchOf(steps, 0).do }, { signal, reach }),
     split(position) {
       const owners = steps.flatMap((step) => step.operations.map(() => step));
       const refused = (steps.length === 1 ? steps[0] : owners[position ?? -1]) ?? null;

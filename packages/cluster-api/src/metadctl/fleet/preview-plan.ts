@@ -1,9 +1,11 @@
+import type { Reach } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
 import { printable } from '../../operator/text.ts';
 import { EXIT, statusOf } from '../command/command-error.ts';
 import { type Previewed, previewed } from '../command/preview.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
+import { joinReach } from '../command/reach.ts';
 import { NO_UNDO, type WriteFlags } from '../command/write.ts';
 import { CLOUD_INIT, type Definition } from '../definition/definition.ts';
 import { MAX_REFUSALS, type Origins, refusalOf } from '../definition/origins.ts';
@@ -15,6 +17,7 @@ export interface PlanPreview {
   readonly warnings: readonly string[];
   /** The node's own words for the warnings, which the writes repeat. */
   readonly reported: readonly string[];
+  readonly reach: Reach | undefined;
 }
 
 /** Lets the cluster try each part. Returns all changes and warnings. Throws the refusals, each with its place in the files. */
@@ -29,10 +32,12 @@ export async function previewPlan(
   const places = new Set(changes.map(({ place }) => place));
   const reported = new Set<string>();
   const trial = new Trial(definition.origins, flags, boot.refusals);
+  let reach: Reach | undefined;
   try {
     for (const [i, part] of parts.entries()) {
       showProgress(`checking part ${i + 1} of ${parts.length}`);
       const { preview, warnings } = await trial.run(part, { isFirst: i === 0 });
+      reach = joinReach(reach, preview?.reach);
       for (const warning of warnings) reported.add(warning);
       if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
       for (const change of preview === null ? [] : unplanned(places, preview)) {
@@ -45,7 +50,7 @@ export async function previewPlan(
   }
   if (trial.refusals.size > 0) throw refusalOf([...trial.refusals].map(printable), trial.exitCode);
   const warnings = [...boot.warnings, ...[...reported].filter((warning) => !boot.covers(warning))];
-  return { changes, warnings, reported: [...reported] };
+  return { changes, warnings, reported: [...reported], reach };
 }
 
 const NO_PREVIEW: Previewed = { preview: null, warnings: [] };
@@ -69,7 +74,7 @@ class Trial {
   async run(part: Part, { isFirst }: { readonly isFirst: boolean }): Promise<Previewed> {
     if (this.#refusedTrials > MAX_REFUSALS) return NO_PREVIEW;
     try {
-      return await previewed(part.preview(), this.#flags);
+      return await previewed(part.preview(this.#flags.dry_run || !this.#flags.yes), this.#flags);
     } catch (error) {
       const status = statusOf(error);
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
