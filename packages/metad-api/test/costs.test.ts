@@ -54,8 +54,8 @@ test('a registration with 12 values', async () => {
 });
 
 test.for([
-  { cache: 'has room', maxCachedClients: 1000, reads: 5 },
-  { cache: 'is full', maxCachedClients: 2, reads: 3 },
+  { cache: 'has room', maxCachedClients: 1000, reads: 6 },
+  { cache: 'is full', maxCachedClients: 2, reads: 4 },
 ])('a first read while the cache of profiles $cache', async ({ maxCachedClients, reads }) => {
   const { node, expectCosts } = await fleet({ maxCachedClients });
   const read = async () =>

@@ -237,7 +237,8 @@ export class RequestLog {
 
 /** Whether the address has a host, a mapping or rules. Below feature level 3 the registry is empty. */
 export function isRegistered(view: StateView, client: string): boolean {
-  return view.registry().row('address', client) !== undefined || view.grants().has(client);
+  // In this order, because a first read has just loaded the pages of the grant.
+  return view.grants().has(client) || view.registry().row('address', client) !== undefined;
 }
 
 /** V8 keeps the whole string from which a part was cut, and that may have a query or other headers. */
