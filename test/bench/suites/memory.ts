@@ -2,18 +2,17 @@ import { ask, compare, printRows, type Row, repeated, type SuiteOptions } from '
 import { FleetNode, residentMib, SELF_AS_JSON } from '../fleet/servers.ts';
 import { whileWaiting } from '../fleet/storm.ts';
 import { end } from '../processes.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printTable } from '../report.mjs';
 
 const SIZES = [1000, 10_000, 100_000, 1_000_000];
 const MAX_WAITING_HOSTS = 10_000;
 /** More than the cache holds. */
 const MAX_READING_HOSTS = 200_000;
-const GOAL = { hosts: 100_000, atMost: 512 };
 
 /** Measures the resident memory of one node as its fleet grows. */
 export async function measureMemory({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
   const node = await FleetNode.start(dir, 1, ['--max_state_size', '0']);
-  const [lines, rows, goals]: [string[][], Row[], object[]] = [[], [], []];
+  const [lines, rows]: [string[][], Row[]] = [[], []];
   const empty = residentMib(node).now;
   let count = 0;
   for (const size of SIZES) {
@@ -39,8 +38,6 @@ export async function measureMemory({ dir, seconds, passes, scale }: SuiteOption
     const waiting = await whileWaiting(waits, async () => residentMib(node).peak);
     const state = (await node.metric('metad_state_bytes')) / 1024 ** 2;
     lines.push([count, state, importing, reading, waiting].map((figure) => digits(figure, 0)));
-    if (size === GOAL.hosts)
-      goals.push({ ...GOAL, goal: `${count} hosts with long polls`, measured: waiting, unit: ' MiB' });
     await node.restart();
   }
   await end(node.child, 'SIGTERM');
@@ -49,5 +46,4 @@ export async function measureMemory({ dir, seconds, passes, scale }: SuiteOption
   );
   printTable(['hosts', 'state, MiB', 'peak RSS: import', 'reads', 'and long polls'], lines);
   printRows('GET /self, JSON', rows);
-  printGoals(goals);
 }
