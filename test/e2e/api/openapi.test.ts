@@ -100,6 +100,8 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/explain': [{ at: '?ip=10.0.0.1&path=/self' }, { status: 400 }],
     'GET /v1/preview': [{ at: '?ip=10.0.0.1' }],
     'GET /v1/preview/{path}': [{ at: 'x?ip=10.0.0.1' }, { at: 'x?ip=nobody', status: 400 }],
+    'GET /v1/fleet': [{}],
+    'GET /v1/activity': [{ at: '?ids=h-none' }, { status: 400 }],
     'GET /v1/readers': [{}, { at: '?cursor=x', status: 400 }],
     'GET /v1/readers/{path}': [{ at: 'x?limit=1' }],
     'GET /v1/requests': [{}, { at: '?unknown=true' }, { at: '?host=none', status: 404 }],

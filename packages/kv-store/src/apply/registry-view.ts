@@ -36,6 +36,11 @@ export interface RecordPage {
   readonly limit: number;
 }
 
+export interface Span {
+  readonly count: number;
+  readonly last: string | null;
+}
+
 /** The name of a row that leads from an id, an instance id or a network to a host. */
 export function indexName(key: string, host: string): string {
   return `${encodeURIComponent(key)}/${host}`;
@@ -57,6 +62,19 @@ export class RegistryView {
   names(kind: RowKind, { prefix = '', after, limit }: RecordPage): string[] {
     const from = after === undefined ? prefix : `${after}\0`;
     return this.#statements.names.all(kind, prefix, from, `${prefix}\u{10ffff}`, limit);
+  }
+
+  /** Counts the names of a page without reading them. `last` is null if there are none. */
+  span(kind: RowKind, { prefix = '', after, limit }: RecordPage): Span {
+    const from = after === undefined ? prefix : `${after}\0`;
+    return this.#statements.span.get(kind, prefix, from, `${prefix}\u{10ffff}`, limit) as Span;
+  }
+
+  /** The hosts of a page, up to `last`, that have a lower-case text in their name or in an address. */
+  hostsWith(text: string, page: Omit<RecordPage, 'limit'> & { readonly last: string }): string[] {
+    const { prefix = '', after, last } = page;
+    const from = after === undefined ? prefix : `${after}\0`;
+    return this.#statements.hostsWith.all({ text, prefix, from, last });
   }
 
   /** The names of the hosts with this id, with this instance id, or in this network. */
@@ -146,6 +164,19 @@ function prepareStatements(db: Database.Database) {
     names: db
       .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(
         'SELECT name FROM registry WHERE kind = ? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
+      )
+      .pluck(),
+    span: db.prepare<[kind: string, prefix: string, from: string, to: string, limit: number], Span>(
+      `SELECT count(*) AS count, max(name) AS last FROM
+         (SELECT name FROM registry WHERE kind = ? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER))`,
+    ),
+    // Addresses are stored in lower case. The look at the whole record spares most rows the parsing.
+    hostsWith: db
+      .prepare<{ text: string; prefix: string; from: string; last: string }, string>(
+        `SELECT name FROM registry AS host WHERE kind = 'host' AND name >= max(:prefix, :from) AND name <= :last
+           AND (instr(lower(name), :text) OR (instr(host.value, :text) AND EXISTS
+             (SELECT 1 FROM json_each(host.value, '$.addresses') AS address WHERE instr(address.value, :text))))
+         ORDER BY name`,
       )
       .pluck(),
     files: db

@@ -32,6 +32,7 @@ export type {
   RuleSets,
 } from './documents.ts';
 export type { DryRuns, PreviewOptions, WritePreview } from './dry-runs.ts';
+export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './fleet.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,

@@ -17,6 +17,7 @@ import {
 } from './documents.ts';
 import { DryRuns } from './dry-runs.ts';
 import { nameList, targetOf } from './exchange.ts';
+import { Fleet } from './fleet.ts';
 import {
   expectDocument,
   expectState,
@@ -55,6 +56,8 @@ export interface HistoryOptions extends ManageReadOptions {
   readonly limit?: number | undefined;
   /** Lists the changes that the credential may read, even if it may not read the whole path. */
   readonly partial?: boolean | undefined;
+  /** Only versions whose author contains this text, in any case. A node of release 0.3.0 ignores it. */
+  readonly author?: string | undefined;
 }
 
 export interface ErasePreview {
@@ -105,6 +108,8 @@ export class MetadManageClient {
   readonly dryRun: DryRuns;
   /** Who can see a path, who has asked, and who has a version. */
   readonly audience: Audience;
+  /** Counts of hosts, and their last requests. */
+  readonly fleet: Fleet;
   readonly #calls: ManageCalls;
 
   /** Throws a TypeError when an endpoint is not a URL. */
@@ -123,6 +128,7 @@ export class MetadManageClient {
     this.cluster = new ManagedCluster(this.#calls);
     this.dryRun = new DryRuns(this.#calls);
     this.audience = new Audience(this.#calls);
+    this.fleet = new Fleet(this.#calls);
   }
 
   /** The newest version in any answer so far. 0 before the first answer. */
@@ -183,13 +189,14 @@ export class MetadManageClient {
    */
   async history(
     path = '/',
-    { tree, before, limit, partial, ...rest }: HistoryOptions = {},
+    { tree, before, limit, partial, author, ...rest }: HistoryOptions = {},
   ): Promise<HistoryPage> {
     const { consistency, ...options } = rest;
     const target = targetOf('/v1/history', path, {
       tree,
       before,
       limit,
+      author,
       partial: partial ? 'true' : undefined,
       consistency,
     });

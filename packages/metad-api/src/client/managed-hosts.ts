@@ -83,6 +83,8 @@ export interface HostWriteResult extends WriteResult {
 export interface HostListOptions extends PageOptions {
   /** Only hosts whose name starts with this. */
   readonly prefix?: string | undefined;
+  /** Any part of the name or of an address, in any case. A node of release 0.3.0 ignores it. */
+  readonly search?: string | undefined;
   readonly network?: string | undefined;
   readonly address?: string | undefined;
   readonly id?: string | undefined;
@@ -100,8 +102,9 @@ export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, Host
     super(calls, {
       name: 'hosts',
       isItem: isHost,
-      filtersOf: ({ prefix, network, address, id, instanceId }) => ({
+      filtersOf: ({ prefix, search, network, address, id, instanceId }) => ({
         prefix,
+        search,
         network,
         address,
         id,

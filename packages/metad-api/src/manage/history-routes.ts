@@ -26,6 +26,7 @@ import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } fr
 
 const STANDARD_PAGE = 100;
 const MAX_LIMIT = 1000;
+const MAX_AUTHOR_CHARACTERS = 1024;
 
 const TREE = z
   .enum(HISTORY_TREES, 'expected "data", "mapping", "rule", "host", "range" or "network"')
@@ -35,7 +36,12 @@ const PARTIAL = z
   .optional()
   .describe('List the changes that the credential may read, even if it may not read the whole path');
 const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
-const HISTORY_QUERY = QUERY.extend({ before: VERSION.optional(), partial: PARTIAL });
+const AUTHOR = z
+  .string()
+  .max(MAX_AUTHOR_CHARACTERS, `expected at most ${MAX_AUTHOR_CHARACTERS} characters`)
+  .optional()
+  .describe('Only versions whose author contains this text, in any case');
+const HISTORY_QUERY = QUERY.extend({ before: VERSION.optional(), partial: PARTIAL, author: AUTHOR });
 const DIFF_QUERY = QUERY.extend({ from: VERSION, to: VERSION.optional(), path: z.string().default('/') });
 
 const VERSION_CHANGES = z
@@ -102,9 +108,10 @@ function historyRoute(
     if (problem !== null) return respond(c, problem);
     const before = query.before === undefined ? null : versionOf(query.before);
     const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
-    const key = `history ${JSON.stringify(name)} ${before} ${limit} ${scope.value.key}`;
+    const author = query.author?.toLowerCase() ?? '';
+    const key = `history ${JSON.stringify([name, author])} ${before} ${limit} ${scope.value.key}`;
     return answerDocument(c, trees, key, (view) =>
-      readHistoryPage(view, { scope: scope.value, before, limit, branches, name }),
+      readHistoryPage(view, { scope: scope.value, before, limit, branches, name, author }),
     );
   });
 }

@@ -33,6 +33,9 @@ import { CLIENT, HOST, HostReader } from './hosts/host-documents.ts';
 import { bootPathOf } from './hosts/host-permissions.ts';
 
 const PAGE = { standard: 100, max: 1000 };
+const MAX_SEARCH_CHARACTERS = 1024;
+/** SQLite looks at these in about half a millisecond. */
+const HOSTS_PER_STEP = 512;
 const BYTES = 'application/octet-stream';
 
 export const PAGE_QUERY = z.object({
@@ -45,6 +48,11 @@ export const PAGE_QUERY = z.object({
 });
 const HOST_QUERY = PAGE_QUERY.extend({
   prefix: z.string().optional().describe('The start of the name'),
+  search: z
+    .string()
+    .max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`)
+    .optional()
+    .describe('Any part of the name or of an address, in any case'),
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
   address: z
     .string()
@@ -186,7 +194,8 @@ function readFile(view: StateView, { identity, path }: RequestVariables): Result
 function* readPage(view: StateView, member: 'hosts' | 'clients', query: Filter): Steps<Checked<Document>> {
   const limit = Math.min(query.limit ?? PAGE.standard, PAGE.max);
   const page = { prefix: query.prefix, after: query.cursor && nameIn(query.cursor), limit: limit + 1 };
-  const names = member === 'hosts' ? candidates(view, query, page) : view.registry().names('unnamed', page);
+  const names =
+    member === 'hosts' ? yield* findHosts(view, query, page) : view.registry().names('unnamed', page);
   const reader = new HostReader(view);
   const items: Document[] = [];
   for (const [i, name] of names.entries()) {
@@ -198,6 +207,27 @@ function* readPage(view: StateView, member: 'hosts' | 'clients', query: Filter):
     items.push(item.value);
   }
   return ok(record({ [member]: items, cursor: null }));
+}
+
+/** A search has no index. It goes through the hosts until its page is full. */
+function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<string[]> {
+  const { search } = query;
+  if (search === undefined) return candidates(view, query, page);
+  // SQLite knows the case of ASCII letters only.
+  const text = canonicalClient(search) ?? search.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  const isIndexed = (query.address ?? query.id ?? query.instance_id ?? query.network) !== undefined;
+  const registry = view.registry();
+  const found: string[] = [];
+  for (let { after } = page; found.length < page.limit; yield) {
+    const step = { ...page, after, limit: HOSTS_PER_STEP };
+    const { last } = registry.span('host', step);
+    if (last === null) break;
+    const names = registry.hostsWith(text, { ...step, last });
+    const allowed = isIndexed && names.length > 0 ? new Set(candidates(view, query, step)) : null;
+    found.push(...names.filter((name) => allowed?.has(name) ?? true));
+    after = last;
+  }
+  return found.slice(0, page.limit);
 }
 
 /** The names in the narrowest index that the filter allows. */

@@ -15,6 +15,7 @@ import { MAPPING_DOCUMENTS, mappingTree } from './commands/mapping-tree.ts';
 import { type ManageParts, problemForm } from './common.ts';
 import { credentialRoutes } from './credential-routes.ts';
 import { eraseRoutes } from './erase-route.ts';
+import { fleetRoutes } from './fleet-routes.ts';
 import { historyRoutes } from './history-routes.ts';
 import { hostRoutes } from './host-routes.ts';
 import { identityRoutes } from './identity-routes.ts';
@@ -86,6 +87,7 @@ export function createManageApp(options: {
   ruleRoutes(app, parts);
   rangeRoutes(app, parts);
   hostRoutes(app, parts);
+  fleetRoutes(app, parts);
   reportRoutes(app, parts);
   batchRoute(app, kinds, parts);
   clientRoutes(app, parts);

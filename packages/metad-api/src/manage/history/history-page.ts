@@ -33,6 +33,8 @@ interface HistoryQuery {
   readonly branches: readonly string[] | null;
   /** The credential of a limited client. Its own versions are always listed. */
   readonly name: string | null;
+  /** A part of the author, in lower case. */
+  readonly author: string;
 }
 
 /** A page ends with the version that makes it longer than this. */
@@ -53,7 +55,9 @@ export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Ch
   for (const entry of entriesWithUndoable(view)) {
     const isLarge = entry.changes === null && entry.version <= newest;
     if (isLarge && meter.isFullWith(LOOK_LEAVES * (2 + (branches?.length ?? 0)), 0)) yield;
-    if (!page.add(entry, isLarge && isForeign(view, entry, query))) break;
+    // The versions of other authors still tell the values after the listed ones.
+    const isByOther = !entry.author.toLowerCase().includes(query.author);
+    if (!page.add(entry, isByOther || (isLarge && isForeign(view, entry, query)))) break;
     const changes = entry.changes ?? [];
     const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
     if (meter.isFullWith(LOOK_LEAVES + changes.length, characters)) yield;
@@ -76,7 +80,7 @@ class HistoryPage {
   /** The first version after the page whose changes are unknown. */
   #unknownFrom = Number.POSITIVE_INFINITY;
 
-  constructor(options: Omit<HistoryQuery, 'before' | 'name'> & { readonly newest: Version }) {
+  constructor(options: Omit<HistoryQuery, 'before' | 'name' | 'author'> & { readonly newest: Version }) {
     this.#branches = options.branches;
     this.#newest = options.newest;
     this.#scope = options.scope;

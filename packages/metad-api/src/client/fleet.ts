@@ -1,0 +1,70 @@
+import type { SilentNode } from './audience.ts';
+import { isList, isRecord } from './documents.ts';
+import { nameList, type Query, targetOf } from './exchange.ts';
+import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
+import { MetadError } from './metad-error.ts';
+
+export interface FleetCounts {
+  readonly hosts: number;
+  readonly ranges: number;
+  /** Those that have hosts, ranges or settings, by name. A host counts in each of its networks. */
+  readonly networks: readonly { readonly name: string; readonly hosts: number; readonly ranges: number }[];
+  /** Whether there are more than 10,000 networks. */
+  readonly truncated: boolean;
+}
+
+export interface HostActivity {
+  readonly id: string;
+  readonly name: string;
+  /** ISO 8601: its last request that a node remembers. */
+  readonly asked: string | null;
+  /** The status of that request. Null before its first response. */
+  readonly status: number | null;
+  /** Whether it has an open long poll or stream. */
+  readonly waiting: boolean;
+  /** ISO 8601: when its guest reported its boot. */
+  readonly reported: string | null;
+  /** Whether one of its networks allows reports. */
+  readonly mayReport: boolean;
+}
+
+export interface FleetActivity {
+  readonly hosts: readonly HostActivity[];
+  /** False: a member is silent or has lost requests, so a host may have asked later. */
+  readonly complete: boolean;
+  readonly silent: readonly SilentNode[];
+}
+
+/** Many hosts at a glance: `manage.fleet`. A node of release 0.3.0 or older gives `notFound`. */
+export class Fleet {
+  readonly #calls: ManageCalls;
+
+  constructor(calls: ManageCalls) {
+    this.#calls = calls;
+  }
+
+  async counts(options: ManageReadOptions = {}): Promise<FleetCounts> {
+    return expectDocument(await this.#read('fleet', {}, options), isCounts, 'the counts of a fleet');
+  }
+
+  /** Takes the ids of 1 to 100 hosts, and leaves unknown ones out. The node asks all members. */
+  async activity(ids: readonly string[], options: ManageReadOptions = {}): Promise<FleetActivity> {
+    const document = await this.#read('activity', { ids: nameList(ids) }, options);
+    return expectDocument(document, isActivity, 'the activity of hosts');
+  }
+
+  async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {
+    const target = targetOf('/v1', route, { ...query, consistency: options.consistency });
+    const { document, version } = await this.#calls.read(target, options);
+    if (document !== null) return document;
+    throw new MetadError('notFound', `this node has no /v1/${route}; upgrade it`, { status: 404, version });
+  }
+}
+
+function isCounts(found: unknown): found is FleetCounts {
+  return isRecord(found) && typeof found.hosts === 'number' && isList(found.networks, isRecord);
+}
+
+function isActivity(found: unknown): found is FleetActivity {
+  return isRecord(found) && isList(found.hosts, isRecord) && isList(found.silent, isRecord);
+}
