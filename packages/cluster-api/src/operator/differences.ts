@@ -1,4 +1,10 @@
-import type { AccessRule, Change, HistoryEntry, RecordChange } from '@metad/metad-api/client';
+import type {
+  AccessRule,
+  Change,
+  HistoryEntry,
+  NetworkSettings,
+  RecordChange,
+} from '@metad/metad-api/client';
 import { printable, ruleText } from './text.ts';
 
 export type Content = string | readonly AccessRule[] | null;
@@ -78,4 +84,17 @@ export function signOf({ from, to }: Difference): '+' | '-' | '~' {
 
 export function branchesOf({ within = [] }: HistoryEntry): string {
   return within.length === 0 ? '' : `, all in ${within.map(placeOf).map(printable).join(' and ')}`;
+}
+
+/** Null stands for no settings. */
+export function networkDifferences(
+  name: string,
+  before: NetworkSettings | null,
+  after: NetworkSettings | null,
+): Difference[] {
+  const record = `network ${name}`;
+  // The record itself is listed if all its members are defaults. That is news only if it comes or goes.
+  return recordDifferences(record, before, after).filter(
+    ({ place }) => before === null || after === null || place !== record,
+  );
 }

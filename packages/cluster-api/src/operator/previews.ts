@@ -1,5 +1,21 @@
-import type { Change, HistoryEntry, JsonValue, RecordChange, WritePreview } from '@metad/metad-api/client';
+import type {
+  Batch,
+  BatchOperation,
+  BatchPatch,
+  Change,
+  HistoryEntry,
+  JsonValue,
+  RecordChange,
+  WritePreview,
+} from '@metad/metad-api/client';
 import { type Difference, differencesIn, recordDifferences, reversed } from './differences.ts';
+
+/** A write, and its changes in the operator's words. */
+export interface BatchPlan {
+  readonly differences: readonly Difference[];
+  readonly warnings?: readonly string[];
+  readonly batch: Batch<BatchOperation | BatchPatch>;
+}
 
 /** The members of a host that the cluster may change on its own account. */
 const DERIVED = ['networks', 'instanceId', 'tenant'];

@@ -7,12 +7,13 @@ import {
   dataPathOf,
   type Grant,
   hasLayers,
+  MAX_HOST_ADDRESSES,
   type NetworkGrant,
   networkNameOf,
   targetsOf,
 } from './registry.ts';
 
-export { dataPathOf, type Grant, hasLayers, networkNameOf, targetsOf };
+export { dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
 
 /** A name must not be an IP address either. */
 export const HOST_NAME = /^(?=.*\w)[\w.-]{1,253}$/;

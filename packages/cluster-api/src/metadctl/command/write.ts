@@ -10,13 +10,13 @@ import type {
 import type { Command } from 'commander';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
+import { describeReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from './changes.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
 import { previewed } from './preview.ts';
-import { describeReach } from './reach.ts';
 
 /** The options of every command that writes. */
 export interface WriteFlags {

@@ -2,6 +2,7 @@ import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } fro
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { branchesOf, differencesIn } from '../../operator/differences.ts';
 import { undoDifferences } from '../../operator/previews.ts';
+import { describeReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -13,7 +14,6 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { previewed } from '../command/preview.ts';
-import { describeReach } from '../command/reach.ts';
 import { joinWarnings, undoAdvice } from '../command/write.ts';
 import { isForbidden } from './selection.ts';
 

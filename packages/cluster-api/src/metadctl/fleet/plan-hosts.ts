@@ -4,12 +4,12 @@ import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { differencesBetween } from '../../operator/differences.ts';
 import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
+import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../operator/hosts/host.ts';
+import { type BootChange, planChange, planRemoval } from '../../operator/hosts/host-changes.ts';
 import { targetOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { PlannedWrite } from '../command/write.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
-import { type BootChange, planChange, planRemoval } from '../hosts/host-changes.ts';
-import { type Client, firstGrant, type Host, hostOf, nameIn } from '../hosts/host-record.ts';
 import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from './definition.ts';
 import type { Present } from './present.ts';
 import { type HostSettings, settingsOfHost } from './settings.ts';

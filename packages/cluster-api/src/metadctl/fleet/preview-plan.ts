@@ -1,10 +1,10 @@
 import type { Reach } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
+import { joinReach } from '../../operator/reach.ts';
 import { statusOf } from '../command/command-error.ts';
 import { type Previewed, previewed } from '../command/preview.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
-import { joinReach } from '../command/reach.ts';
 import { NO_UNDO, type WriteFlags } from '../command/write.ts';
 import type { Part, Plan } from './plan.ts';
 

@@ -9,14 +9,14 @@ import { reasonOf } from '../../base/process/reason.ts';
 import { differencesBetween } from '../../operator/differences.ts';
 import type { Grant } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
+import { exists, type Host } from '../../operator/hosts/host.ts';
+import type { BootChange } from '../../operator/hosts/host-changes.ts';
 import { targetOf } from '../../operator/values.ts';
 import { CommandError } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { leavesOf } from '../command/output.ts';
 import { parseContent } from '../files/document-file.ts';
 import { needsUpgrade } from '../grants/level.ts';
-import type { BootChange } from './host-changes.ts';
-import { exists, type Host } from './host-record.ts';
 
 // A host stores its boot files as bytes. Below feature level 3, they are a seed instead: a branch of the data, which the
 // mapping key `cloud-init` leads to.

@@ -10,6 +10,7 @@ import {
   refusalText,
 } from '../../operator/explanation.ts';
 import { type Grant, grantOf, isEmpty, targetsOf } from '../../operator/grant.ts';
+import { type Client, differs, type Host } from '../../operator/hosts/host.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import {
@@ -19,7 +20,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { type Client, differs, HOST_ARGUMENT, type Host, type Named, readNamed } from './host-record.ts';
+import { HOST_ARGUMENT, type Named, readNamed } from './host-record.ts';
 
 /** `explain`: what a host sees, and why. */
 export function explainCommand(options: ProgramOptions): Command {

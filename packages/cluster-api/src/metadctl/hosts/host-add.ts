@@ -2,15 +2,16 @@ import { networkNameOf, ruledGrant } from '@metad/kv-store/internal/host-model';
 import type { Command } from 'commander';
 import { fromStored, type Grant, grantForNext, isEmpty } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
+import { differs, firstGrant, type Host, waitingNetworks } from '../../operator/hosts/host.ts';
+import { planChange } from '../../operator/hosts/host-changes.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
 import { collect, parseAddress, parseHostName } from '../grants/names.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
-import { planChange } from './host-changes.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import { differs, firstGrant, type Host, readHost, waitingNetworks } from './host-record.ts';
+import { readHost } from './host-record.ts';
 
 interface Addition {
   readonly name: string;

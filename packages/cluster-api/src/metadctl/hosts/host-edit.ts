@@ -2,6 +2,8 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { type Command, Option } from 'commander';
 import { type Grant, grantForNext } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
+import { type Client, differs, networksAfterMove } from '../../operator/hosts/host.ts';
+import { planChange } from '../../operator/hosts/host-changes.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
@@ -9,17 +11,8 @@ import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write
 import { REMOVE_RULE } from '../grants/grant-edit.ts';
 import { parseAddress } from '../grants/names.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
-import { planChange } from './host-changes.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import {
-  type Client,
-  differs,
-  HOST_ARGUMENT,
-  type Host,
-  type Named,
-  readExisting,
-  waitingNetworks,
-} from './host-record.ts';
+import { HOST_ARGUMENT, type Named, readExisting } from './host-record.ts';
 
 interface EditFlags extends HostFlags {
   readonly address?: string;
@@ -83,14 +76,6 @@ async function planEdit(
     ...plan,
     warnings: [...(plan.warnings ?? []), `the addresses of ${name} differ; see metadctl host show ${name}`],
   };
-}
-
-/** The networks besides those of the addresses. Undefined: the cluster decides. */
-function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
-  const waiting = waitingNetworks(host, host.clients);
-  if (host.clients.length > 0) return waiting.length > 0 ? waiting : undefined;
-  // Below feature level 4, the cluster would let the DHCP hook of the old network bind the host again.
-  return waiting.length === 1 && waiting[0] !== networkNameOf(address) ? [] : undefined;
 }
 
 function modelOf({ host }: Named, address: string | undefined): Grant | undefined {

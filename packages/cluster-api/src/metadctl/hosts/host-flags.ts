@@ -2,6 +2,8 @@ import { MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
 import type { ManagedHost, SessionMode } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { GrantFlags } from '../../operator/grant-edit.ts';
+import { type Client, exists, type Host } from '../../operator/hosts/host.ts';
+import type { Settings } from '../../operator/hosts/host-changes.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
@@ -9,8 +11,7 @@ import type { WriteFlags } from '../command/write.ts';
 import { addGrantOptions, hasLayers } from '../grants/grant-edit.ts';
 import { needsUpgrade } from '../grants/level.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
-import type { Settings } from './host-changes.ts';
-import { type Client, exists, type Host, readOwner } from './host-record.ts';
+import { readOwner } from './host-record.ts';
 
 /** The options that `host add` and `host edit` share. */
 export interface HostFlags extends WriteFlags, GrantFlags {

@@ -2,6 +2,7 @@ import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../operator/grant.ts';
+import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../operator/hosts/host.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing, parseLimit } from '../command/listing.ts';
@@ -14,7 +15,7 @@ import {
 import { GRANT_HEADINGS, grantCells } from '../grants/grant.ts';
 import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
-import { type Client, firstGrant, type Host, hostOf, nameIn, readMappings } from './host-record.ts';
+import { readMappings } from './host-record.ts';
 import { documentsOf } from './host-show.ts';
 
 /** Hosts come first, and then the clients without a name. Each list has its own cursors. */

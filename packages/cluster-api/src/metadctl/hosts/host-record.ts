@@ -1,29 +1,19 @@
-import { hostNamedBy, networkNameOf } from '@metad/kv-store/internal/host-model';
-import type { BatchCondition, HostListOptions, ManagedHost } from '@metad/metad-api/client';
+import type { HostListOptions } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
-import { type Grant, grantOf, isEmpty, isSame, NO_GRANT, type Target } from '../../operator/grant.ts';
+import type { Grant, Target } from '../../operator/grant.ts';
+import {
+  type Client,
+  exists,
+  type Host,
+  hostOf,
+  missingHost,
+  nameIn,
+  readAlone,
+} from '../../operator/hosts/host.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
-
-/** An address, with everything that decides what it sees. */
-export interface Client extends Grant {
-  readonly address: string;
-}
-
-/** A machine as it was read. It may be missing: then it has no record, and no client with a mapping or rules. */
-export interface Host {
-  /** Null for an address that belongs to no host. */
-  readonly name: string | null;
-  readonly clients: readonly Client[];
-  /** Null without a name, and below feature level 3. */
-  readonly record: ManagedHost | null;
-  /** Whether the cluster is below feature level 3. The key `node` of a mapping then gives a client its name. */
-  readonly isEarlier: boolean;
-  /** These hold while the host is unchanged. Below feature level 3, they don't cover its rules. */
-  readonly conditions: readonly BatchCondition[];
-}
 
 /** A host, and those of its clients that an argument names. */
 export interface Named {
@@ -33,36 +23,6 @@ export interface Named {
 }
 
 export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
-
-export function hostOf(record: ManagedHost, version: number): Host {
-  const { name, addresses, differs } = record;
-  return {
-    name,
-    clients: addresses.map((address) => ({ address, ...grantOf(differs[address] ?? record) })),
-    record,
-    isEarlier: false,
-    conditions: [{ tree: 'host', path: `/${name}`, version }],
-  };
-}
-
-export function exists({ record, clients }: Host): boolean {
-  return record !== null || !clients.every(isEmpty);
-}
-
-export function differs(clients: readonly Grant[]): boolean {
-  return clients.some((client) => !isSame(client, clients[0] ?? client));
-}
-
-/** The grant of the first address, or the one that waits for an address. */
-export function firstGrant({ clients, record }: Host): Grant {
-  return clients[0] ?? (record === null ? NO_GRANT : grantOf(record));
-}
-
-/** The networks of a host in which none of these addresses is. */
-export function waitingNetworks({ record }: Host, clients: readonly Client[]): string[] {
-  const used = new Set(clients.map(({ address }) => networkNameOf(address)));
-  return record?.networks.filter((network) => !used.has(network)) ?? [];
-}
 
 /** Finds a host by its name, its id or an address. Throws a CommandError for an unknown name, but not for an address. */
 export async function readNamed(text: string, session: ManageSession): Promise<Named> {
@@ -102,9 +62,7 @@ export async function readHost(name: string, session: ManageSession): Promise<Ho
   const page = await unlessEarlier(client.hosts.page({ prefix: name, pageSize: 1, signal }));
   if (page === null) return readEarlierHost(name, session);
   const [record] = page.items;
-  if (record?.name === name) return hostOf(record, page.version);
-  const conditions = [{ tree: 'host', path: `/${name}`, absent: true }] as const;
-  return { name, clients: [], record: null, isEarlier: false, conditions };
+  return record?.name === name ? hostOf(record, page.version) : missingHost(name);
 }
 
 /** Returns the host that has an address, or else the address alone. Below feature level 3, it is always alone. */
@@ -115,31 +73,6 @@ export async function readOwner(address: string, session: ManageSession): Promis
   const record = page?.items[0];
   if (page !== null && record !== undefined) return hostOf(record, page.version);
   return readAlone(address, { isEarlier: page === null }, session);
-}
-
-async function readAlone(
-  address: string,
-  { isEarlier }: Pick<Host, 'isEarlier'>,
-  { client, signal }: ManageSession,
-): Promise<Host> {
-  const path = `/${address}`;
-  const mapped = await client.mapping.get(path, { signal });
-  const ruled = await client.rules.get({ hosts: [address], signal });
-  const mapping = mapped.found && typeof mapped.value === 'object' ? mapped.value : {};
-  const grant = grantOf({ mapping, rules: Object.values(ruled.rules)[0] ?? null });
-  const conditions: BatchCondition[] = [
-    { tree: 'mapping', path, ...(mapped.found ? { version: mapped.version } : { absent: true }) },
-  ];
-  if (!isEarlier)
-    conditions.push({ tree: 'rule', path, ...(grant.rules ? { version: ruled.version } : { absent: true }) });
-  const name = isEarlier ? nameIn(grant.mapping) : null;
-  return { name, clients: [{ address, ...grant }], record: null, isEarlier, conditions };
-}
-
-/** `web-1` if the key `node` leads to `/nodes/web-1`. */
-export function nameIn(mapping: Grant['mapping']): string | null {
-  const target = mapping.get('/node');
-  return typeof target === 'string' ? hostNamedBy(target) : null;
 }
 
 async function readEarlierHost(name: string, session: ManageSession): Promise<Host> {

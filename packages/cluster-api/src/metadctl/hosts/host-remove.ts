@@ -1,14 +1,15 @@
 import { dataPathOf } from '@metad/kv-store/internal';
 import type { Command } from 'commander';
 import { grantOf } from '../../operator/grant.ts';
+import { nameIn } from '../../operator/hosts/host.ts';
+import { planChange, planRemoval } from '../../operator/hosts/host-changes.ts';
 import { printable } from '../../operator/text.ts';
 import { targetOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { leavesOf } from '../command/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
-import { planChange, planRemoval } from './host-changes.ts';
-import { HOST_ARGUMENT, type Named, nameIn, readExisting, readHost } from './host-record.ts';
+import { HOST_ARGUMENT, type Named, readExisting, readHost } from './host-record.ts';
 
 interface RemoveFlags extends WriteFlags {
   readonly data?: true;

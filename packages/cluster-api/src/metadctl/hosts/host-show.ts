@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 import { nextOf } from '../../operator/grant.ts';
+import { type Client, differs, firstGrant, type Host } from '../../operator/hosts/host.ts';
+import { identityMembers } from '../../operator/hosts/host-changes.ts';
 import { printable } from '../../operator/text.ts';
 import {
   type ManageSession,
@@ -9,8 +11,7 @@ import {
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
 import { formatGrant, shownGrant } from '../grants/grant.ts';
-import { identityMembers } from './host-changes.ts';
-import { type Client, differs, firstGrant, HOST_ARGUMENT, type Host, readExisting } from './host-record.ts';
+import { HOST_ARGUMENT, readExisting } from './host-record.ts';
 import { formatLastAsked, type LastAsked, readLastAsked } from './last-asked.ts';
 
 /** `host show`: everything about one host. */

@@ -1,8 +1,8 @@
 import type { GuestRequest } from '@metad/metad-api/client';
+import type { Host } from '../../operator/hosts/host.ts';
 import { ago } from '../../operator/text.ts';
 import { statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import type { Host } from './host-record.ts';
 
 /** An open request may be older than many others. */
 const MAX_REQUESTS = 500;

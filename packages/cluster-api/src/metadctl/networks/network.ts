@@ -1,6 +1,6 @@
 import type { ManagedNetwork, NetworkSettings, SessionMode } from '@metad/metad-api/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { recordDifferences } from '../../operator/differences.ts';
+import { networkDifferences } from '../../operator/differences.ts';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing } from '../command/listing.ts';
@@ -83,12 +83,9 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
     ...(neutron && { neutron: neutron === 'true' }),
     ...(reports && { reports: reports === 'true' }),
   };
-  const record = `network ${name}`;
-  // The record itself is listed if all its members are defaults. That is news only if it is new.
-  const differences = recordDifferences(record, before, after);
   const onlyIf = before === null ? 'absent' : { version };
   return {
-    differences: differences.filter(({ place }) => before === null || place !== record),
+    differences: networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
     preview: () => session.client.dryRun.network(name, after, { onlyIf, signal: session.signal }),
   };
@@ -104,7 +101,7 @@ function removeCommand(options: ProgramOptions): Command {
           if (settings === null) throw noSettings(name);
           const condition = { onlyIf: { version }, signal: session.signal };
           return {
-            differences: recordDifferences(`network ${name}`, settings, null),
+            differences: networkDifferences(name, settings, null),
             send: () => session.client.networks.delete(name, condition),
             preview: () => session.client.dryRun.network(name, null, condition),
           };

@@ -1,15 +1,8 @@
 import { Command } from 'commander';
-import {
-  type Grant,
-  grantDifferences,
-  grantDocument,
-  grantOf,
-  isEmpty,
-  NO_GRANT,
-} from '../../operator/grant.ts';
+import { type Grant, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
 import { editGrant, type GrantFlags } from '../../operator/grant-edit.ts';
+import { planRange, type Range } from '../../operator/hosts/range-changes.ts';
 import { printable } from '../../operator/text.ts';
-import { targetOf } from '../../operator/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { Listing } from '../command/listing.ts';
 import {
@@ -18,7 +11,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
-import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
+import { type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
 import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../grants/grant.ts';
 import { addGrantOptions, REMOVE_RULE } from '../grants/grant-edit.ts';
 import { expectLevel } from '../grants/level.ts';
@@ -27,13 +20,6 @@ import { parseNetwork, parseRange } from '../grants/names.ts';
 const RANGE = ['<range>', 'Such as 10.0.8.0/24, or 10.0.8.0/24@red', parseRange] as const;
 
 type RangeFlags = WriteFlags & GrantFlags;
-
-/** A range as it was read. A missing one has no grant. */
-interface Range {
-  readonly range: string;
-  readonly grant: Grant | null;
-  readonly version: number;
-}
 
 /** `range`: one mapping for the addresses of a prefix that have nothing of their own. */
 export function rangeCommand(options: ProgramOptions): Command {
@@ -73,21 +59,6 @@ async function readRange(range: string, session: ManageSession): Promise<Range> 
 function expectGrant({ range, grant }: Range): Grant {
   if (grant !== null) return grant;
   throw new CommandError(`there is no range ${range}; metadctl range list shows all ranges`, EXIT.notFound);
-}
-
-export function planRange({ range, grant, version }: Range, after: Grant | null): PlannedWrite {
-  const path = `/${range}`;
-  const target = targetOf('/v1/ranges', path);
-  const differences = grantDifferences(`range ${range}`, grant ?? NO_GRANT, after ?? NO_GRANT);
-  if (after === null && differences.length === 0)
-    differences.push({ place: `range ${range}`, from: '(empty)', to: null });
-  return {
-    differences,
-    batch: {
-      if: [{ tree: 'range', path, ...(grant === null ? { absent: true } : { version }) }],
-      do: [after === null ? { delete: target } : { put: target, value: grantDocument(after) }],
-    },
-  };
 }
 
 function listCommand(options: ProgramOptions): Command {

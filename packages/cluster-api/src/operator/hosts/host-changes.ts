@@ -1,18 +1,10 @@
-import { networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
-import { type Difference, recordDifferences } from '../../operator/differences.ts';
-import {
-  type Grant,
-  grantDifferences,
-  grantDocument,
-  isEmpty,
-  isSame,
-  NO_GRANT,
-  nextOf,
-} from '../../operator/grant.ts';
-import { targetOf } from '../../operator/values.ts';
-import type { PlannedWrite } from '../command/write.ts';
-import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host-record.ts';
+import { type Difference, recordDifferences } from '../differences.ts';
+import { type Grant, grantDifferences, grantDocument, isEmpty, isSame, NO_GRANT, nextOf } from '../grant.ts';
+import type { BatchPlan } from '../previews.ts';
+import { targetOf } from '../values.ts';
+import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host.ts';
 
 /** The parts of a host that all its addresses share. An omitted one stays. */
 export type Settings = Pick<HostPatch, 'instanceId' | 'tenant' | 'session' | 'networks' | 'identity'>;
@@ -40,7 +32,7 @@ export interface HostChange {
 }
 
 /** Plans one write, which fails if the host or the owner of a new address has changed since it was read. */
-export function planChange(change: HostChange): PlannedWrite {
+export function planChange(change: HostChange): BatchPlan {
   const { before, owners = new Map<string, Host>(), boot } = change;
   const { name, isEarlier } = before;
   const operations = name === null || isEarlier ? clientOperations(change) : hostOperations(name, change);
@@ -60,7 +52,7 @@ export function planChange(change: HostChange): PlannedWrite {
 }
 
 /** Plans to end a host. */
-export function planRemoval(host: Host): PlannedWrite {
+export function planRemoval(host: Host): BatchPlan {
   const { record, conditions } = host;
   if (record === null) return planChange({ before: host, clients: [] });
   const { name, instanceId, tenant, session, identity, files } = record;

@@ -1,0 +1,90 @@
+import { hostNamedBy, networkNameOf } from '@metad/kv-store/internal/host-model';
+import type { BatchCondition, ManagedHost, MetadManageClient } from '@metad/metad-api/client';
+import { type Grant, grantOf, isEmpty, isSame, NO_GRANT } from '../grant.ts';
+
+/** An address, with everything that decides what it sees. */
+export interface Client extends Grant {
+  readonly address: string;
+}
+
+/** A machine as it was read. It may be missing: then it has no record, and no client with a mapping or rules. */
+export interface Host {
+  /** Null for an address that belongs to no host. */
+  readonly name: string | null;
+  readonly clients: readonly Client[];
+  /** Null without a name, and below feature level 3. */
+  readonly record: ManagedHost | null;
+  /** Whether the cluster is below feature level 3. The key `node` of a mapping then gives a client its name. */
+  readonly isEarlier: boolean;
+  /** These hold while the host is unchanged. Below feature level 3, they don't cover its rules. */
+  readonly conditions: readonly BatchCondition[];
+}
+
+export function missingHost(name: string): Host {
+  const conditions = [{ tree: 'host', path: `/${name}`, absent: true }] as const;
+  return { name, clients: [], record: null, isEarlier: false, conditions };
+}
+
+export function hostOf(record: ManagedHost, version: number): Host {
+  const { name, addresses, differs } = record;
+  return {
+    name,
+    clients: addresses.map((address) => ({ address, ...grantOf(differs[address] ?? record) })),
+    record,
+    isEarlier: false,
+    conditions: [{ tree: 'host', path: `/${name}`, version }],
+  };
+}
+
+export function exists({ record, clients }: Host): boolean {
+  return record !== null || !clients.every(isEmpty);
+}
+
+export function differs(clients: readonly Grant[]): boolean {
+  return clients.some((client) => !isSame(client, clients[0] ?? client));
+}
+
+/** The grant of the first address, or the one that waits for an address. */
+export function firstGrant({ clients, record }: Host): Grant {
+  return clients[0] ?? (record === null ? NO_GRANT : grantOf(record));
+}
+
+/** The networks of a host in which none of these addresses is. */
+export function waitingNetworks({ record }: Host, clients: readonly Client[]): string[] {
+  const used = new Set(clients.map(({ address }) => networkNameOf(address)));
+  return record?.networks.filter((network) => !used.has(network)) ?? [];
+}
+
+/** The networks besides those of the addresses. Undefined: the cluster decides. */
+export function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
+  const waiting = waitingNetworks(host, host.clients);
+  if (host.clients.length > 0) return waiting.length > 0 ? waiting : undefined;
+  // Below feature level 4, the cluster would let the DHCP hook of the old network bind the host again.
+  return waiting.length === 1 && waiting[0] !== networkNameOf(address) ? [] : undefined;
+}
+
+/** Reads an address as if no host had it. */
+export async function readAlone(
+  address: string,
+  { isEarlier }: Pick<Host, 'isEarlier'>,
+  { client, signal }: { readonly client: MetadManageClient; readonly signal: AbortSignal },
+): Promise<Host> {
+  const path = `/${address}`;
+  const mapped = await client.mapping.get(path, { signal });
+  const ruled = await client.rules.get({ hosts: [address], signal });
+  const mapping = mapped.found && typeof mapped.value === 'object' ? mapped.value : {};
+  const grant = grantOf({ mapping, rules: Object.values(ruled.rules)[0] ?? null });
+  const conditions: BatchCondition[] = [
+    { tree: 'mapping', path, ...(mapped.found ? { version: mapped.version } : { absent: true }) },
+  ];
+  if (!isEarlier)
+    conditions.push({ tree: 'rule', path, ...(grant.rules ? { version: ruled.version } : { absent: true }) });
+  const name = isEarlier ? nameIn(grant.mapping) : null;
+  return { name, clients: [{ address, ...grant }], record: null, isEarlier, conditions };
+}
+
+/** `web-1` if the key `node` leads to `/nodes/web-1`. */
+export function nameIn(mapping: Grant['mapping']): string | null {
+  const target = mapping.get('/node');
+  return typeof target === 'string' ? hostNamedBy(target) : null;
+}

@@ -1,0 +1,26 @@
+import { type Grant, grantDifferences, grantDocument, NO_GRANT } from '../grant.ts';
+import type { BatchPlan } from '../previews.ts';
+import { targetOf } from '../values.ts';
+
+/** A range as it was read. A missing one has no grant. */
+export interface Range {
+  readonly range: string;
+  readonly grant: Grant | null;
+  readonly version: number;
+}
+
+/** Null removes the range. */
+export function planRange({ range, grant, version }: Range, after: Grant | null): BatchPlan {
+  const path = `/${range}`;
+  const target = targetOf('/v1/ranges', path);
+  const differences = grantDifferences(`range ${range}`, grant ?? NO_GRANT, after ?? NO_GRANT);
+  if (after === null && differences.length === 0)
+    differences.push({ place: `range ${range}`, from: '(empty)', to: null });
+  return {
+    differences,
+    batch: {
+      if: [{ tree: 'range', path, ...(grant === null ? { absent: true } : { version }) }],
+      do: [after === null ? { delete: target } : { put: target, value: grantDocument(after) }],
+    },
+  };
+}
