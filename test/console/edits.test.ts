@@ -1,7 +1,16 @@
 import type { AccessRule } from '@metad/metad-api/client';
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { operationsOf, sourceOf, valuesIn } from '../../packages/cluster-api/src/console/data/content.ts';
+import { changedKeys, keysText } from '../../packages/cluster-api/src/console/changes/keys.ts';
+import { mergeText } from '../../packages/cluster-api/src/console/changes/merge-text.ts';
+import {
+  mergeValues,
+  operationsOf,
+  sourceOf,
+  valuesIn,
+} from '../../packages/cluster-api/src/console/data/content.ts';
 import { mergeRules } from '../../packages/cluster-api/src/console/hosts/rule-effect.ts';
+import { applyEdit, normalized } from '../../packages/cluster-api/src/console/parts/raw-text.ts';
 
 const values = (byPath: Record<string, string>) => new Map(Object.entries(byPath));
 
@@ -67,8 +76,6 @@ test("the editor's text reads back as the same values", () => {
     ...[...before].map((leaf) => [leaf[0], new Map([leaf])] as const),
   ]) {
     const source = sourceOf(path, some);
-    // A text area would change it.
-    expect(source.text).not.toContain('\r');
     expect(valuesIn(path, source)).toEqual(some);
   }
 });
@@ -106,4 +113,60 @@ describe('merged rules', () => {
     ]);
     expect(mergeRules({ base: null, mine: null }, theirs([forbid('/own')]))).toEqual([forbid('/own')]);
   });
+});
+
+describe('merged text', () => {
+  test.for([
+    ['neighbouring lines', 'a\nb\n', 'A\nb\n', 'a\nB\n', 'A\nB\n', false],
+    ['a removal and a new last line', 'a\nb\nc', 'b\nc', 'a\nb\nc\nd', 'b\nc\nd', false],
+    ['insertions at one place', 'a\n', 'a\nmine\n', 'a\ntheirs\n', 'a\ntheirs\nmine\n', false],
+    ['the same change', 'a\nb\nc\n', 'A\nb\nc\n', 'A\nb\nC\n', 'A\nb\nC\n', false],
+    ['one line', 'a\nb\nc\n', 'mine\nb\nc\n', 'theirs\nb\nC\n', 'mine\nb\nC\n', true],
+    ['an insertion among removed lines', 'a\nb\nc\n', 'c\n', 'a\nx\nb\nc\n', 'c\n', true],
+  ] as const)('%s', ([, base, mine, theirs, text, overrides]) => {
+    expect(mergeText({ base, mine, theirs })).toEqual({ text, overrides });
+  });
+
+  test('names the values in which my change replaces theirs', () => {
+    const merged = mergeValues({
+      base: values({ '/both': '0', '/gone': '0', '/theirs': '0' }),
+      mine: values({ '/both': 'mine', '/theirs': '0' }),
+      theirs: values({ '/both': 'theirs', '/gone': 'theirs', '/theirs': '1' }),
+    });
+    expect(merged).toEqual({
+      values: values({ '/both': 'mine', '/theirs': '1' }),
+      overridden: ['/both', '/gone'],
+    });
+  });
+});
+
+test('an edit of a text area keeps the carriage returns around it and in it', () => {
+  const text = fc
+    .array(fc.constantFrom('a', 'b', '\n', '\r\n'), { maxLength: 5 })
+    .map((parts) => parts.join(''));
+  fc.assert(
+    fc.property(text, text, text, text, (head, replaced, pasted, tail) => {
+      const edit = {
+        shown: normalized(head + pasted + tail),
+        caret: normalized(head + pasted).length,
+        pasted,
+      };
+      expect(applyEdit(head + replaced + tail, edit)).toBe(head + pasted + tail);
+    }),
+  );
+  expect(applyEdit('a\rb', { shown: 'a\n\nb', caret: 3, pasted: '' })).toBe('a\r\n\nb');
+});
+
+test('only the changed lines of a mapping become keys', () => {
+  const mapping = new Map([
+    ['/a/nested', '/odd,/name'],
+    ['/gone', '/x'],
+    ['/role', '/web'],
+  ]);
+  expect(changedKeys(mapping, keysText({ mapping }))).toEqual({ keys: [], fault: null });
+  expect(changedKeys(mapping, 'a/nested=/odd,/name\n role=/site,/db').keys).toEqual([
+    ['/gone', null],
+    ['/role', ['/site', '/db']],
+  ]);
+  expect(changedKeys(mapping, 'role=/web\nrole=/db').fault).toMatch(/^role has two lines/);
 });

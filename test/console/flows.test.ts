@@ -1,16 +1,21 @@
 import type { MetadManageClient } from '@metad/metad-api/client';
 import type { Browser } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_ONLY, skipFor } from '../skips.ts';
 import { CHROMIUM, launchChromium } from './chromium.ts';
+import { changeFlows } from './flows/changes.ts';
+import { fleetFlows } from './flows/fleet.ts';
+import { hostFlows } from './flows/hosts.ts';
+import { networkFlows } from './flows/networks.ts';
 import { PathProxy, PREFIX } from './proxy.ts';
 import { USER_DATA, writeShop } from './shop.ts';
+import type { Stage } from './stage.ts';
 import { PATIENT, Tab } from './tab.ts';
 
-// One browser and one cluster, in one story. The browser reaches a single node, below the path of a proxy.
+// All flows share one browser and one cluster, and those that kill nodes come last. The browser reaches a single node, below the path of a proxy.
 
 const TOKEN = '0f8fad5bd9cb469fa16570867728950e';
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -52,6 +57,24 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     return leader;
   }
 
+  const stage: Stage = {
+    cluster,
+    proxy,
+    get client() {
+      return client;
+    },
+    get tab() {
+      return tab;
+    },
+    async tabWith(name, scopes, fragment) {
+      const scoped = await openTab();
+      onTestFinished(() => scoped.page.close());
+      await scoped.go(fragment);
+      await scoped.signIn(await makeToken(name, scopes));
+      return scoped;
+    },
+  };
+
   beforeAll(async () => {
     const [port = 0] = await cluster.ports(1);
     [browser] = await Promise.all([
@@ -64,10 +87,15 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     proxy.target = cluster.node(1).ports.manage;
     base = `http://127.0.0.1:${port}${PREFIX}`;
     tab = await openTab();
+    await tab.go('');
+    await tab.signIn(TOKEN);
+    await tab.button('Sign out').waitFor();
   });
 
   afterEach(() => {
     proxy.fault = null;
+    proxy.beforeWrite = null;
+    tab.agrees = true;
     expect(tabs.flatMap(({ incidents }) => incidents.splice(0))).toEqual([]);
     expect(
       tabs.flatMap(({ urls }) => urls).filter((url) => url.includes(TOKEN) || url.includes('metad_')),
@@ -80,6 +108,7 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
   });
 
   test('refuses a wrong token, and keeps the right one across a reload', async () => {
+    await tab.button('Sign out').click();
     await tab.page.goto(`${base}/console`);
     await tab.signIn('wrong');
     await tab.sees('The token is wrong, expired or revoked');
@@ -90,6 +119,7 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await tab.shows(tab.page.getByRole('navigation').getByRole('link'), [
       'Cluster',
       'Hosts',
+      'Networks',
       'Data',
       'History',
     ]);
@@ -123,11 +153,10 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
   test('finds hosts by name, address and network', async () => {
     await tab.go('#/hosts');
     const names = rowsOf('Hosts').locator('th');
-    await tab.shows(names, ['canary-1', 'db-1', 'web-1', 'web-2']);
-    await tab.expectAccessible();
+    await tab.link('canary-1').waitFor();
     await tab.page.keyboard.press('/');
-    await tab.page.keyboard.type('web');
-    await tab.shows(names, ['web-1', 'web-2']);
+    await tab.page.keyboard.type('web-2');
+    await tab.shows(names, ['web-2']);
     for (const [query, name] of [
       ['10.0.0.21', 'db-1'],
       ['@staging', 'canary-1'],
@@ -196,10 +225,12 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await tab.field('Addresses').fill('10.0.0.13');
     await tab.field('More keys in /self').fill('config=/sites/fra,/roles/web');
     await tab.field('user-data').fill('#cloud-config\n');
-    await tab.button('Add the host').click();
-    await tab.settle('Add the host', () => tab.page.getByText('A host with this name exists').isVisible());
+    await tab.button('Review changes').click();
+    await tab.sees('A host with this name exists');
+    await tab.button('Cancel').click();
     await tab.expectAccessible();
     await tab.field('Name').fill('web-3');
+    await tab.button('Review changes').click();
     await tab.submit('Add the host');
     await tab.page.getByRole('heading', { name: 'web-3' }).waitFor();
     expect(await client.preview({ ip: '10.0.0.13', path: '/self/config/workers' })).toMatchObject({
@@ -211,7 +242,14 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
   test('walks the tree by keyboard, follows changes, and searches values', async () => {
     await tab.go('#/data/clusters');
     const items = tab.page.getByRole('treeitem');
-    await tab.shows(items, ['/', 'clusters', 'shop', 'nodes', 'roles', 'sites']);
+    await tab.shows(items.filter({ hasText: /^(\/|clusters|shop|nodes|roles|sites|fra)$/ }), [
+      '/',
+      'clusters',
+      'shop',
+      'nodes',
+      'roles',
+      'sites',
+    ]);
     await tab.page.getByRole('tree').focus();
     for (const key of ['ArrowDown', 'ArrowRight']) await tab.page.keyboard.press(key);
     await items.filter({ hasText: 'release' }).waitFor();
@@ -413,21 +451,6 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await scoped.page.close();
   });
 
-  test('undoes over a later change only when the user says so', LONG_ONLY, async () => {
-    const { version } = await client.data.merge('/sites/fra/dns', '10.0.0.3');
-    await client.data.merge('/sites/fra/dns', '10.0.0.4');
-    await tab.go('#/history');
-    await tab.button(`Undo version ${version}`).click();
-    await tab.sees('/sites/fra/dns has changed after this version');
-    expect(await tab.button('Undo').isDisabled()).toBe(true);
-    await tab.page.getByLabel('Overwrite later changes').check();
-    // The preview starts from the present value, not from the one that the version wrote.
-    await tab.page.getByRole('dialog').getByText('10.0.0.4').first().waitFor();
-    expect(await valueAt('/sites/fra/dns')).toBe('10.0.0.4');
-    await tab.submit('Undo');
-    expect(await valueAt('/sites/fra/dns')).toBe('10.0.0.2');
-  });
-
   test('lists the addresses that have no host', LONG_ONLY, async () => {
     await client.mapping.merge('/10.9.9.9', { cluster: '/clusters/shop' });
     await tab.go('#/hosts');
@@ -456,18 +479,10 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     expect(await tab.page.getByText('The node has your change').count()).toBe(0);
   });
 
-  test('lists many hosts in pages', LONG_ONLY, async () => {
-    const many = Array.from({ length: 51 }, (_, i) => ({
-      put: `/v1/hosts/vm-${100 + i}`,
-      value: { addresses: [`10.1.0.${i}`] },
-    }));
-    await client.batch({ do: many });
-    await tab.go('#/hosts?q=vm-');
-    await tab.button('Next').click();
-    await tab.shows(rowsOf('Hosts').locator('th'), ['vm-150']);
-    await tab.button('Previous').click();
-    await tab.shows(rowsOf('Hosts').locator('th').last(), ['vm-149']);
-  });
+  fleetFlows(stage);
+  hostFlows(stage);
+  changeFlows(stage);
+  networkFlows(stage);
 
   test('loses no text when the connection breaks, and saves it while the leader is killed', async () => {
     await tab.go('#/data/clusters/shop/name');
@@ -515,7 +530,7 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await tab.sees('db-1.shop.internal');
   });
 
-  test('needs no token on an open port, warns of that, and says how to fill an empty cluster', async () => {
+  test('needs no token on an open port, warns of that, says how to fill an empty cluster, and shows no health of a dead node', async () => {
     const { ports } = await cluster.add(9, '--cluster_token', TOKEN);
     await cluster.start(9);
     await waitUntil(() => cluster.client([9]).hosts.page(), 'the feature level');
@@ -538,5 +553,11 @@ describe('the console', skipFor(CHROMIUM === undefined ? 'chromium is missing' :
     await direct.button('Review changes').click();
     await direct.submit('Save');
     expect(await cluster.client([9]).data.get('/')).toMatchObject({ value: { first: { value: '1' } } });
+
+    await direct.go('#/cluster');
+    await direct.sees('all tests pass');
+    await cluster.kill9(9);
+    await direct.sees('This node does not answer');
+    expect(await direct.page.getByText(/all tests pass|1 of 1|^leader$/).count()).toBe(0);
   });
 });

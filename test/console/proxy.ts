@@ -24,7 +24,7 @@ export class PathProxy {
   async #pass(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     const { url = '', method, headers } = request;
     if (this.fault === 'cut' || !url.startsWith(`${PREFIX}/`)) return void response.destroy();
-    const isWrite = method !== 'GET';
+    const isWrite = method !== 'GET' && !url.includes('-preview');
     if (isWrite) {
       const hook = this.beforeWrite;
       this.beforeWrite = null;

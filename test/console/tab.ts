@@ -19,6 +19,9 @@ export class Tab {
   /** Exceptions, breaches of the page's policy, and requests that left the console's address. */
   readonly incidents: string[] = [];
   readonly urls: string[] = [];
+  /** The browser's own questions, and whether the user says yes to them. */
+  readonly questions: string[] = [];
+  agrees = true;
   readonly page: Page;
   readonly #base: string;
 
@@ -41,7 +44,10 @@ export class Tab {
       this.urls.push(request.url());
       if (!request.url().startsWith(`${base}/`)) this.incidents.push(`request for ${request.url()}`);
     });
-    page.on('dialog', (dialog) => void dialog.accept());
+    page.on('dialog', (dialog) => {
+      this.questions.push(dialog.message());
+      void (this.agrees ? dialog.accept() : dialog.dismiss());
+    });
   }
 
   async go(fragment: string): Promise<void> {
@@ -67,6 +73,26 @@ export class Tab {
 
   region(name: string): Locator {
     return this.page.getByRole('region', { name, exact: true });
+  }
+
+  link(name: string): Locator {
+    return this.page.getByRole('link', { name, exact: true });
+  }
+
+  rows(table: string): Locator {
+    return this.region(table).locator('tbody tr');
+  }
+
+  get dialog(): Locator {
+    return this.page.getByRole('dialog');
+  }
+
+  /** Pastes through the browser's clipboard, at the caret of a field. */
+  async paste(field: Locator, text: string): Promise<void> {
+    await this.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await field.focus();
+    await this.page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`);
+    await this.page.keyboard.press('Control+V');
   }
 
   sees(text: string | RegExp): Promise<void> {

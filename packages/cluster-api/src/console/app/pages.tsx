@@ -1,10 +1,11 @@
 import type { CredentialScopes } from '@metad/metad-api/client';
 import { ClusterPage } from '../cluster/cluster-page.tsx';
 import { DataPage } from '../data/data-page.tsx';
-import { HistoryPage } from '../history/history-list.tsx';
+import { HostsPage } from '../fleet/hosts-page.tsx';
+import { HistoryPage, VersionPage } from '../history/history-page.tsx';
 import { AddHostPage } from '../hosts/add-host.tsx';
 import { ClientPage, HostPage } from '../hosts/host-page.tsx';
-import { HostsPage } from '../hosts/hosts-page.tsx';
+import { NetworksPage } from '../networks/networks-page.tsx';
 import type { IconName } from '../parts/icon.tsx';
 import { PageHead } from '../parts/layout.tsx';
 import { Empty, Forbidden } from '../parts/notice.tsx';
@@ -35,7 +36,15 @@ export const SECTIONS: readonly Section[] = [
     title: 'Hosts',
     icon: 'hosts',
     link: LINKS.hosts(),
-    routes: [{ type: 'hosts', query: '' }, 'host', 'client', 'addHost'],
+    routes: [{ type: 'hosts', query: '', cursors: [] }, 'host', 'client', 'addHost'],
+    isOffered: maySeeHosts,
+    needs: 'the scope rules, or read for all paths',
+  },
+  {
+    title: 'Networks',
+    icon: 'networks',
+    link: LINKS.networks,
+    routes: [{ type: 'networks' }],
     isOffered: maySeeHosts,
     needs: 'the scope rules, or read for all paths',
   },
@@ -50,8 +59,8 @@ export const SECTIONS: readonly Section[] = [
   {
     title: 'History',
     icon: 'history',
-    link: LINKS.history,
-    routes: [{ type: 'history' }],
+    link: LINKS.history(),
+    routes: [{ type: 'history', filter: { kind: 'all', name: '', author: '' } }, 'version'],
     isOffered: (scopes) => maySeeData(scopes) || maySeeHosts(scopes),
     needs: 'the scope read or rules',
   },
@@ -85,17 +94,21 @@ export function Page({ route: given }: { readonly route: Route }) {
     case 'cluster':
       return <ClusterPage />;
     case 'hosts':
-      return <HostsPage query={route.query} />;
+      return <HostsPage query={route.query} cursors={route.cursors} />;
     case 'host':
-      return <HostPage key={route.name} name={route.name} />;
+      return <HostPage key={route.name} name={route.name} path={route.path} />;
     case 'client':
-      return <ClientPage key={route.address} address={route.address} />;
+      return <ClientPage key={route.address} address={route.address} path={route.path} />;
     case 'addHost':
-      return <AddHostPage />;
+      return <AddHostPage key={route.address} address={route.address} />;
+    case 'networks':
+      return <NetworksPage />;
     case 'data':
       return <DataPage path={route.path} />;
     case 'history':
-      return <HistoryPage />;
+      return <HistoryPage filter={route.filter} />;
+    case 'version':
+      return <VersionPage key={route.version} version={route.version} />;
     default:
       return (
         <>

@@ -1,10 +1,13 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { printable } from '../../operator/text.ts';
-import { Switch } from '../parts/controls.tsx';
+import { Check, Switch } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { messageOf, Notice } from '../parts/notice.tsx';
-import { useRoute } from '../state/route.ts';
+import { messageOf, Notice, plainWords } from '../parts/notice.tsx';
+import { Secret } from '../parts/secret.tsx';
+import { setMasking, useMasking } from '../state/mask.ts';
+import { LINKS, useRoute } from '../state/route.ts';
+import { maySeeHosts } from '../state/scopes.ts';
 import { type Contact, useSession } from '../state/session.ts';
 import { applyTheme, storedTheme, THEMES } from '../state/theme.ts';
 import { useToast } from '../state/toast.ts';
@@ -99,6 +102,7 @@ function Account({ onSignOut }: { readonly onSignOut: () => void }) {
           Sign out
         </button>
       )}
+      <Check label="Mask values" checked={useMasking()} onChange={setMasking} />
       <Switch
         label="Theme"
         options={THEMES}
@@ -133,15 +137,23 @@ function ContactNotice({ contact }: { readonly contact: Contact }) {
 
 function Toasts() {
   const [toast, dismiss] = useToast();
+  const { scopes } = useSession();
   return (
     <div class="toasts" role="status">
       {toast && (
         <div class="toast">
           <Icon name={toast.warnings.length > 0 ? 'warning' : 'check'} />
           <div>
-            {toast.text}
+            {toast.text}{' '}
+            {toast.version !== undefined && maySeeHosts(scopes) && (
+              <a href={LINKS.version(toast.version)} onClick={dismiss}>
+                Follow its rollout
+              </a>
+            )}
             {toast.warnings.map((warning) => (
-              <p key={warning}>Warning: {printable(warning)}</p>
+              <p key={warning}>
+                Warning: <Secret of={warning}>{plainWords(warning)}</Secret>
+              </p>
             ))}
           </div>
           <button type="button" class="quiet" aria-label="Dismiss" onClick={dismiss}>

@@ -56,9 +56,8 @@ export function SignIn({
             type="password"
             autocomplete="off"
             required
-            pattern="\s*[!-~]+\s*"
-            title="A token has only visible ASCII characters"
-            maxLength={MAX_TOKEN_CHARACTERS}
+            pattern={`\\s*[!-~]{1,${MAX_TOKEN_CHARACTERS}}\\s*`}
+            title={`A token has up to ${MAX_TOKEN_CHARACTERS} visible ASCII characters`}
             value={token}
             onInput={(event) => setToken(event.currentTarget.value)}
           />

@@ -4,7 +4,8 @@ import { type Session, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf } from './samples.ts';
 
-const HEIGHT = 64;
+const HEIGHT = 104;
+const SHORT = new Intl.NumberFormat('en', { notation: 'compact' });
 const MIN_SPAN_SECONDS = 30;
 
 /** A node keeps no past metrics. The console collects them, and keeps them while another page is open. */
@@ -55,7 +56,10 @@ function Chart({ title, scope, times, values }: Series) {
       chart.destroy();
     };
   }, []);
-  useLayoutEffect(() => plot.current?.setData([times, values]), [times.at(-1)]);
+  useLayoutEffect(
+    () => plot.current?.setData([times.map((time) => time - (times.at(-1) ?? 0)), values]),
+    [times.at(-1)],
+  );
   const value = values.at(pointed ?? -1) ?? null;
   const ago = Math.round((times.at(-1) ?? 0) - (times.at(pointed ?? -1) ?? 0));
   return (
@@ -72,18 +76,34 @@ function Chart({ title, scope, times, values }: Series) {
 }
 
 function optionsFor(element: HTMLElement, onPoint: (index: number | null) => void): uPlot.Options {
-  // A canvas knows no style sheet, so the colour is read for each drawing.
+  // A canvas knows no style sheet, so the colours are read for each drawing.
   const colour = () => getComputedStyle(element).color;
+  const axis: uPlot.Axis = {
+    stroke: () => getComputedStyle(element).caretColor,
+    font: `11px ${getComputedStyle(element).fontFamily}`,
+    gap: 4,
+    ticks: { show: false },
+    grid: { stroke: () => getComputedStyle(element).borderBottomColor, width: 1 },
+  };
   return {
     width: element.clientWidth,
     height: HEIGHT,
-    padding: [4, 0, 1, 0],
+    padding: [8, 12, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
-    axes: [{ show: false }, { show: false }],
+    axes: [
+      {
+        ...axis,
+        size: 20,
+        space: 48,
+        incrs: [10, 15, 30, 60, 120, 300],
+        values: (_, ticks) => ticks.map(ageText),
+      },
+      { ...axis, size: 34, space: 24, values: (_, ticks) => ticks.map((tick) => SHORT.format(tick)) },
+    ],
     scales: {
-      x: { time: false, range: (_, min, max) => [Math.min(min, max - MIN_SPAN_SECONDS), max] },
-      y: { range: (_, _min, max) => [0, Math.max(max, 1)] },
+      x: { time: false, range: (_, min) => [Math.min(min, -MIN_SPAN_SECONDS), 0] },
+      y: { range: (_, _min, max) => uPlot.rangeNum(0, Math.max(max, 1), 0.1, true) },
     },
     series: [
       {},
@@ -91,4 +111,10 @@ function optionsFor(element: HTMLElement, onPoint: (index: number | null) => voi
     ],
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
   };
+}
+
+/** The x axis has the seconds since the last sample, which are negative. */
+function ageText(seconds: number): string {
+  if (seconds === 0) return 'now';
+  return seconds % 60 === 0 ? `−${-seconds / 60} min` : `−${-seconds} s`;
 }

@@ -9,21 +9,23 @@ import {
 } from '../../operator/cluster-view.ts';
 import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../operator/invited.ts';
 import { formatBytes, printable } from '../../operator/text.ts';
-import { Badge, Card, PageHead, Table } from '../parts/layout.tsx';
+import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
 import { count, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { Charts } from './charts.tsx';
 import { Health } from './health.tsx';
+import { Invitations } from './invitations.tsx';
 import { MemberCommands } from './member-commands.tsx';
 import { Topology, toneOf } from './topology.tsx';
 
 /** Each time, the node asks all members. */
 const REFRESH_MS = 2000;
+const INVITATION_LEVEL = 4;
 
 export function ClusterPage() {
-  const { client } = useSession();
+  const { client, contact } = useSession();
   const read = useRead(
     'members',
     async ({ signal }) => {
@@ -33,19 +35,21 @@ export function ClusterPage() {
     { everyMs: REFRESH_MS },
   );
   const asked = read.value?.asked;
+  // The session notices a dead node long before this read gives up.
+  const isOld = read.error !== undefined || contact === 'lost';
   return (
     <>
       <PageHead title="Cluster">
         {asked && (
           <span class="muted">
-            as node {asked.id} {read.error === undefined ? 'sees it' : 'last saw it'}
+            as node {asked.id} {isOld ? 'last saw it' : 'sees it'}
           </span>
         )}
       </PageHead>
       <Loaded read={read}>
         {(view) =>
           view.members.length > 0 ? (
-            <Overview view={view} isOld={read.error !== undefined} />
+            <Overview view={view} isOld={isOld} />
           ) : (
             <Empty icon="cluster" title="This node has no cluster yet">
               <p>
@@ -63,25 +67,32 @@ export function ClusterPage() {
 
 /** `isOld`: the node does not answer any more, so nothing may look well. */
 function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld: boolean }) {
+  const { scopes } = useSession();
   return (
     <>
-      {!isOld && <Summary view={view} />}
-      <div class="columns">
-        <div class="stack">
-          <Card title="Nodes and links">
-            <Topology view={view} />
-          </Card>
-          <Charts node={view.asked.id} />
-        </div>
-        {isOld ? (
-          <Card title="Health" actions={<Badge tone="bad">unknown</Badge>}>
-            <p class="padded">Node {view.asked.id} does not answer. Open the console of another node.</p>
-          </Card>
-        ) : (
-          <Health view={view} />
-        )}
-      </div>
-      <Members view={view} />
+      {isOld ? (
+        <Card title="Health" actions={<Badge tone="bad">unknown</Badge>}>
+          <p class="padded">Node {view.asked.id} does not answer. The members had these cluster addresses:</p>
+          <Facts
+            rows={view.members.map(({ id, address }) => [`Node ${id}`, <Text key={id} of={address} />])}
+          />
+        </Card>
+      ) : (
+        <>
+          <Summary view={view} />
+          <div class="columns">
+            <div class="stack">
+              <Card title="Nodes and links">
+                <Topology view={view} />
+              </Card>
+              <Charts node={view.asked.id} />
+            </div>
+            <Health view={view} />
+          </div>
+          <Members view={view} />
+        </>
+      )}
+      {scopes.admin && view.asked.feature_level >= INVITATION_LEVEL && <Invitations />}
     </>
   );
 }

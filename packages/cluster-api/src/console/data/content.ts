@@ -12,6 +12,7 @@ import {
   type Values,
   valuesAt,
 } from '../../operator/values.ts';
+import { mergeText } from '../changes/merge-text.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
 /** Larger branches are shown in part, and can't be edited as a whole. */
@@ -73,8 +74,7 @@ export interface Source {
 export function sourceOf(path: string, values: Values): Source {
   if (values.size === 0) return { format: path === ROOT ? 'YAML' : 'Value', text: '' };
   const tree = treeOf(path, values);
-  // A text area would turn a carriage return into a line feed. YAML escapes it.
-  return typeof tree === 'string' && !tree.includes('\r')
+  return typeof tree === 'string'
     ? { format: 'Value', text: tree }
     : { format: 'YAML', text: formatYaml(tree) };
 }
@@ -86,18 +86,35 @@ export function valuesIn(path: string, { format, text }: Source): Values {
   return parsed.form === 'empty' ? new Map() : valuesAt(path, parsed);
 }
 
-/** Applies my changes of `base` to theirs. Where both changed a value, mine wins. Null if a value would collide with a branch. */
+export interface Merged {
+  readonly values: Values;
+  /** The paths at which my change has replaced theirs. */
+  readonly overridden: readonly string[];
+}
+
+/** Applies my changes of `base` to theirs, line by line. If a value would collide with a branch, mine replace all of theirs. */
 export function mergeValues({
   base,
   mine,
   theirs,
-}: Readonly<Record<'base' | 'mine' | 'theirs', Values>>): Values | null {
+}: Readonly<Record<'base' | 'mine' | 'theirs', Values>>): Merged {
   const merged = new Leaves();
-  for (const path of new Set([...mine.keys(), ...theirs.keys()])) {
-    const value = mine.get(path) === base.get(path) ? theirs.get(path) : mine.get(path);
-    if (value !== undefined && merged.set(path, value) !== null) return null;
+  const paths = [...new Set([...base.keys(), ...mine.keys(), ...theirs.keys()])];
+  const isTheirChange = (path: string) => ![base.get(path), mine.get(path)].includes(theirs.get(path));
+  const overridden: string[] = [];
+  for (const path of paths) {
+    const [old, my, their] = [base.get(path), mine.get(path), theirs.get(path)];
+    let value = my === old ? their : my;
+    if (my !== old && isTheirChange(path)) {
+      const hasAll = old !== undefined && my !== undefined && their !== undefined;
+      const lines = hasAll ? mergeText({ base: old, mine: my, theirs: their }) : null;
+      value = lines?.text ?? my;
+      if (lines?.overrides ?? true) overridden.push(path);
+    }
+    if (value !== undefined && merged.set(path, value) !== null)
+      return { values: mine, overridden: paths.filter(isTheirChange) };
   }
-  return merged.values;
+  return { values: merged.values, overridden };
 }
 
 /**

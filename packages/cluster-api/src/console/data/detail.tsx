@@ -1,15 +1,19 @@
 import { canonicalPath, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/path';
 import { useState } from 'preact/hooks';
 import { deletionOf, differencesOf } from '../../operator/values.ts';
+import { Reach, Readers } from '../changes/readers.tsx';
+import { Rollout } from '../changes/rollout.tsx';
 import { HistoryList } from '../history/history-list.tsx';
-import { Copy, Field, Switch, submitting } from '../parts/controls.tsx';
+import { Copy, Switch, submitting } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
+import { Field } from '../parts/fields.tsx';
 import { Dialog, Table } from '../parts/layout.tsx';
+import { MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Empty, Failure, Forbidden, Loaded, Notice } from '../parts/notice.tsx';
-import { Block, comparePaths, count, DataLink, shortened, Text } from '../parts/text.tsx';
+import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
-import { may } from '../state/scopes.ts';
+import { may, maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
@@ -17,8 +21,8 @@ import { type Content, readContent } from './content.ts';
 import { type Draft, draftOf, Editor } from './editor.tsx';
 import { UncoveredValues, useUncovered, withUncovered } from './removal.tsx';
 
-const TABS = ['Content', 'History'] as const;
-const MAX_PATH_CHARACTERS = 4096;
+const TABS = ['Content', 'Readers', 'History'] as const;
+const MAX_BEHIND = 5;
 
 /** The selected path. Reading is the default: each change begins with a button. */
 export function Detail({ path }: { readonly path: string }) {
@@ -43,6 +47,7 @@ function Readable({ path }: { readonly path: string }) {
   const [tab, setTab] = useState<(typeof TABS)[number]>('Content');
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
   const [deleting, setDeleting] = useState<Content | null>(null);
+  const [saved, setSaved] = useState<number | null>(null);
   const [isNaming, setNaming] = useState(false);
   const read = useRead(path, (options) => readContent(client, path, options));
   const content = read.value;
@@ -68,11 +73,27 @@ function Readable({ path }: { readonly path: string }) {
               Delete
             </button>
           )}
-          <Switch label="View" options={TABS} value={tab} onChange={setTab} />
+          <Switch
+            label="View"
+            options={TABS.filter((one) => one !== 'Readers' || maySeeHosts(scopes))}
+            value={tab}
+            onChange={setTab}
+          />
         </div>
       </header>
-      {tab === 'History' && <HistoryList path={path} />}
-      {tab === 'Content' && draft !== null && <Editor draft={draft} present={content} onChange={setDraft} />}
+      {tab === 'History' && <HistoryList filter={{ kind: 'data', name: path, author: '' }} />}
+      {tab === 'Readers' && <Readers path={path} />}
+      {tab === 'Content' && draft === null && saved !== null && maySeeHosts(scopes) && (
+        <section key={saved} class="saved" aria-label="Rollout">
+          <h3>
+            Rollout of <a href={LINKS.version(saved)}>version {saved}</a>
+          </h3>
+          <Rollout version={saved} limit={MAX_BEHIND} />
+        </section>
+      )}
+      {tab === 'Content' && draft !== null && (
+        <Editor draft={draft} present={content} onChange={setDraft} onSaved={setSaved} />
+      )}
       {tab === 'Content' && draft === null && (
         <Loaded read={read}>
           {(loaded) => (
@@ -83,7 +104,7 @@ function Readable({ path }: { readonly path: string }) {
           )}
         </Loaded>
       )}
-      {deleting && <DeleteDialog content={deleting} onClose={() => setDeleting(null)} />}
+      {deleting && <DeleteDialog content={deleting} onDeleted={setSaved} onClose={() => setDeleting(null)} />}
       {isNaming && <NameDialog branch={path} onClose={() => setNaming(false)} />}
     </>
   );
@@ -153,7 +174,7 @@ function Shown({
                 <DataLink path={leaf} text={leaf.slice(path === ROOT ? 1 : path.length + 1)} />
               </th>
               <td>
-                <Text of={value} />
+                <Value of={value} />
               </td>
             </tr>
           ))}
@@ -167,7 +188,15 @@ function Shown({
   );
 }
 
-function DeleteDialog({ content, onClose }: { readonly content: Content; readonly onClose: () => void }) {
+function DeleteDialog({
+  content,
+  onDeleted,
+  onClose,
+}: {
+  readonly content: Content;
+  readonly onDeleted: (version: number) => void;
+  readonly onClose: () => void;
+}) {
   const { client } = useSession();
   const { path, values, isComplete, version } = content;
   const removed = differencesOf({ path, before: values, after: new Map() });
@@ -176,7 +205,10 @@ function DeleteDialog({ content, onClose }: { readonly content: Content; readonl
     uncovered.value && withUncovered({ if: [{ path, version }], do: [deletionOf(path)] }, uncovered.value);
   const write = useWrite([path, version]);
   const remove = async () => {
-    if (batch && (await write.send('Deleted', (options) => client.batch(batch, options)))) onClose();
+    const result = batch && (await write.send('Deleted', (options) => client.batch(batch, options)));
+    if (!result) return;
+    onClose();
+    onDeleted(result.version);
   };
   return (
     <Dialog
@@ -196,6 +228,7 @@ function DeleteDialog({ content, onClose }: { readonly content: Content; readonl
       )}
       <Differences of={removed} first={12} />
       <UncoveredValues read={uncovered} />
+      {batch && <Reach batch={batch} path={path} />}
       <Failure error={write.error} />
     </Dialog>
   );
@@ -228,7 +261,7 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
         <Field
           label="Name"
           hint="A slash makes branches, as in web/port."
-          maxLength={MAX_PATH_CHARACTERS}
+          limit={MAX_PATH_CHARACTERS}
           value={name}
           onInput={setName}
         />

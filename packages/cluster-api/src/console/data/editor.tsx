@@ -1,11 +1,15 @@
 import type { BatchCondition } from '@metad/metad-api/client';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { differencesOf, type Values } from '../../operator/values.ts';
-import { Switch, VERBATIM } from '../parts/controls.tsx';
+import { Reach } from '../changes/readers.tsx';
+import { Switch } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
+import { TextArea } from '../parts/fields.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
+import { findExcess } from '../parts/limits.ts';
 import { Failure, messageOf, Notice } from '../parts/notice.tsx';
 import { count, shortened } from '../parts/text.tsx';
+import { mayDiscard } from '../state/drafts.ts';
 import { may } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -37,14 +41,16 @@ interface Props {
   /** The newest content. Undefined while it is unknown. */
   readonly present: Content | undefined;
   readonly onChange: (draft: Draft | null) => void;
+  readonly onSaved: (version: number) => void;
 }
 
 /** Edits a value as text, or a branch as YAML. A save needs a look at the differences first. */
-export function Editor({ draft, present = draft.base, onChange }: Props) {
+export function Editor({ draft, present = draft.base, onChange, onSaved }: Props) {
   const { client } = useSession();
   const { base, format, text } = draft;
   const { path } = base;
   const [review, setReview] = useState<Values | null>(null);
+  const [overridden, setOverridden] = useState<readonly string[]>([]);
   const [invalid, setInvalid] = useState<string | null>(null);
   const theirs = useMemo(
     () => differencesOf({ path, before: base.values, after: present.values }),
@@ -67,10 +73,12 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => (review === null ? area : heading).current?.focus(), [review === null]);
 
+  // YAML's names and quotes make the text longer than the values.
+  const excess = findExcess(text, 2 * MAX_CHARACTERS);
   const parse = (): Values | null => {
     try {
       setInvalid(null);
-      return valuesIn(path, draft);
+      return excess !== null ? null : valuesIn(path, draft);
     } catch (error) {
       setInvalid(messageOf(error));
       return null;
@@ -80,16 +88,27 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
     const mine = parse();
     if (mine === null) return;
     const merged = mergeValues({ base: base.values, mine, theirs: present.values });
-    onChange({ ...draft, ...(merged && sourceOf(path, merged)), base: present });
-    setReview(merged ?? mine);
+    onChange({ ...sourceOf(path, merged.values), base: present });
+    setReview(merged.values);
+    setOverridden(merged.overridden);
     write.clear();
   };
-  const save = async (values: Values) => {
-    if (uncovered.value === undefined) return;
-    const operations = operationsOf({ path, before: base.values, after: values });
-    const batch = withUncovered({ if: [condition], do: operations }, uncovered.value);
-    const isDone = await write.send('Saved', (options) => client.batch(batch, options));
-    if (isDone) onChange(null);
+  const batch =
+    review !== null &&
+    mine.length > 0 &&
+    uncovered.value !== undefined &&
+    withUncovered(
+      { if: [condition], do: operationsOf({ path, before: base.values, after: review }) },
+      uncovered.value,
+    );
+  const save = async () => {
+    const result = batch && (await write.send('Saved', (options) => client.batch(batch, options)));
+    if (!result) return;
+    onChange(null);
+    onSaved(result.version);
+  };
+  const discard = (): void => {
+    if (mayDiscard(text !== sourceOf(path, base.values).text)) onChange(null);
   };
   return (
     <>
@@ -100,7 +119,7 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
             <p>
               Your text is kept.{' '}
               {present.isComplete
-                ? 'Where both changed a value, yours wins; you see the result before you save.'
+                ? 'Both changes are merged line by line, and you see the result before you save.'
                 : 'But the branch is now too large to edit as a whole. Copy your text, and edit its parts.'}
             </p>
             {present.isComplete && (
@@ -121,20 +140,19 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
                 onChange={(next) => onChange({ ...draft, format: next })}
               />
             )}
-            <textarea
-              ref={area}
+            <TextArea
+              area={area}
+              isExact={format === 'Value'}
               class="source"
               aria-label={format}
-              // YAML's names and quotes make the text longer than the values.
-              maxLength={2 * MAX_CHARACTERS}
               rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
               value={text}
-              onInput={(event) => onChange({ ...draft, text: event.currentTarget.value })}
+              onInput={(next) => onChange({ ...draft, text: next })}
               onKeyDown={(event) =>
                 event.key === 'Enter' && (event.ctrlKey || event.metaKey) && setReview(parse())
               }
-              {...VERBATIM}
             />
+            {excess !== null && <Notice tone="bad" title={`${excess} Use metadctl put.`} />}
             {invalid !== null && (
               <Notice tone="bad" title="This is not valid YAML">
                 <p>{invalid.replace(/^line:/, 'Line ')}</p>
@@ -146,8 +164,14 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
             <h3 ref={heading} tabIndex={-1}>
               {mine.length === 0 ? 'Nothing changes' : count(mine.length, 'change')}
             </h3>
+            {overridden.length > 0 && (
+              <Notice tone="warn" title="You both changed the same lines, and yours replace theirs">
+                <p>Check the differences of {shortened(overridden.join(', '))}.</p>
+              </Notice>
+            )}
             <Differences of={mine} />
             <UncoveredValues read={uncovered} />
+            {batch && <Reach batch={batch} path={path} />}
           </>
         )}
         {!(isOvertaken && isKind(write.error, 'preconditionFailed')) && <Failure error={write.error} />}
@@ -160,7 +184,7 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
               ? 'YAML or JSON. Every value is text.'
               : 'The text is stored exactly as it is.')}
         </span>
-        <button type="button" disabled={write.isBusy} onClick={() => onChange(null)}>
+        <button type="button" disabled={write.isBusy} onClick={discard}>
           Discard
         </button>
         {review === null ? (
@@ -180,6 +204,7 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
               disabled={write.isBusy}
               onClick={() => {
                 write.clear();
+                setOverridden([]);
                 setReview(null);
               }}
             >
@@ -188,8 +213,8 @@ export function Editor({ draft, present = draft.base, onChange }: Props) {
             <button
               type="button"
               class="primary"
-              disabled={mine.length === 0 || isOvertaken || write.isBusy || !uncovered.value}
-              onClick={() => void save(review)}
+              disabled={!batch || isOvertaken || write.isBusy}
+              onClick={() => void save()}
             >
               Save
             </button>

@@ -3,14 +3,11 @@ import type { Difference } from '../../operator/differences.ts';
 import { findUncovered, type Uncovered } from '../../operator/hidden-values.ts';
 import { deletionOf } from '../../operator/values.ts';
 import { Differences } from '../parts/differences.tsx';
-import { Failure, Notice } from '../parts/notice.tsx';
+import { Failure, Notice, plainWords } from '../parts/notice.tsx';
 import { count } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
-import { type Read, useRead } from '../state/use-read.ts';
+import { ONCE, type Read, useRead } from '../state/use-read.ts';
 import type { Content } from './content.ts';
-
-/** A retry must repeat the same write, so the result does not follow changes. Its conditions notice them. */
-const ONCE_MS = 86_400_000;
 
 /** Finds the hidden values that these changes would show again. The write must wait for the result. */
 export function useUncovered(
@@ -21,7 +18,8 @@ export function useUncovered(
   return useRead(
     JSON.stringify([path, changes.map(({ place, to }) => [place, to === null])]),
     (options) => findUncovered(client, { roots: [path], values, version }, changes, options),
-    { everyMs: ONCE_MS },
+    // A retry must repeat the same write. Its conditions notice changes.
+    ONCE,
   );
 }
 
@@ -41,7 +39,7 @@ export function UncoveredValues({ read: { value, error } }: { readonly read: Rea
         </Notice>
       )}
       {warnings.map((warning) => (
-        <Notice key={warning} tone="warn" title={warning} />
+        <Notice key={warning} tone="warn" title={plainWords(warning)} />
       ))}
     </>
   );

@@ -3,6 +3,7 @@ import type { MetadManageClient } from '@metad/metad-api/client';
 import { useEffect, useState } from 'preact/hooks';
 import { Empty, Failure } from '../parts/notice.tsx';
 import { count, Text } from '../parts/text.tsx';
+import { useMasking } from '../state/mask.ts';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
@@ -84,6 +85,7 @@ export function Matches({
   readonly search: Search;
   readonly selected: string;
 }) {
+  const isMasking = useMasking();
   if (isDone && matches.length === 0 && error === undefined)
     return (
       <Empty icon="search" title="Nothing matches">
@@ -106,7 +108,7 @@ export function Matches({
             <a href={LINKS.data(path)} aria-current={canonicalPath(path) === selected}>
               <Text of={path} />
               {isHidden && <span class="muted">Hidden by the values below it</span>}
-              {value !== '' && (
+              {value !== '' && !isMasking && (
                 <span class="muted">
                   <Text of={excerpt(value, query)} />
                 </span>

@@ -1,44 +1,37 @@
-import { ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { branchesOf, differencesIn } from '../../operator/differences.ts';
+import { branchesOf } from '../../operator/differences.ts';
 import { Differences } from '../parts/differences.tsx';
-import { Badge, PageHead } from '../parts/layout.tsx';
+import { Badge } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
 import { count, shortened, Time } from '../parts/text.tsx';
+import { type HistoryFilter, LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { linkedDifferences, readHistory } from './read-history.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 import { useMayUndo } from './use-may-undo.ts';
 
 const PAGE_VERSIONS = 20;
-const FIRST_DIFFERENCES = 6;
+const FIRST_DIFFERENCES = { brief: 6, whole: 20 };
 
-export function HistoryPage() {
-  return (
-    <>
-      <PageHead title="History">
-        <span class="muted">who changed what, newest first</span>
-      </PageHead>
-      <div class="card">
-        <HistoryList path={null} />
-      </div>
-    </>
-  );
-}
-
-/** The changes of the data at and below a path. Null: all changes that the token may read. */
-export function HistoryList({ path }: { readonly path: string | null }) {
-  const { client } = useSession();
+/** The changes that match a filter, and that the token may read. */
+export function HistoryList({
+  filter,
+  limit = PAGE_VERSIONS,
+}: {
+  readonly filter: HistoryFilter;
+  readonly limit?: number;
+}) {
+  const signedIn = useSession();
   const [starts, setStarts] = useState<readonly number[]>([]);
   const [undoing, setUndoing] = useState<HistoryEntry | null>(null);
   const before = starts.at(-1);
-  const part = path === null ? { partial: true } : ({ tree: 'data' } as const);
   const read = useRead(
-    `${before} ${path}`,
-    (options) => client.history(path ?? ROOT, { ...options, ...part, before, limit: PAGE_VERSIONS }),
-    // For a path that rarely changes, the node searches all versions.
-    { keepsLast: true, isCostly: path !== null },
+    JSON.stringify([before, filter]),
+    (options) => readHistory(signedIn, filter, { ...options, before, limit }),
+    // For a filter that rarely matches, the node searches all versions.
+    { keepsLast: true, isCostly: filter.kind !== 'all' || filter.author !== '' },
   );
   return (
     <Loaded read={read}>
@@ -55,7 +48,7 @@ export function HistoryList({ path }: { readonly path: string | null }) {
           )}
           <ol class="history">
             {changes.map((entry) => (
-              <Entry key={entry.version} entry={entry} onUndo={() => setUndoing(entry)} />
+              <Entry key={entry.version} entry={entry} isBrief onUndo={() => setUndoing(entry)} />
             ))}
           </ol>
           {(next !== null || before !== undefined) && (
@@ -83,16 +76,27 @@ export function HistoryList({ path }: { readonly path: string | null }) {
   );
 }
 
-function Entry({ entry, onUndo }: { readonly entry: HistoryEntry; readonly onUndo: () => void }) {
-  const { version, time, author, changed, records, erased = [], undo } = entry;
+export function Entry({
+  entry,
+  isBrief,
+  onUndo,
+}: {
+  readonly entry: HistoryEntry;
+  readonly isBrief: boolean;
+  readonly onUndo: () => void;
+}) {
+  const { version, time, author, changed, erased = [], undo } = entry;
+  const { scopes } = useSession();
   const isOffered = useMayUndo(entry);
   return (
     <li aria-label={`Version ${version}`}>
       <div class="who">
-        <strong>Version {version}</strong>
-        <p class="muted">
+        <a href={LINKS.version(version)}>
+          <strong>Version {version}</strong>
+        </a>
+        <a class="muted" href={LINKS.history({ author })} title="Show the changes of this author">
           <bdi>{shortened(author)}</bdi>
-        </p>
+        </a>
         <p class="muted">
           <Time iso={time} />
         </p>
@@ -101,7 +105,11 @@ function Entry({ entry, onUndo }: { readonly entry: HistoryEntry; readonly onUnd
         {changed === null ? (
           <p class="muted">Too many changes to list{branchesOf(entry)}.</p>
         ) : (
-          <Differences of={differencesIn(changed, records)} first={FIRST_DIFFERENCES} />
+          <Differences
+            of={linkedDifferences(entry, scopes)}
+            first={FIRST_DIFFERENCES[isBrief ? 'brief' : 'whole']}
+            isBrief={isBrief}
+          />
         )}
         {erased.length > 0 && <p class="muted">Erased: {count(erased.length, 'old value')}.</p>}
       </div>

@@ -3,9 +3,11 @@ import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { branchesOf } from '../../operator/differences.ts';
 import { undoDifferences } from '../../operator/previews.ts';
+import { describeReach } from '../../operator/reach.ts';
+import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
-import { Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
 import { may } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -40,7 +42,7 @@ export function UndoDialog({
       try {
         return {
           entry,
-          preview: await client.dryRun.undo(version, { ...options, ...overrides }),
+          preview: await client.dryRun.undo(version, { ...options, ...overrides, reach: true }),
           refusal: null,
         };
       } catch (refusal) {
@@ -88,9 +90,8 @@ export function UndoDialog({
               ) : (
                 <Differences of={changes} />
               )}
-              {preview?.warnings.map((warning) => (
-                <Notice key={warning} tone="warn" title={warning} />
-              ))}
+              <Warnings of={preview?.warnings ?? []} />
+              {preview?.reach && <p class="muted">{describeReach(preview.reach)}</p>}
             </>
           );
         }}
@@ -101,14 +102,12 @@ export function UndoDialog({
       {refusal === null && <Failure error={write.error} />}
       {isContested &&
         OVERRIDES.map(([name, text]) => (
-          <label key={name} class="check">
-            <input
-              type="checkbox"
-              checked={overrides[name] ?? false}
-              onChange={(event) => setOverrides({ ...overrides, [name]: event.currentTarget.checked })}
-            />
-            {text}
-          </label>
+          <Check
+            key={name}
+            label={text}
+            checked={overrides[name] ?? false}
+            onChange={(checked) => setOverrides({ ...overrides, [name]: checked })}
+          />
         ))}
     </Dialog>
   );

@@ -1,136 +1,116 @@
 import { ruledGrant } from '@metad/kv-store/internal/host-model';
-import { fromStored, type Grant, grantDifferences, grantDocument, NO_GRANT } from '../../operator/grant.ts';
-import { editGrant, parseKey } from '../../operator/grant-edit.ts';
-import { Field, submitting } from '../parts/controls.tsx';
+import { fromStored, grantDifferences, NO_GRANT } from '../../operator/grant.ts';
+import { editGrant } from '../../operator/grant-edit.ts';
+import { FormCard } from '../changes/form-card.tsx';
+import { changedKeys, KEYS_HINT } from '../changes/keys.ts';
+import { Review } from '../changes/review.tsx';
+import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
+import { Field, wordsIn } from '../parts/fields.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
-import { Failure, Forbidden, Notice } from '../parts/notice.tsx';
-import { shortened } from '../parts/text.tsx';
+import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
+import { Forbidden } from '../parts/notice.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { bootPathOf, has, may } from '../state/scopes.ts';
-import { isKind, useSession } from '../state/session.ts';
-import { useWrite } from '../state/use-write.ts';
+import { useSession } from '../state/session.ts';
+import { firstUserData, MAX_FILE_CHARACTERS } from './boot-plans.ts';
+import { ADDRESSES_HINT, TAKE_OVER } from './edit-host.tsx';
+import { planHost } from './host-plans.ts';
 
 const BLANK = { name: '', addresses: '', keys: '', userData: '' };
-const MAX_NAME_CHARACTERS = 253;
-const MAX_LIST_CHARACTERS = 32 * 1024;
-const MAX_FILE_CHARACTERS = 1024 * 1024;
+type Draft = typeof BLANK & { readonly takesOver?: boolean };
 
-export function AddHostPage() {
+/** `address` fills in that field. */
+export function AddHostPage({ address }: { readonly address: string }) {
   const { scopes } = useSession();
   return (
     <>
       <PageHead title="Add a host" parent={['Hosts', LINKS.hosts()]} />
-      {has(scopes, 'rules') ? <Form /> : <Forbidden needs="the scope rules" />}
+      {has(scopes, 'rules') ? <Form address={address} /> : <Forbidden needs="the scope rules" />}
     </>
   );
 }
 
-/** Like `metadctl host add`: the host gets its own branch as `/self/node`, and a rule for each target. */
-function grantFor(
-  name: string,
-  text: string,
-): { readonly grant: Grant; readonly invalid: string | undefined } {
-  const lines = text
-    .split('\n')
-    .map((line) => line.trim())
-    .filter(Boolean);
-  const model = fromStored(ruledGrant(name));
-  const path = lines.map(parseKey).filter((key) => key !== null);
-  return { grant: editGrant(model, { path }), invalid: lines.find((line) => parseKey(line) === null) };
-}
-
-function Form() {
-  const { client, scopes } = useSession();
-  const [draft, setDraft] = useDraft<typeof BLANK>('new host');
-  const form = draft ?? BLANK;
-  const write = useWrite(form);
+function Form({ address }: { readonly address: string }) {
+  const { scopes } = useSession();
+  const [draft, setDraft] = useDraft<Draft>(`new host ${address}`.trim());
+  const form: Draft = draft ?? { ...BLANK, addresses: address };
   const bind = (field: keyof typeof BLANK) => ({
     value: form[field],
     onInput: (text: string) => setDraft({ ...form, [field]: text }),
   });
   const name = form.name.trim();
-  const addresses = form.addresses.split(/[\s,]+/).filter(Boolean);
-  const { grant, invalid } = grantFor(name, form.keys);
-  const mayBoot = may(scopes, 'write', bootPathOf(name));
-  const isComplete = name !== '' && addresses.length > 0 && invalid === undefined;
+  const { userData, takesOver = false } = form;
+  const added = wordsIn(form.addresses);
+  const { keys, fault } = changedKeys(NO_GRANT.mapping, form.keys);
+  const boot = userData === '' ? null : firstUserData(name, userData);
   const leave = (link: string): void => {
     setDraft(null);
     navigate(link);
   };
-  const add = async () => {
-    const settings = {
-      addresses,
-      ...grantDocument(grant),
-      ...(form.userData !== '' && { cloudInit: { 'user-data': form.userData } }),
-    };
-    const isDone = await write.send('Added the host', (options) =>
-      client.hosts.put(name, settings, { ...options, onlyIf: 'absent' }),
-    );
-    if (isDone) leave(LINKS.host(name));
-  };
+  const review = (close: () => void) => (
+    <Review
+      title={`Add ${name}?`}
+      words={['Add the host', 'Added the host']}
+      plan={(planning) =>
+        planHost({ name, isNew: true, added, removed: [], keys, takesOver, boot }, planning)
+      }
+      onDone={() => leave(LINKS.host(name))}
+      onClose={close}
+    />
+  );
   return (
     <div class="columns even">
-      <form class="card" onSubmit={submitting(add)}>
-        <div class="padded stack">
-          <Field label="Name" placeholder="web-3" maxLength={MAX_NAME_CHARACTERS} {...bind('name')} />
+      <FormCard
+        title="The new host"
+        isChanged={draft !== null}
+        isComplete={name !== '' && added.length > 0}
+        review={review}
+        onDiscard={() => leave(LINKS.hosts())}
+      >
+        <Field label="Name" placeholder="web-3" limit={MAX_NAME_CHARACTERS} {...bind('name')} />
+        <Field
+          label="Addresses"
+          placeholder="10.0.0.13"
+          hint={ADDRESSES_HINT}
+          limit={MAX_LIST_CHARACTERS}
+          {...bind('addresses')}
+        />
+        <Check
+          label={TAKE_OVER}
+          checked={takesOver}
+          onChange={(next) => setDraft({ ...form, takesOver: next })}
+        />
+        <Field
+          label="More keys in /self"
+          placeholder={'role=/roles/web\nconfig=/sites/a,/roles/web'}
+          hint={`Optional. ${KEYS_HINT}`}
+          fault={fault}
+          rows={3}
+          limit={MAX_LIST_CHARACTERS}
+          {...bind('keys')}
+        />
+        {(may(scopes, 'write', bootPathOf(name)) || userData !== '') && (
           <Field
-            label="Addresses"
-            placeholder="10.0.0.13"
-            hint="Separate several by spaces. Write 10.0.0.13@red for another network."
-            maxLength={MAX_LIST_CHARACTERS}
-            {...bind('addresses')}
+            label="user-data"
+            placeholder="#cloud-config"
+            hint="Optional. The boot file for cloud-init."
+            rows={6}
+            isExact
+            limit={MAX_FILE_CHARACTERS}
+            {...bind('userData')}
           />
-          <Field
-            label="More keys in /self"
-            placeholder={'role=/roles/web\nconfig=/sites/a,/roles/web'}
-            hint={
-              invalid === undefined ? (
-                'Optional. One KEY=PATH on each line. Of several paths, later ones win.'
-              ) : (
-                <span class="bad">“{shortened(invalid)}” is not KEY=PATH, such as role=/roles/web.</span>
-              )
-            }
-            rows={3}
-            maxLength={MAX_LIST_CHARACTERS}
-            {...bind('keys')}
-          />
-          {(mayBoot || form.userData !== '') && (
-            <Field
-              label="user-data"
-              placeholder="#cloud-config"
-              hint="Optional. The boot file for cloud-init."
-              rows={6}
-              maxLength={MAX_FILE_CHARACTERS}
-              {...bind('userData')}
-            />
-          )}
-          {isKind(write.error, 'preconditionFailed') ? (
-            <Notice tone="bad" title="A host with this name exists">
-              <p>
-                Choose another name, or <a href={LINKS.host(name)}>look at it</a>.
-              </p>
-            </Notice>
-          ) : (
-            <Failure error={write.error} />
-          )}
-        </div>
-        <footer class="actions">
-          <button type="button" onClick={() => leave(LINKS.hosts())}>
-            Discard
-          </button>
-          <button type="submit" class="primary" disabled={!isComplete || write.isBusy}>
-            Add the host
-          </button>
-        </footer>
-      </form>
+        )}
+      </FormCard>
       <Card title="It will get">
         <div class="padded">
           {name === '' ? (
             <p class="muted">Enter a name to see its mapping and its rules.</p>
           ) : (
-            <Differences of={grantDifferences(name, NO_GRANT, grant)} />
+            <Differences
+              of={grantDifferences(name, NO_GRANT, editGrant(fromStored(ruledGrant(name)), { path: keys }))}
+            />
           )}
         </div>
       </Card>

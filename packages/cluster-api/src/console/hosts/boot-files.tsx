@@ -1,11 +1,15 @@
 import type { BootFile, ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
+import { Review } from '../changes/review.tsx';
 import { Switch } from '../parts/controls.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
 import { Block } from '../parts/text.tsx';
+import { mayChangeBootFiles } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { type ReadOptions, useRead } from '../state/use-read.ts';
+import { MAX_FILE_CHARACTERS, planFile, textIn } from './boot-plans.ts';
+import { type FileDraft, missingFiles } from './edit-boot-file.tsx';
 
 const BINARY = 'This file is not text.';
 
@@ -14,28 +18,80 @@ interface Machine {
   readonly address: string | undefined;
 }
 
-export function BootFiles({ host, address }: Machine) {
+export function BootFiles({
+  host,
+  address,
+  onEdit,
+}: Machine & { readonly onEdit: (draft: FileDraft) => void }) {
+  const mayChange = mayChangeBootFiles(useSession().scopes, host);
   const [chosen, setChosen] = useState<BootFile>('user-data');
   // The node makes meta-data for every host that has boot files.
   const files = [
     ...new Set<BootFile>([...host.files, ...(address === undefined ? [] : ['meta-data' as const])]),
   ];
-  const file = files.includes(chosen) ? chosen : host.files[0];
-  if (host.files.length === 0 || file === undefined)
-    return (
-      <Card title="Boot files">
-        <p class="padded muted">
-          None. Give it some with <code>metadctl host edit NAME --cloud_init FOLDER</code>.
-        </p>
-      </Card>
-    );
+  const file = host.files.length > 0 && files.includes(chosen) ? chosen : host.files[0];
+  const [missing] = missingFiles(host.files);
+  const actions = (
+    <>
+      {file && <Switch label="Boot file" options={files} value={file} onChange={setChosen} />}
+      {mayChange && file && host.files.includes(file) && (
+        <Changes key={file} host={host.name} file={file} onEdit={onEdit} />
+      )}
+      {mayChange && missing && (
+        <button type="button" onClick={() => onEdit({ file: missing, base: null, text: '' })}>
+          Add a file
+        </button>
+      )}
+    </>
+  );
   return (
-    <Card
-      title="Boot files"
-      actions={<Switch label="Boot file" options={files} value={file} onChange={setChosen} />}
-    >
-      <Content host={host} address={address} file={file} />
+    <Card title="Boot files" actions={actions}>
+      {file === undefined ? (
+        <p class="padded muted">None. With user-data, cloud-init sets the machine up at its first boot.</p>
+      ) : (
+        <Content host={host} address={address} file={file} />
+      )}
     </Card>
+  );
+}
+
+/** An edit begins with the stored file, which may differ from the served one. */
+function Changes({
+  host,
+  file,
+  onEdit,
+}: {
+  readonly host: string;
+  readonly file: BootFile;
+  readonly onEdit: (draft: FileDraft) => void;
+}) {
+  const { client } = useSession();
+  const [isRemoving, setRemoving] = useState(false);
+  const { value: text } = useRead(file, async (options) => {
+    const stored = await client.hosts.file(host, file, options);
+    return stored.found && stored.value.length <= MAX_FILE_CHARACTERS ? textIn(stored.value) : null;
+  });
+  return (
+    <>
+      {typeof text === 'string' && (
+        <button type="button" aria-label={`Edit ${file}`} onClick={() => onEdit({ file, base: text, text })}>
+          Edit
+        </button>
+      )}
+      <button type="button" class="bad" aria-label={`Remove ${file}`} onClick={() => setRemoving(true)}>
+        Remove
+      </button>
+      {isRemoving && (
+        <Review
+          title={`Remove ${file}?`}
+          words={['Remove the file', `Removed ${file}`]}
+          isRemoval
+          plan={(planning) => planFile(host, { file, base: null, text: null }, planning)}
+          onDone={() => setRemoving(false)}
+          onClose={() => setRemoving(false)}
+        />
+      )}
+    </>
   );
 }
 
@@ -72,6 +128,6 @@ async function readFile(
   }
   const stored = await client.hosts.file(host.name, file, options);
   if (!stored.found) return { text: null, origin: 'This file is missing.' };
-  const text = new TextDecoder().decode(stored.value);
-  return text.includes('\ufffd') ? { text: null, origin: BINARY } : { text, origin: 'As it is stored.' };
+  const text = textIn(stored.value);
+  return { text, origin: text === null ? BINARY : 'As it is stored.' };
 }

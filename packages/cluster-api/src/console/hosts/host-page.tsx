@@ -1,22 +1,31 @@
 import type { HostReport, ManagedHost } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { allowedOutsideSelf } from '../../operator/explanation.ts';
-import { type Grant, grantOf } from '../../operator/grant.ts';
+import { grantOf } from '../../operator/grant.ts';
+import { HistoryList } from '../history/history-list.tsx';
 import { Select } from '../parts/controls.tsx';
-import { Badge, Card, Facts, PageHead } from '../parts/layout.tsx';
-import { Empty, Loaded, Notice } from '../parts/notice.tsx';
-import { DataLink, shortened, Text, Time } from '../parts/text.tsx';
+import { Card, PageHead } from '../parts/layout.tsx';
+import { Empty, Loaded, Notice, Warnings } from '../parts/notice.tsx';
 import { LINKS } from '../state/route.ts';
+import { mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { BootFiles } from './boot-files.tsx';
+import { FileEditor, useFileDraft } from './edit-boot-file.tsx';
+import { draftOf, HostEditor, RemoveHost, useHostDraft } from './edit-host.tsx';
+import { Details, Mapping, Report, ReportBadge } from './host-facts.tsx';
+import { Requests } from './requests.tsx';
 import { LeftRules, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
 import { Sees } from './sees.tsx';
 
 const PARENT = ['Hosts', LINKS.hosts()] as const;
 
-export function HostPage({ name }: { readonly name: string }) {
-  const { client } = useSession();
+const HISTORY_VERSIONS = 5;
+
+/** `path` is the explained one. */
+export function HostPage({ name, path }: { readonly name: string; readonly path: string }) {
+  const { client, scopes } = useSession();
   const read = useRead(name, async (options) => {
     const [host, report] = await Promise.all([
       client.hosts.get(name, options),
@@ -24,35 +33,74 @@ export function HostPage({ name }: { readonly name: string }) {
     ]);
     return { host, report: report.found ? report.value : null };
   });
+  const [draft, setDraft] = useHostDraft(name);
+  const [fileDraft, setFileDraft] = useFileDraft(name);
+  const [isRemoving, setRemoving] = useState(false);
+  const present = read.value?.host.found ? read.value.host.value : null;
+  const actions = present !== null && mayChangeHost(scopes, present) && (
+    <>
+      <button type="button" disabled={draft !== null} onClick={() => setDraft(draftOf(present))}>
+        Edit host
+      </button>
+      <button type="button" class="bad" onClick={() => setRemoving(true)}>
+        Remove host
+      </button>
+    </>
+  );
+  // The editors stay if somebody removes the host, so that their text is not lost.
+  const fileEditor = fileDraft && (
+    <FileEditor host={name} present={present?.files ?? []} draft={fileDraft} onChange={setFileDraft} />
+  );
+  const filter = { kind: 'host', name, author: '' } as const;
   return (
     <>
-      <PageHead title={name} parent={PARENT}>
+      <PageHead title={name} parent={PARENT} actions={actions}>
         {read.value?.report && <ReportBadge report={read.value.report} />}
       </PageHead>
+      {draft && <HostEditor name={name} draft={draft} onChange={setDraft} />}
       <Loaded read={read}>
-        {({ host, report }) =>
-          host.found ? (
-            <Host host={host.value} version={host.version} report={report} />
-          ) : (
-            <Empty icon="hosts" title="There is no such host">
-              <p>
-                If it was removed, the <a href={LINKS.history}>history</a> can bring it back.
-              </p>
-            </Empty>
-          )
-        }
+        {({ host, report }) => (
+          <>
+            {host.found ? (
+              <Host host={host.value} version={host.version} report={report} path={path}>
+                {(address) =>
+                  fileEditor || <BootFiles host={host.value} address={address} onEdit={setFileDraft} />
+                }
+              </Host>
+            ) : (
+              <>
+                <Empty icon="hosts" title="There is no such host">
+                  <p>If it was removed, its history can bring it back.</p>
+                </Empty>
+                <LeftRules host={name} />
+                {fileEditor}
+              </>
+            )}
+            {host.found && <Requests of={{ host: name }} />}
+            <Card title="History" actions={<a href={LINKS.history(filter)}>Open in History</a>}>
+              <HistoryList filter={filter} limit={HISTORY_VERSIONS} />
+            </Card>
+          </>
+        )}
       </Loaded>
-      {read.value?.host.found === false && <LeftRules host={name} />}
+      {isRemoving && <RemoveHost name={name} onClose={() => setRemoving(false)} />}
     </>
   );
 }
 
 /** An address that a range or a plain mapping serves. */
-export function ClientPage({ address }: { readonly address: string }) {
+export function ClientPage({ address, path }: { readonly address: string; readonly path: string }) {
   return (
     <>
       <PageHead title={address} parent={PARENT} />
-      <Sees address={address} otherPaths={[]} namesOwner />
+      <Sees
+        address={address}
+        path={path}
+        linkOf={(next) => LINKS.client(address, next)}
+        otherPaths={[]}
+        namesOwner
+      />
+      <Requests of={{ address }} />
     </>
   );
 }
@@ -61,10 +109,14 @@ function Host({
   host,
   version,
   report,
+  path,
+  children: bootFilesAt,
 }: {
   readonly host: ManagedHost;
   readonly version: number;
   readonly report: HostReport | null;
+  readonly path: string;
+  readonly children: (address: string | undefined) => ComponentChildren;
 }) {
   const { addresses, differs, warnings = [] } = host;
   const [chosen, setChosen] = useState('');
@@ -73,13 +125,7 @@ function Host({
   const rules = useRulesDraft({ host, version, grant });
   return (
     <>
-      {warnings.length > 0 && (
-        <Notice tone="warn" title="Guests may ignore a part of the boot files">
-          {warnings.map((warning) => (
-            <p key={warning}>{shortened(warning)}</p>
-          ))}
-        </Notice>
-      )}
+      <Warnings title="Guests may ignore a part of the boot files" of={warnings} />
       {Object.keys(differs).length > 0 && (
         <Notice tone="warn" title="The addresses of this host differ">
           <p>
@@ -102,19 +148,22 @@ function Host({
           {address === undefined ? (
             <div class="card">
               <Empty icon="hosts" title="This host has no address">
-                <p>
-                  So it sees nothing yet. Give it one with <code>metadctl host add NAME ADDRESS</code>.
-                </p>
+                <p>So it sees nothing yet. Edit the host to give it one, or let a DHCP hook bind one.</p>
               </Empty>
             </div>
           ) : (
-            <Sees address={address} otherPaths={allowedOutsideSelf(grant)}>
+            <Sees
+              address={address}
+              path={path}
+              linkOf={(next) => LINKS.host(host.name, next)}
+              otherPaths={allowedOutsideSelf(grant)}
+            >
               {addresses.length > 1 && (
                 <Select label="As address" options={addresses} value={address} onChange={setChosen} />
               )}
             </Sees>
           )}
-          <BootFiles host={host} address={address} />
+          {bootFilesAt(address)}
         </div>
         <div class="stack">
           <Details host={host} />
@@ -124,87 +173,5 @@ function Host({
         </div>
       </div>
     </>
-  );
-}
-
-function lines(texts: readonly string[]) {
-  return texts.length === 0
-    ? null
-    : texts.map((text) => (
-        <div key={text}>
-          <Text of={text} />
-        </div>
-      ));
-}
-
-function Details({
-  host: { addresses, networks, instanceId, tenant, session, identity },
-}: {
-  readonly host: ManagedHost;
-}) {
-  return (
-    <Card title="Details">
-      <Facts
-        rows={[
-          ['Addresses', lines(addresses)],
-          ['Networks', lines(networks)],
-          ['Instance id', lines([instanceId])],
-          ['Tenant', tenant && lines([tenant])],
-          ['Session tokens', session],
-          ['Audiences', lines(identity?.audiences ?? [])],
-          [
-            'Claims',
-            lines(Object.entries(identity?.claims ?? {}).map(([name, value]) => `${name}=${value}`)),
-          ],
-        ]}
-      />
-    </Card>
-  );
-}
-
-function Mapping({ grant: { mapping } }: { readonly grant: Grant }) {
-  const rows = [...mapping].map(([key, target]) => {
-    const layers = [target].flat();
-    const links = layers.map((path, i) => (
-      <div key={i}>
-        <DataLink path={path} /> {layers.length > 1 && <span class="muted">layer {i + 1}</span>}
-      </div>
-    ));
-    return [shortened(`/self${key}`), links] as const;
-  });
-  return (
-    <Card title="Mapping">
-      {rows.length === 0 ? <p class="padded muted">None, so its /self is empty.</p> : <Facts rows={rows} />}
-    </Card>
-  );
-}
-
-function ReportBadge({ report: { boot, allowed } }: { readonly report: HostReport }) {
-  if (boot !== null) return <Badge tone="good">has reported</Badge>;
-  return allowed ? <Badge tone="warn">has not reported</Badge> : <Badge>reports are off</Badge>;
-}
-
-function Report({ report: { boot, password, allowed } }: { readonly report: HostReport }) {
-  return (
-    <Card title="Report of the guest">
-      {boot === null && password === null ? (
-        <p class="padded muted">
-          {allowed
-            ? 'None yet. The guest reports at the end of its boot, if its user-data has phone_home.'
-            : 'No network of this host allows reports. metadctl network can turn them on.'}
-        </p>
-      ) : (
-        <Facts
-          rows={[
-            ['Booted', boot && <Time key="time" iso={boot.time} />],
-            ['From', boot && lines([boot.address])],
-            ['Host name', boot && lines([boot.hostname])],
-            ['FQDN', boot && lines([boot.fqdn])],
-            ['SSH host keys', boot && lines(boot.keys)],
-            ['Password', password && 'reported; read it with metadctl host password'],
-          ]}
-        />
-      )}
-    </Card>
   );
 }

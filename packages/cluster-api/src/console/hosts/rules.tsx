@@ -4,23 +4,25 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { ownRules } from '../../operator/derived-rules.ts';
 import { MAX_VALUES } from '../../operator/explanation.ts';
-import type { Grant } from '../../operator/grant.ts';
+import { type Grant, grantDocument } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
 import { ruleText } from '../../operator/text.ts';
+import { targetOf } from '../../operator/values.ts';
+import { Reach } from '../changes/readers.tsx';
 import { submitting, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
+import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
-import { useDraft } from '../state/drafts.ts';
+import { mayDiscard, useDraft } from '../state/drafts.ts';
 import { mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
 import { mergeRules, readEffect } from './rule-effect.ts';
 
-const MAX_PATH_CHARACTERS = 4096;
 const MAX_LISTED = 50;
 
 interface Draft {
@@ -55,7 +57,7 @@ export function LeftRules({ host }: { readonly host: string }) {
   const [draft, setDraft] = useDraftOf(host);
   if (draft === null) return null;
   const discard = (
-    <button type="button" onClick={() => setDraft(null)}>
+    <button type="button" onClick={() => mayDiscard(true) && setDraft(null)}>
       Discard
     </button>
   );
@@ -127,7 +129,8 @@ function Editor({
   const { base, rules, typed } = draft;
   const write = useWrite([rules, version]);
   const after = { ...grant, rules };
-  const isPath = typed.startsWith('/');
+  const excess = findExcess(typed, MAX_PATH_CHARACTERS);
+  const isPath = typed.startsWith('/') && excess === null;
   const input = useRef<HTMLInputElement>(null);
   const change = (parts: Partial<Draft>): void => {
     write.clear();
@@ -180,7 +183,6 @@ function Editor({
           ref={input}
           aria-label="Path of a new rule"
           placeholder="/roles/web/secret"
-          maxLength={MAX_PATH_CHARACTERS}
           value={typed}
           onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
           {...VERBATIM}
@@ -197,6 +199,18 @@ function Editor({
           <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
         )}
         {!isUnchanged && address !== undefined && <Preview address={address} before={grant} after={after} />}
+        {!isUnchanged && (
+          <Reach
+            batch={{
+              do: [
+                {
+                  patch: targetOf('/v1/hosts', `/${host.name}`),
+                  value: { rules: grantDocument(after).rules },
+                },
+              ],
+            }}
+          />
+        )}
         {(Object.keys(host.differs).length > 0 || host.next !== undefined) && (
           <Notice
             tone="warn"
@@ -219,9 +233,11 @@ function Editor({
       <footer class="actions">
         <span class="muted grow">
           {typed !== '' &&
-            (isPath ? 'Allow or forbid the typed path before you save.' : 'A path starts with /.')}
+            (isPath
+              ? 'Allow or forbid the typed path before you save.'
+              : (excess ?? 'A path starts with /.'))}
         </span>
-        <button type="button" onClick={() => setDraft(null)}>
+        <button type="button" onClick={() => mayDiscard(!isUnchanged) && setDraft(null)}>
           {isUnchanged ? 'Close' : 'Discard'}
         </button>
         <button

@@ -5,15 +5,15 @@ import { useState } from 'preact/hooks';
 import { MAX_VALUES, reasonOf, refusalText } from '../../operator/explanation.ts';
 import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Badge, Card, Table } from '../parts/layout.tsx';
+import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Empty, Loaded, Notice } from '../parts/notice.tsx';
-import { Block, comparePaths, count, DataLink, shortened, Text } from '../parts/text.tsx';
-import { LINKS } from '../state/route.ts';
+import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
+import { LINKS, navigate, SELF } from '../state/route.ts';
+import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-const SELF = '/self';
 const VIEWS = ['Explained', 'Response'] as const;
-const MAX_PATH_CHARACTERS = 4096;
 const MAX_OTHER_PATHS = 5;
 
 interface Question {
@@ -24,22 +24,28 @@ interface Question {
 /** Answers "what does it see, and why?". The node decides; the console only shows its explanation. */
 export function Sees({
   address,
+  path,
+  linkOf,
   otherPaths,
   namesOwner = false,
   children,
 }: {
   readonly address: string;
+  readonly path: string;
+  /** The explained path is in the page's link, so that it survives a reload. */
+  readonly linkOf: (path: string) => string;
   /** The paths outside `/self` that its rules allow. */
   readonly otherPaths: readonly string[];
   readonly namesOwner?: boolean;
   readonly children?: ComponentChildren;
 }) {
   const [view, setView] = useState<(typeof VIEWS)[number]>('Explained');
-  const [path, setPath] = useState(SELF);
-  const [typed, setTyped] = useState(SELF);
+  const [edit, setEdit] = useState<{ readonly of: string; readonly text: string } | null>(null);
+  const typed = edit?.of === path ? edit.text : path;
+  const excess = findExcess(typed, MAX_PATH_CHARACTERS);
   const ask = (text: string): void => {
-    setPath(canonicalPath(text || SELF));
-    setTyped(canonicalPath(text || SELF));
+    setEdit(null);
+    navigate(linkOf(canonicalPath(text || SELF)), { replace: true });
   };
   return (
     <Card
@@ -52,12 +58,13 @@ export function Sees({
           type="text"
           class="grow"
           aria-label="Path that it reads"
-          maxLength={MAX_PATH_CHARACTERS}
           value={typed}
-          onInput={(event) => setTyped(event.currentTarget.value)}
+          onInput={(event) => setEdit({ of: path, text: event.currentTarget.value })}
           {...VERBATIM}
         />
-        <button type="submit">Explain</button>
+        <button type="submit" disabled={excess !== null}>
+          Explain
+        </button>
         {[SELF, ...otherPaths.slice(0, MAX_OTHER_PATHS)]
           .filter((other) => other !== path)
           .map((other) => (
@@ -66,6 +73,7 @@ export function Sees({
             </button>
           ))}
       </form>
+      {excess !== null && <Notice tone="bad" title={excess} />}
       <Refusals address={address} />
       {view === 'Explained' ? (
         <Explained address={address} path={path} namesOwner={namesOwner} />
@@ -134,19 +142,22 @@ function Explained({ address, path, namesOwner }: Question & { readonly namesOwn
   );
 }
 
-function Owner({ explanation: { host, range, mapping, rules } }: { readonly explanation: Explanation }) {
+function Owner({ explanation: { ip, host, range, mapping, rules } }: { readonly explanation: Explanation }) {
+  const { scopes } = useSession();
   if (host)
     return (
       <p class="padded">
         This address belongs to <a href={LINKS.host(host)}>{shortened(host)}</a>.
       </p>
     );
-  if (range) return <p class="padded">{`The range ${range} serves this address.`}</p>;
+  const without =
+    mapping === null && rules === null
+      ? 'No host, range or mapping has this address.'
+      : 'This address has a mapping or rules of its own, and no host.';
   return (
     <p class="padded">
-      {mapping === null && rules === null
-        ? 'No host, range or mapping has this address.'
-        : 'This address has a mapping or rules of its own, and no host.'}
+      {range ? `The range ${range} serves this address.` : without}{' '}
+      {has(scopes, 'rules') && <a href={LINKS.addHost(ip)}>Make it a host</a>}
     </p>
   );
 }
@@ -164,7 +175,7 @@ function Verdicts({ explanation }: { readonly explanation: Explanation }) {
   const leaves = branches
     .flatMap(({ layer, leaves }) => leaves.map((leaf) => ({ leaf, layer })))
     .sort((a, b) => comparePaths(a.leaf.path, b.leaf.path) || (b.layer ?? 0) - (a.layer ?? 0));
-  const empty = branches.filter((branch) => branch.leaves.length === 0 && branch.key !== undefined);
+  const empty = branches.filter((branch) => branch.leaves.length === 0);
   if (leaves.length + empty.length === 0) return <Nothing />;
   const visible = leaves.filter(({ leaf }) => leaf.visible).length;
   return (
@@ -216,7 +227,7 @@ function Verdict({
         <Text of={below(explanation, path)} />
       </th>
       <td>
-        {visible && (value === null ? '–' : <Text of={value} />)}
+        {visible && (value === null ? '–' : <Value of={value} />)}
         {!visible && (shadowedBy === undefined ? <Badge tone="bad">hidden</Badge> : <Badge>shadowed</Badge>)}
       </td>
       <td>

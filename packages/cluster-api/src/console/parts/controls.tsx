@@ -1,15 +1,12 @@
-import type { ComponentChildren } from 'preact';
-import { useEffect, useId, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { Icon } from './icon.tsx';
 
 const COPIED_MS = 1500;
-/** The node's limit for a search. */
-const MAX_QUERY_CHARACTERS = 1024;
 
 /** A browser must neither correct names and secrets, nor remember them or send them to a spelling service. */
 export const VERBATIM = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false } as const;
 
-interface Input {
+export interface Input {
   readonly label: string;
   readonly value: string;
   readonly placeholder?: string;
@@ -23,7 +20,7 @@ export function SearchBox({
   placeholder,
   onInput,
   onEnter,
-}: Input & { readonly onEnter: () => void }) {
+}: Input & { readonly onEnter?: () => void }) {
   return (
     <search class="search">
       <Icon name="search" />
@@ -32,39 +29,13 @@ export function SearchBox({
         aria-label={label}
         aria-keyshortcuts="/"
         placeholder={placeholder}
-        maxLength={MAX_QUERY_CHARACTERS}
         value={value}
         onInput={(event) => onInput(event.currentTarget.value)}
-        onKeyDown={(event) => event.key === 'Enter' && onEnter()}
+        onKeyDown={(event) => event.key === 'Enter' && onEnter?.()}
         {...VERBATIM}
       />
       {value === '' && <kbd>/</kbd>}
     </search>
-  );
-}
-
-/** With `rows`, it takes several lines. */
-export function Field({
-  label,
-  hint,
-  rows,
-  onInput,
-  ...rest
-}: Input & { readonly maxLength: number; readonly hint?: ComponentChildren; readonly rows?: number }) {
-  const id = useId();
-  const common = {
-    id,
-    'aria-describedby': hint ? `${id}-hint` : undefined,
-    onInput: (event: { currentTarget: { value: string } }) => onInput(event.currentTarget.value),
-    ...VERBATIM,
-    ...rest,
-  };
-  return (
-    <div class="field">
-      <label for={id}>{label}</label>
-      {rows === undefined ? <input type="text" {...common} /> : <textarea rows={rows} {...common} />}
-      {hint && <small id={`${id}-hint`}>{hint}</small>}
-    </div>
   );
 }
 
@@ -101,6 +72,47 @@ export function Select<Option extends string>({ label, options, value, onChange 
         </option>
       ))}
     </select>
+  );
+}
+
+export function Check({
+  label,
+  checked,
+  onChange,
+}: {
+  readonly label: string;
+  readonly checked: boolean;
+  readonly onChange: (checked: boolean) => void;
+}) {
+  return (
+    <label class="check">
+      <input type="checkbox" checked={checked} onChange={(event) => onChange(event.currentTarget.checked)} />
+      {label}
+    </label>
+  );
+}
+
+/** The footer of a list in pages. `cursors` has the cursor of each page after the first, up to the shown one. */
+export function Pages({
+  cursors,
+  next,
+  onChange,
+}: {
+  readonly cursors: readonly string[];
+  readonly next: string | null;
+  readonly onChange: (cursors: readonly string[]) => void;
+}) {
+  if (cursors.length === 0 && next === null) return null;
+  return (
+    <footer class="row pages">
+      <span class="muted">Page {cursors.length + 1}</span>
+      <button type="button" disabled={cursors.length === 0} onClick={() => onChange(cursors.slice(0, -1))}>
+        Previous
+      </button>
+      <button type="button" disabled={next === null} onClick={() => next && onChange([...cursors, next])}>
+        Next
+      </button>
+    </footer>
   );
 }
 

@@ -2,30 +2,40 @@ import { structuredPatch } from 'diff';
 import { useMemo, useState } from 'preact/hooks';
 import { type Difference, signOf } from '../../operator/differences.ts';
 import { ruleText } from '../../operator/text.ts';
+import { Secret } from './secret.tsx';
 import { count, printableLines, Text } from './text.tsx';
 
 /** Longer values are compared line by line, and shown in full. */
 const MAX_INLINE_CHARACTERS = 120;
 const FIRST_LINES = 60;
+const BRIEF_LINES = 6;
 const MORE = 500;
 /** Beyond this, the comparison would block the page. Then both texts are shown whole. */
 const MAX_EDITS = 1000;
 
 const KINDS = { '+': 'added', '-': 'removed', '~': 'changed' } as const;
 
+/** A difference whose place may have a page. */
+export interface Linked extends Difference {
+  readonly link?: string | undefined;
+}
+
+/** `isBrief` shows only the start of long values, so that one of them can't fill a list of versions. */
 export function Differences({
   of,
   first = 50,
+  isBrief = false,
 }: {
-  readonly of: readonly Difference[];
+  readonly of: readonly Linked[];
   readonly first?: number;
+  readonly isBrief?: boolean;
 }) {
   const [max, setMax] = useState(first);
   return (
     <div class="differences">
       <ul>
         {of.slice(0, max).map((difference) => (
-          <Row key={difference.place} difference={difference} />
+          <Row key={difference.place} difference={difference} isBrief={isBrief} />
         ))}
       </ul>
       <More left={of.length - max} noun="more difference" onClick={() => setMax(max + MORE)} />
@@ -50,36 +60,52 @@ function More({
   );
 }
 
-function Row({ difference }: { readonly difference: Difference }) {
+function Row({ difference, isBrief }: { readonly difference: Linked; readonly isBrief: boolean }) {
+  const { place, link } = difference;
   const sign = signOf(difference);
   const [from, to] = [textOf(difference.from), textOf(difference.to)];
   const isLong = [from, to].some(
     (text) => text !== null && (text.length > MAX_INLINE_CHARACTERS || text.includes('\n')),
   );
+  const change = isLong ? (
+    <Lines from={from ?? ''} to={to ?? ''} isBrief={isBrief} />
+  ) : (
+    <Inline from={from} to={to} />
+  );
+  // These are values of the data, and the content of boot files.
+  const isSecret = /^(\/|file )/.test(place);
   return (
     <li>
       <span class={`sign ${KINDS[sign]}`} role="img" aria-label={KINDS[sign]}>
         {sign}
       </span>
-      <Text of={difference.place} />
-      {isLong ? (
-        <Lines from={from ?? ''} to={to ?? ''} />
+      {link === undefined ? (
+        <Text of={place} />
       ) : (
-        <span class="change">
-          {from !== null && (
-            <del>
-              <Text of={from} />
-            </del>
-          )}
-          {from !== null && to !== null && <span class="muted">→</span>}
-          {to !== null && (
-            <ins>
-              <Text of={to} />
-            </ins>
-          )}
-        </span>
+        <a href={link}>
+          <Text of={place} />
+        </a>
       )}
+      {isSecret ? <Secret of={`${from} ${to}`}>{change}</Secret> : change}
     </li>
+  );
+}
+
+function Inline({ from, to }: Readonly<Record<'from' | 'to', string | null>>) {
+  return (
+    <span class="change">
+      {from !== null && (
+        <del>
+          <Text of={from} />
+        </del>
+      )}
+      {from !== null && to !== null && <span class="muted">→</span>}
+      {to !== null && (
+        <ins>
+          <Text of={to} />
+        </ins>
+      )}
+    </span>
   );
 }
 
@@ -91,17 +117,30 @@ function textOf(content: Difference['from']): string | null {
 
 const LINE_CLASSES: Readonly<Record<string, string>> = { '+': 'added', '-': 'removed', ' ': 'same' };
 
-function Lines({ from, to }: { readonly from: string; readonly to: string }) {
+function Lines({
+  from,
+  to,
+  isBrief,
+}: Readonly<Record<'from' | 'to', string>> & { readonly isBrief: boolean }) {
   const lines = useMemo(() => compare(from, to), [from, to]);
-  const [max, setMax] = useState(FIRST_LINES);
+  const [max, setMax] = useState(isBrief ? BRIEF_LINES : FIRST_LINES);
+  const width = max === BRIEF_LINES ? MAX_INLINE_CHARACTERS : Number.POSITIVE_INFINITY;
+  const shown = lines.slice(0, max);
+  const isCut = shown.some((line) => line.length > width);
   return (
     <div class="lines">
-      {lines.slice(0, max).map((line, i) => (
+      {shown.map((line, i) => (
         <div key={i} class={LINE_CLASSES[line.charAt(0)] ?? 'muted'}>
-          {`${line.charAt(0)} ${printableLines(line.slice(1))}`}
+          {`${line.charAt(0)} ${printableLines(line.slice(1, width))}${line.length > width ? '…' : ''}`}
         </div>
       ))}
-      <More left={lines.length - max} noun="more line" onClick={() => setMax(max + MORE)} />
+      {isCut && lines.length <= max ? (
+        <button type="button" class="more" onClick={() => setMax(max + MORE)}>
+          Show whole lines…
+        </button>
+      ) : (
+        <More left={lines.length - max} noun="more line" onClick={() => setMax(max + MORE)} />
+      )}
     </div>
   );
 }

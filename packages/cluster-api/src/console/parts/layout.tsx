@@ -125,7 +125,13 @@ export function useFocusReturn(): void {
 }
 
 /** A modal dialog. The browser keeps the focus inside, and closes it on Escape. */
-export function Dialog({ title, actions, children, onClose }: Titled & { readonly onClose: () => void }) {
+export function Dialog({
+  title,
+  actions,
+  children,
+  closing = 'Cancel',
+  onClose,
+}: Titled & { readonly closing?: string; readonly onClose: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useFocusReturn();
@@ -136,7 +142,7 @@ export function Dialog({ title, actions, children, onClose }: Titled & { readonl
       <div class="stack">{children}</div>
       <div class="actions">
         <button type="button" onClick={onClose}>
-          Cancel
+          {closing}
         </button>
         {actions}
       </div>

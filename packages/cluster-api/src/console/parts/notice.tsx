@@ -1,8 +1,9 @@
-import { MetadError } from '@metad/metad-api/client';
+import { MetadError, type SilentNode } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import type { Read } from '../state/use-read.ts';
 import { Icon, type IconName } from './icon.tsx';
-import { shortened } from './text.tsx';
+import { Secret } from './secret.tsx';
+import { count, shortened } from './text.tsx';
 
 const MAX_MESSAGE_CHARACTERS = 1000;
 
@@ -66,8 +67,25 @@ const ADVICE: Readonly<Record<MetadError['kind'], readonly [title: string, advic
   gone: ['That version is no longer kept', 'A backup may still have it.'],
 };
 
+/** The node advises programs. These are the same remedies in the console. */
+const WORDINGS: readonly (readonly [ofNode: RegExp, ofConsole: string])[] = [
+  [/^(?:do|if)\[\d+\](?:\.value)?: /, ''],
+  [/ \("takeOver": true, or take_over=true\)/, ''],
+  [/add "overwrite": true to undo it anyway/, 'choose below whether to overwrite that'],
+  [/then add "expose": true/, 'then choose below whether to restore it'],
+  [/; GET \/v1\/history shows which versions can be undone/, ''],
+  [/ranges are at \/v1\/ranges|for a range, use \/v1\/ranges/, 'ranges are on the page Networks'],
+  [/add "session": "off"/, 'turn its session tokens off'],
+  [/^(?:ip|search|prefix|text): /, ''],
+];
+
+export function plainWords(message: string): string {
+  const text = WORDINGS.reduce((so, [ofNode, ofConsole]) => so.replace(ofNode, ofConsole), message);
+  return shortened(text, MAX_MESSAGE_CHARACTERS);
+}
+
 export function messageOf(error: unknown): string {
-  const text = shortened(error instanceof Error ? error.message : String(error), MAX_MESSAGE_CHARACTERS);
+  const text = plainWords(error instanceof Error ? error.message : String(error));
   return /[.!?]$/.test(text) ? text : `${text}.`;
 }
 
@@ -81,6 +99,29 @@ export function Failure({ error }: { readonly error: unknown }) {
       {advice !== '' && <p>{advice}</p>}
     </Notice>
   );
+}
+
+/** Warnings may quote boot files, so they are masked with them. */
+export function Warnings({ of, title }: { readonly of: readonly string[]; readonly title?: string }) {
+  if (of.length === 0) return null;
+  return (
+    <Notice tone="warn" title={title ?? count(of.length, 'warning')}>
+      <Secret of={of.join()}>
+        {of.map((warning) => (
+          <p key={warning} class="warning">
+            {plainWords(warning)}
+          </p>
+        ))}
+      </Secret>
+    </Notice>
+  );
+}
+
+/** Names the members whose requests are missing. */
+export function Silence({ of }: { readonly of: readonly SilentNode[] }) {
+  if (of.length === 0) return null;
+  const nodes = shortened(of.map(({ node }) => node).join(', '));
+  return <Notice tone="warn" title={`No answer from node ${nodes}. The requests there are missing here.`} />;
 }
 
 export function Loading() {

@@ -1,8 +1,9 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
-import { printable } from '../../operator/text.ts';
+import { ago, printable } from '../../operator/text.ts';
 import { LINKS } from '../state/route.ts';
 import { may } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
+import { Secret } from './secret.tsx';
 
 // Names, values and reports come from users and guests. Control and bidi characters in them could make one text look like another.
 
@@ -28,16 +29,27 @@ export function Text({ of }: { readonly of: string }) {
   return <bdi class={text.length <= MAX_UNBROKEN_CHARACTERS ? 'mono short' : 'mono'}>{text}</bdi>;
 }
 
-/** Foreign text with its line breaks. */
+/** A value of the data on one line. It can be masked. */
+export function Value({ of }: { readonly of: string }) {
+  return (
+    <Secret of={of}>
+      <Text of={of} />
+    </Secret>
+  );
+}
+
+/** A value or a file with its line breaks. It can be masked. */
 export function Block({ of, label }: { readonly of: string; readonly label: string }) {
   const shown = of.slice(0, MAX_BLOCK_CHARACTERS).split('\n', MAX_BLOCK_LINES).join('\n');
   const left = of.length - shown.length;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
     <section class="block" aria-label={label} tabIndex={0}>
-      <pre>{printableLines(shown)}</pre>
-      {of === '' && <p class="muted">(empty)</p>}
-      {left > 0 && <p class="muted">… and {count(left, 'more character')}. metadctl shows all.</p>}
+      <Secret of={of}>
+        <pre>{printableLines(shown)}</pre>
+        {of === '' && <p class="muted">(empty)</p>}
+        {left > 0 && <p class="muted">… and {count(left, 'more character')}. metadctl shows all.</p>}
+      </Secret>
     </section>
   );
 }
@@ -61,4 +73,26 @@ export function count(number: number, noun: string): string {
 
 export function Time({ iso }: { readonly iso: string }) {
   return <time dateTime={iso}>{`${iso.slice(0, 10)} ${iso.slice(11, 19)} UTC`}</time>;
+}
+
+export function Ago({ iso }: { readonly iso: string }) {
+  return (
+    <time dateTime={iso} title={iso}>
+      {ago(iso)}
+    </time>
+  );
+}
+
+/** The link to a host, or else to an address, or else to the page of ranges. */
+export function MachineLink({
+  of: { host, address, range },
+}: {
+  readonly of: Readonly<Record<'host' | 'address' | 'range', string | null>>;
+}) {
+  const link = host !== null ? LINKS.host(host) : address !== null ? LINKS.client(address) : LINKS.networks;
+  return (
+    <a href={link}>
+      <bdi>{shortened(host ?? address ?? range ?? '')}</bdi>
+    </a>
+  );
 }

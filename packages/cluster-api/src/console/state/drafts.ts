@@ -22,6 +22,11 @@ export function useDraft<Draft>(name: string): [Draft | null, (draft: Draft | nu
   return [(drafts.get(name) as Draft | undefined) ?? null, set];
 }
 
+/** Asks before typed text is dropped. */
+export function mayDiscard(isChanged: boolean): boolean {
+  return !isChanged || confirm('Discard your unsaved changes?');
+}
+
 export function hasDrafts(): boolean {
   return drafts.size > 0;
 }

@@ -3,25 +3,51 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 
 // The place is in the fragment. So links work below any path of a proxy, and names never reach its log.
 
+export const HISTORY_KINDS = ['all', 'data', 'host', 'mapping', 'rule', 'range', 'network'] as const;
+
+export interface HistoryFilter {
+  readonly kind: (typeof HISTORY_KINDS)[number];
+  /** A path of the data, or the name of a host, an address, a range or a network. Empty: all. */
+  readonly name: string;
+  readonly author: string;
+}
+
 export type Route =
-  | { readonly type: 'start' | 'cluster' | 'addHost' | 'history' | 'unknown' }
-  | { readonly type: 'hosts'; readonly query: string }
-  | { readonly type: 'host'; readonly name: string }
-  | { readonly type: 'client'; readonly address: string }
-  | { readonly type: 'data'; readonly path: string };
+  | { readonly type: 'start' | 'cluster' | 'networks' | 'unknown' }
+  /** `cursors` has the cursor of each page after the first, up to the shown one. */
+  | { readonly type: 'hosts'; readonly query: string; readonly cursors: readonly string[] }
+  | { readonly type: 'addHost'; readonly address: string }
+  /** `path` is the explained one. */
+  | { readonly type: 'host'; readonly name: string; readonly path: string }
+  | { readonly type: 'client'; readonly address: string; readonly path: string }
+  | { readonly type: 'data'; readonly path: string }
+  | { readonly type: 'history'; readonly filter: HistoryFilter }
+  | { readonly type: 'version'; readonly version: number };
+
+export const SELF = '/self';
 
 /** Longer than any path that a node accepts, with every byte escaped. */
 const MAX_LINK_CHARACTERS = 64 * 1024;
 
 const encode = (name: string): string => encodeURIComponent(name.toWellFormed());
 
+function withQuery(link: string, query: Readonly<Record<string, string | undefined>>): string {
+  const given = Object.entries(query).flatMap(([name, text]) => (text ? `${name}=${encode(text)}` : []));
+  return given.length === 0 ? link : `${link}?${given.join('&')}`;
+}
+
 export const LINKS = {
   cluster: '#/cluster',
-  addHost: '#/add-host',
-  history: '#/history',
-  hosts: (query = '') => (query === '' ? '#/hosts' : `#/hosts?q=${encode(query)}`),
-  host: (name: string) => `#/hosts/${encode(name)}`,
-  client: (address: string) => `#/clients/${encode(address)}`,
+  networks: '#/networks',
+  addHost: (address = '') => withQuery('#/add-host', { address }),
+  history: ({ kind, name, author }: Partial<HistoryFilter> = {}) =>
+    withQuery('#/history', { kind: kind === 'all' ? '' : kind, name, author }),
+  version: (version: number) => `#/history/${version}`,
+  hosts: (q = '', cursors: readonly string[] = []) => withQuery('#/hosts', { q, after: cursors.join(' ') }),
+  host: (name: string, path = SELF) =>
+    withQuery(`#/hosts/${encode(name)}`, { path: path === SELF ? '' : path }),
+  client: (address: string, path = SELF) =>
+    withQuery(`#/clients/${encode(address)}`, { path: path === SELF ? '' : path }),
   data: (path: string) => ['#/data', ...segmentsOf(canonicalPath(path)).map(encode)].join('/'),
 };
 
@@ -31,13 +57,20 @@ function routeOf(fragment: string): Route {
   if (names === null) return { type: 'unknown' };
   const [page = '', ...rest] = names;
   const name = rest.join('/');
+  const given = (parameter: string): string => new URLSearchParams(search).get(parameter) ?? '';
+  const path = canonicalPath(given('path') || SELF);
   if (page === 'data') return { type: 'data', path: canonicalPath(`/${name}`) };
   if (page === 'hosts' && name === '')
-    return { type: 'hosts', query: new URLSearchParams(search).get('q') ?? '' };
-  if (page === 'hosts') return { type: 'host', name };
-  if (page === 'clients' && name !== '') return { type: 'client', address: name };
-  if (page === 'add-host') return { type: 'addHost' };
-  if (page === 'cluster' || page === 'history') return { type: page };
+    return { type: 'hosts', query: given('q'), cursors: given('after').split(' ').filter(Boolean) };
+  if (page === 'hosts') return { type: 'host', name, path };
+  if (page === 'clients' && name !== '') return { type: 'client', address: name, path };
+  if (page === 'add-host') return { type: 'addHost', address: given('address') };
+  if (page === 'history' && /^[1-9]\d{0,14}$/.test(name)) return { type: 'version', version: Number(name) };
+  if (page === 'history' && name === '') {
+    const kind = HISTORY_KINDS.find((one) => one === given('kind')) ?? 'all';
+    return { type: 'history', filter: { kind, name: given('name'), author: given('author') } };
+  }
+  if (page === 'cluster' || page === 'networks') return { type: page };
   return { type: page === '' ? 'start' : 'unknown' };
 }
 

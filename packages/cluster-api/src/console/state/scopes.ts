@@ -37,6 +37,12 @@ export function bootPathOf(host: string): string {
   return `/nodes/${host}/cloud-init`;
 }
 
+/** A write replaces all boot files of a host, so the console must also read them. */
+export function mayChangeBootFiles(scopes: CredentialScopes, host: ManagedHost): boolean {
+  const path = bootPathOf(host.name);
+  return may(scopes, 'read', path) && may(scopes, 'write', path) && (!host.identity || scopes.admin === true);
+}
+
 export function mayUndo(
   scopes: CredentialScopes,
   { undo, changed, within, records = [] }: HistoryEntry,

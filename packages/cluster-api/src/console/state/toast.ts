@@ -5,6 +5,8 @@ const SHOWN_MS = 8000;
 export interface Toast {
   readonly text: string;
   readonly warnings: readonly string[];
+  /** The version that the write has made. */
+  readonly version?: number;
 }
 
 let show: ((toast: Toast) => void) | null = null;

@@ -4,7 +4,12 @@ import { isKind, pause, useSession } from './session.ts';
 const RETRY_MS = 1000;
 /** A costly read then takes at most 5% of the node's time, unless it is very slow. */
 const REST_FACTOR = 20;
+/** For one with an interval, because somebody waits for its result to change. */
+const POLL_REST_FACTOR = 4;
 const MAX_REST_MS = 10_000;
+
+/** For a read that does not follow changes. */
+export const ONCE = { everyMs: 86_400_000 };
 
 /** Reads are local, so that pages work without a quorum. The session's pulse tells whether the node is current. */
 export interface ReadOptions {
@@ -59,7 +64,8 @@ export function useRead<T>(
         }));
         if (isTemporary) return pause(RETRY_MS);
       }
-      if (isCostly) await pause(Math.min((performance.now() - startMs) * REST_FACTOR, MAX_REST_MS));
+      const factor = everyMs === undefined ? REST_FACTOR : POLL_REST_FACTOR;
+      if (isCostly) await pause(Math.min((performance.now() - startMs) * factor, MAX_REST_MS));
       return everyMs === undefined ? changed : whileHidden(everyMs, signal);
     };
     void (async () => {

@@ -8,8 +8,11 @@ export interface Write {
   /** The failure of the last attempt, or null. */
   readonly error: unknown;
   readonly clear: () => void;
-  /** Resolves to whether the write was applied. `done` is the message for that case. */
-  readonly send: (done: string, write: (options: WriteOptions) => Promise<WriteResult>) => Promise<boolean>;
+  /** Resolves to the result, or to null after a failure. `done` is the message for a success. */
+  readonly send: (
+    done: string,
+    write: (options: WriteOptions) => Promise<WriteResult>,
+  ) => Promise<WriteResult | null>;
 }
 
 /** Sends a write. `request` must describe it fully: after a lost answer, the same request is repeated with the same key. */
@@ -23,15 +26,20 @@ export function useWrite(request: unknown): Write {
     unsettled.current = { request: text, key };
     setState({ isBusy: true, error: null });
     try {
-      const { version, warnings = [], isFinal } = await write({ idempotencyKey: key });
+      const result = await write({ idempotencyKey: key });
+      const { version, warnings = [], isFinal } = result;
       unsettled.current = null;
       setState({ isBusy: false, error: null });
-      announce({ text: `${done} as version ${version}.${isFinal ? " It can't be undone." : ''}`, warnings });
-      return true;
+      announce({
+        text: `${done} as version ${version}.${isFinal ? " It can't be undone." : ''}`,
+        warnings,
+        version,
+      });
+      return result;
     } catch (error) {
       if (!isKind(error, 'unknownOutcome') && !isKind(error, 'unavailable')) unsettled.current = null;
       setState({ isBusy: false, error });
-      return false;
+      return null;
     } finally {
       session.noteChange();
     }

@@ -8,8 +8,6 @@ import { isKind } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
 export const PAGE_HOSTS = 50;
-/** An address without a network is also looked up in this many networks that have settings. */
-const MAX_NETWORKS = 20;
 
 const ADDRESS = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f.]*:[\da-f.]*:[\da-f:.]*)$/i;
 
@@ -24,31 +22,33 @@ export interface Found {
   readonly hasHosts: boolean;
 }
 
-/** Finds hosts by `PREFIX`, `ADDRESS`, `@NETWORK`, or either with `@NETWORK`. Each of these has an index in the node. */
+/** Finds hosts by `TEXT`, `@NETWORK` or `TEXT@NETWORK`. The host with exactly this name or address comes first. */
 export async function findHosts(
   client: MetadManageClient,
   query: string,
   options: ReadOptions & { readonly cursor: string | null },
 ): Promise<Found> {
   const [, text = '', network = ''] = /^([^@]*)@?(.*)$/s.exec(query.trim()) ?? [];
-  const byName = {
-    ...options,
-    prefix: text || undefined,
-    network: network || undefined,
-    pageSize: PAGE_HOSTS,
-  };
-  const address = ADDRESS.test(text) ? [text, network].filter(Boolean).join('@') : null;
+  const filter = { ...options, network: network.toLowerCase() || undefined };
+  const address = ADDRESS.test(text) ? [text, filter.network].filter(Boolean).join('@') : null;
   const isFirstPage = options.cursor === null;
   try {
-    const [named, bound, unnamed] = await Promise.all([
-      pageOrNothing(client, byName),
-      isFirstPage && address !== null ? findOwners(client, address, options) : [],
+    const [matching, exact, unnamed] = await Promise.all([
+      pageOrNothing(client, { ...filter, search: text || undefined, pageSize: PAGE_HOSTS }),
+      isFirstPage && text !== ''
+        ? pageOrNothing(client, {
+            ...filter,
+            ...(address === null ? { prefix: text } : { address }),
+            pageSize: 1,
+          })
+        : null,
       isFirstPage && query === '' ? client.clients.page({ ...options, pageSize: PAGE_HOSTS }) : null,
     ]);
-    const hosts = new Map([...bound, ...named.items].map((host) => [host.name, host]));
+    const first = exact?.items.filter(({ name }) => address !== null || name === text) ?? [];
+    const hosts = new Map([...first, ...matching.items].map((host) => [host.name, host]));
     return {
       hosts: [...hosts.values()],
-      cursor: named.cursor,
+      cursor: matching.cursor,
       address,
       clients: unnamed?.items ?? [],
       hasHosts: true,
@@ -57,21 +57,6 @@ export async function findHosts(
     if (!(error instanceof MetadError && error.status === 409)) throw error;
     return { hosts: [], cursor: null, address, clients: [], hasHosts: false };
   }
-}
-
-async function findOwners(
-  client: MetadManageClient,
-  address: string,
-  options: ReadOptions,
-): Promise<ManagedHost[]> {
-  const networks = address.includes('@')
-    ? []
-    : (await client.networks.page({ ...options, pageSize: MAX_NETWORKS })).items;
-  const addresses = [address, ...networks.map(({ name }) => `${address}@${name}`)];
-  const pages = await Promise.all(
-    addresses.map((one) => pageOrNothing(client, { ...options, address: one })),
-  );
-  return pages.flatMap(({ items }) => items);
 }
 
 /** The node refuses half-typed addresses and impossible networks. No host has them. */

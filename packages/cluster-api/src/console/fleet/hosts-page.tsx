@@ -1,30 +1,37 @@
-import type { Grant, ManagedHost, UnnamedClient } from '@metad/metad-api/client';
-import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
-import { grantOf } from '../../operator/grant.ts';
-import { SearchBox } from '../parts/controls.tsx';
+import type { UnnamedClient } from '@metad/metad-api/client';
+import { Pages, SearchBox } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { Badge, Card, PageHead, Table } from '../parts/layout.tsx';
-import { Empty, Loaded } from '../parts/notice.tsx';
+import { Card, PageHead, Table } from '../parts/layout.tsx';
+import { findExcess } from '../parts/limits.ts';
+import { Empty, Loaded, Notice } from '../parts/notice.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
 import { LINKS, navigate } from '../state/route.ts';
 import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { type Found, findHosts, PAGE_HOSTS } from './host-search.ts';
+import { HostTable, Keys } from './host-table.tsx';
+import { NetworkCounts, Strangers } from './overview.tsx';
 
-const MAX_LISTED = 3;
+/** The node's limit. */
+const MAX_QUERY_CHARACTERS = 1024;
 
-export function HostsPage({ query }: { readonly query: string }) {
+/** `cursors` has the cursor of each page after the first. They are in the link, so that Back returns to the same page. */
+export function HostsPage({
+  query,
+  cursors,
+}: {
+  readonly query: string;
+  readonly cursors: readonly string[];
+}) {
   const { client, scopes } = useSession();
-  // The cursor of each page up to the shown one.
-  const [paging, setPaging] = useState({ query, cursors: [] as readonly string[] });
-  const cursors = paging.query === query ? paging.cursors : [];
+  const { value: counts } = useRead('counts', (options) => client.fleet.counts(options));
+  const excess = findExcess(query, MAX_QUERY_CHARACTERS);
   const cursor = cursors.at(-1) ?? null;
   const read = useRead(
     JSON.stringify([query, cursor]),
     (options) => findHosts(client, query, { ...options, cursor }),
-    { keepsLast: true },
+    { keepsLast: true, isCostly: query !== '' },
   );
   const openFirst = async () => {
     const found = read.isOutdated
@@ -34,7 +41,6 @@ export function HostsPage({ query }: { readonly query: string }) {
     if (first !== undefined) navigate(LINKS.host(first.name));
     else if (found?.address) navigate(LINKS.client(found.address));
   };
-  const next = read.isOutdated ? null : (read.value?.cursor ?? null);
   return (
     <>
       <PageHead
@@ -42,44 +48,36 @@ export function HostsPage({ query }: { readonly query: string }) {
         actions={
           has(scopes, 'rules') &&
           read.value?.hasHosts !== false && (
-            <a class="button primary" href={LINKS.addHost}>
+            <a class="button primary" href={LINKS.addHost()}>
               <Icon name="plus" />
               Add a host
             </a>
           )
         }
       />
+      {counts !== undefined && counts.hosts > 0 && <NetworkCounts counts={counts} query={query} />}
+      <Strangers />
       <div class="card" aria-busy={read.isOutdated}>
         <div class="toolbar">
           <SearchBox
             label="Search hosts"
-            placeholder="Name, address or @network"
+            placeholder="Any part of a name or an address, or @network"
             value={query}
             onInput={(text) => navigate(LINKS.hosts(text), { replace: true })}
             // The list shows a failure of the same read.
             onEnter={() => void openFirst().catch(console.warn)}
           />
         </div>
-        <Loaded read={read}>{(found) => <Results found={found} isSearch={query !== ''} />}</Loaded>
-        {(cursors.length > 0 || read.value?.cursor) && (
-          <footer class="row pages">
-            <span class="muted">Page {cursors.length + 1}</span>
-            <button
-              type="button"
-              disabled={cursors.length === 0}
-              onClick={() => setPaging({ query, cursors: cursors.slice(0, -1) })}
-            >
-              Previous
-            </button>
-            <button
-              type="button"
-              disabled={!read.value?.cursor}
-              onClick={() => next !== null && setPaging({ query, cursors: [...cursors, next] })}
-            >
-              Next
-            </button>
-          </footer>
+        {excess === null ? (
+          <Loaded read={read}>{(found) => <Results found={found} isSearch={query !== ''} />}</Loaded>
+        ) : (
+          <Notice tone="bad" title={excess} />
         )}
+        <Pages
+          cursors={cursors}
+          next={read.value?.cursor ?? null}
+          onChange={(next) => read.isOutdated || navigate(LINKS.hosts(query, next))}
+        />
       </div>
       <Clients clients={read.value?.clients ?? []} />
     </>
@@ -93,14 +91,7 @@ function Results({
   readonly found: Found;
   readonly isSearch: boolean;
 }) {
-  if (hosts.length > 0)
-    return (
-      <Table label="Hosts" heads={['Name', 'Addresses', 'Networks', 'Keys in /self', 'Rules', 'Boot files']}>
-        {hosts.map((host) => (
-          <HostRow key={host.name} host={host} />
-        ))}
-      </Table>
-    );
+  if (hosts.length > 0) return <HostTable hosts={hosts} />;
   if (address !== null)
     return (
       <Empty icon="search" title="No host has this address">
@@ -108,7 +99,6 @@ function Results({
           A range or a mapping may still serve it:{' '}
           <a href={LINKS.client(address)}>see what {shortened(address)} sees</a>.
         </p>
-        {hasHosts && !address.includes('@') && <p>If it is in another network, add @NETWORK.</p>}
       </Empty>
     );
   if (!hasHosts)
@@ -120,8 +110,8 @@ function Results({
   return isSearch ? (
     <Empty icon="search" title="No host matches">
       <p>
-        Type the start of a name, a whole address such as <code>10.0.0.5</code> or <code>10.0.0.5@red</code>,
-        or a network such as <code>@red</code>.
+        Type any part of a name or an address. To search one network, add its whole name: <code>web@red</code>
+        .
       </p>
     </Empty>
   ) : (
@@ -131,39 +121,6 @@ function Results({
         <code>metadctl host add</code>.
       </p>
     </Empty>
-  );
-}
-
-function HostRow({ host }: { readonly host: ManagedHost }) {
-  const { name, addresses, networks, files, differs } = host;
-  return (
-    <tr>
-      <th scope="row">
-        <a href={LINKS.host(name)}>
-          <bdi>{shortened(name)}</bdi>
-        </a>
-      </th>
-      <td>{addresses.length === 0 ? <span class="muted">none</span> : <Text of={some(addresses)} />}</td>
-      <td>{some(networks)}</td>
-      <GrantCells of={host}>
-        {Object.keys(differs).length > 0 && <Badge tone="warn">addresses differ</Badge>}
-      </GrantCells>
-      <td>{files.join(', ') || <span class="muted">–</span>}</td>
-    </tr>
-  );
-}
-
-function GrantCells({ of, children }: { readonly of: Grant; readonly children?: ComponentChildren }) {
-  return (
-    <>
-      <td>
-        <bdi>{shortened(some([...grantOf(of).mapping.keys()].map((key) => key.slice(1))))}</bdi>
-      </td>
-      <td>
-        {of.rules === null ? <span class="muted">its mapping</span> : count(of.rules.length, 'rule')}{' '}
-        {children}
-      </td>
-    </>
   );
 }
 
@@ -180,7 +137,16 @@ function Clients({ clients }: { readonly clients: readonly UnnamedClient[] }) {
                 <Text of={client.address} />
               </a>
             </th>
-            <GrantCells of={client} />
+            <td>
+              <Keys of={client} />
+            </td>
+            <td>
+              {client.rules === null ? (
+                <span class="muted">its mapping</span>
+              ) : (
+                count(client.rules.length, 'rule')
+              )}
+            </td>
           </tr>
         ))}
       </Table>
@@ -188,12 +154,5 @@ function Clients({ clients }: { readonly clients: readonly UnnamedClient[] }) {
         <footer class="muted">There may be more. Search for a whole address.</footer>
       )}
     </Card>
-  );
-}
-
-function some(names: readonly string[]): string {
-  return (
-    names.slice(0, MAX_LISTED).join(', ') +
-    (names.length > MAX_LISTED ? ` +${names.length - MAX_LISTED}` : '')
   );
 }

@@ -1,0 +1,46 @@
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { submitting } from '../parts/controls.tsx';
+import { useFocusReturn } from '../parts/layout.tsx';
+import { mayDiscard } from '../state/drafts.ts';
+
+/** A form whose text is written only after a review. The text stays while the review is open, and after a refusal. */
+export function FormCard({
+  title,
+  isChanged,
+  isComplete = isChanged,
+  children,
+  review,
+  onDiscard,
+}: {
+  readonly title: string;
+  readonly isChanged: boolean;
+  readonly isComplete?: boolean;
+  readonly children: ComponentChildren;
+  readonly review: (close: () => void) => ComponentChildren;
+  readonly onDiscard: () => void;
+}) {
+  const [isReviewing, setReviewing] = useState(false);
+  const form = useRef<HTMLFormElement>(null);
+  useFocusReturn();
+  useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
+  return (
+    <>
+      <form ref={form} class="card" aria-label={title} onSubmit={submitting(() => setReviewing(true))}>
+        <header>
+          <h2>{title}</h2>
+        </header>
+        <div class="padded stack">{children}</div>
+        <footer class="actions">
+          <button type="button" onClick={() => mayDiscard(isChanged) && onDiscard()}>
+            Discard
+          </button>
+          <button type="submit" class="primary" disabled={!isComplete}>
+            Review changes
+          </button>
+        </footer>
+      </form>
+      {isReviewing && review(() => setReviewing(false))}
+    </>
+  );
+}

@@ -1,0 +1,19 @@
+import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import type { Planning } from './review.tsx';
+
+/** A network begins with its first address or range. So a typing error would make one. */
+export async function newNetworkWarnings(
+  addresses: readonly string[],
+  { client, signal }: Planning,
+): Promise<string[]> {
+  const named = [...new Set(addresses.filter((address) => address.includes('@')).map(networkNameOf))];
+  if (named.length === 0) return [];
+  const { networks, truncated } = await client.fleet.counts({ signal });
+  const known = new Set(['default', ...networks.map(({ name }) => name)]);
+  return named
+    .filter((name) => !known.has(name) && !truncated)
+    .map(
+      (name) =>
+        `This makes the new network ${name}. No host, range or setting has that name yet: check its spelling.`,
+    );
+}

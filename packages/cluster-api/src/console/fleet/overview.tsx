@@ -1,0 +1,102 @@
+import type { FleetCounts, GuestRequest } from '@metad/metad-api/client';
+import { useState } from 'preact/hooks';
+import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
+import { Card, Table } from '../parts/layout.tsx';
+import { Silence } from '../parts/notice.tsx';
+import { Ago, count, shortened, Text } from '../parts/text.tsx';
+import { LINKS } from '../state/route.ts';
+import { has } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+const MAX_NETWORKS = 8;
+const MAX_STRANGERS = 50;
+const FIRST_STRANGERS = 3;
+
+/** The largest networks. Each leads to its hosts. */
+export function NetworkCounts({ counts, query }: { readonly counts: FleetCounts; readonly query: string }) {
+  const used = counts.networks.filter(({ hosts }) => hosts > 0).sort((a, b) => b.hosts - a.hosts);
+  const choice = (name: string, hosts: number, chosen: string) => (
+    <li key={chosen}>
+      <a class="card" href={LINKS.hosts(chosen)} aria-current={query === chosen}>
+        <span>{name}</span> <strong>{hosts.toLocaleString('en')}</strong>
+      </a>
+    </li>
+  );
+  return (
+    <ul class="counts" aria-label="Hosts by network">
+      {choice('All hosts', counts.hosts, '')}
+      {used.slice(0, MAX_NETWORKS).map(({ name, hosts }) => choice(`@${name}`, hosts, `@${name}`))}
+      {used.length > MAX_NETWORKS && (
+        <li>
+          <a href={LINKS.networks}>{count(used.length - MAX_NETWORKS, 'more network')}</a>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+/** Like `metadctl requests --unknown`. It shows nothing while there are none. */
+export function Strangers() {
+  const { client } = useSession();
+  const [showsAll, setShowsAll] = useState(false);
+  const { value: found } = useRead(
+    'unknown',
+    (options) => client.audience.requests({ ...options, unknown: true, limit: MAX_STRANGERS }),
+    // Each node goes through all addresses that it has seen.
+    { everyMs: REQUESTS_REFRESH_MS, isCostly: true },
+  );
+  if (found === undefined || found.requests.length === 0) return null;
+  const { requests, truncated } = found;
+  const toggle = requests.length > FIRST_STRANGERS && (
+    <button type="button" onClick={() => setShowsAll(!showsAll)}>
+      {showsAll ? 'Show fewer' : `Show ${truncated ? 'the latest' : 'all'} ${requests.length}`}
+    </button>
+  );
+  return (
+    <Card title="Addresses that asked and belong to nobody" actions={toggle}>
+      <Silence of={found.silent} />
+      <Table label="Unknown addresses" heads={['Address', 'Last asked', 'For', 'Refused because', 'Remedy']}>
+        {requests.slice(0, showsAll ? undefined : FIRST_STRANGERS).map((request) => (
+          <Stranger key={`${request.identified} ${request.address}`} request={request} />
+        ))}
+      </Table>
+      {showsAll && truncated && <footer class="muted">metadctl requests --unknown lists more.</footer>}
+    </Card>
+  );
+}
+
+function Stranger({
+  request: { address, identified, time, path, reason },
+}: {
+  readonly request: GuestRequest;
+}) {
+  const mayAdd = has(useSession().scopes, 'rules');
+  return (
+    <tr>
+      <th scope="row">
+        {!identified && 'via '}
+        <a href={LINKS.client(address)}>
+          <Text of={address} />
+        </a>
+      </th>
+      <td class="when">
+        <Ago iso={time} />
+      </td>
+      <td>
+        <Text of={path} />
+      </td>
+      <td class="muted">
+        <bdi>{shortened(reason ?? '–')}</bdi>
+      </td>
+      <td class="when">
+        {!identified && <span class="muted">check this proxy</span>}
+        {identified && mayAdd && (
+          <a href={LINKS.addHost(address)} aria-label={`Make it a host: ${address}`}>
+            Make it a host
+          </a>
+        )}
+      </td>
+    </tr>
+  );
+}

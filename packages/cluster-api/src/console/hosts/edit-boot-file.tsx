@@ -1,0 +1,70 @@
+import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import type { BootFile } from '@metad/metad-api/client';
+import { FormCard } from '../changes/form-card.tsx';
+import { Review } from '../changes/review.tsx';
+import { Select } from '../parts/controls.tsx';
+import { Field } from '../parts/fields.tsx';
+import { shortened } from '../parts/text.tsx';
+import { useDraft } from '../state/drafts.ts';
+import { type FileEdit, MAX_FILE_CHARACTERS, planFile } from './boot-plans.ts';
+
+export interface FileDraft extends FileEdit {
+  readonly text: string;
+}
+
+export const useFileDraft = (host: string) => useDraft<FileDraft>(`file ${host}`);
+
+export function missingFiles(present: readonly BootFile[]): BootFile[] {
+  return BOOT_FILES.filter((file) => !present.includes(file));
+}
+
+export function FileEditor({
+  host,
+  present,
+  draft,
+  onChange,
+}: {
+  readonly host: string;
+  readonly present: readonly BootFile[];
+  readonly draft: FileDraft;
+  readonly onChange: (draft: FileDraft | null) => void;
+}) {
+  const { file, base, text } = draft;
+  const review = (close: () => void) => (
+    <Review
+      title={`Save ${file} of ${shortened(host)}?`}
+      words={['Save', `Saved ${file}`]}
+      plan={(planning) => planFile(host, draft, planning)}
+      onDone={() => onChange(null)}
+      onClose={close}
+    />
+  );
+  return (
+    <FormCard
+      title={base === null ? 'Add a boot file' : 'Edit a boot file'}
+      isChanged={text !== (base ?? '')}
+      review={review}
+      onDiscard={() => onChange(null)}
+    >
+      {base === null && (
+        <div>
+          <Select
+            label="Name of the file"
+            options={missingFiles(present.filter((one) => one !== file))}
+            value={file}
+            onChange={(next) => onChange({ ...draft, file: next })}
+          />
+        </div>
+      )}
+      <Field
+        label={file}
+        hint="It is stored exactly as it is."
+        rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
+        isExact
+        limit={MAX_FILE_CHARACTERS}
+        value={text}
+        onInput={(next) => onChange({ ...draft, text: next })}
+      />
+    </FormCard>
+  );
+}

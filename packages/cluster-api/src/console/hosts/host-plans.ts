@@ -1,0 +1,128 @@
+import {
+  dataPathOf,
+  MAX_HOST_ADDRESSES,
+  networkNameOf,
+  ruledGrant,
+} from '@metad/kv-store/internal/host-model';
+import { fromStored, type Grant, grantForNext } from '../../operator/grant.ts';
+import { editGrant, type Key } from '../../operator/grant-edit.ts';
+import {
+  differs,
+  exists,
+  type Host,
+  hostOf,
+  missingHost,
+  networksAfterMove,
+  readAlone,
+} from '../../operator/hosts/host.ts';
+import { type BootChange, planChange, planRemoval } from '../../operator/hosts/host-changes.ts';
+import type { BatchPlan } from '../../operator/previews.ts';
+import { deletionOf } from '../../operator/values.ts';
+import { newNetworkWarnings } from '../changes/new-network.ts';
+import type { Planning } from '../changes/review.tsx';
+
+/** What the user has changed. It is applied to the host as it is now, so a colleague's other changes stay. */
+export interface HostEdit {
+  readonly name: string;
+  readonly isNew: boolean;
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+  readonly keys: readonly Key[];
+  readonly takesOver: boolean;
+  readonly boot?: BootChange | null;
+}
+
+export async function readHost(name: string, { client, signal }: Planning): Promise<Host> {
+  const state = await client.hosts.get(name, { signal });
+  return state.found ? hostOf(state.value, state.version) : missingHost(name);
+}
+
+export async function readExisting(name: string, planning: Planning): Promise<Host> {
+  const host = await readHost(name, planning);
+  if (exists(host)) return host;
+  throw new Error(`Somebody has removed ${name}. The history can bring it back`);
+}
+
+/** Like `metadctl host add` and `host edit`. */
+export async function planHost(change: HostEdit, planning: Planning): Promise<BatchPlan> {
+  const { name, isNew, keys, boot = null } = change;
+  const before = await (isNew ? readHost : readExisting)(name, planning);
+  if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
+  const { owners, own } = await readOwners(change, planning);
+  const edit = (grant: Grant) => editGrant(grant, { path: keys });
+  const start = isNew ? fromStored(ruledGrant(name)) : undefined;
+  const gone = before.clients.filter(({ address }) => change.removed.includes(address) && !own.has(address));
+  // An address that replaces one other keeps its mapping and rules.
+  const [moved] = gone.length === 1 && owners.size === 1 ? gone : [];
+  const added = [...owners.keys()].map((address) => ({
+    address,
+    ...edit(moved ?? start ?? grantForNext(before, networkNameOf(address))),
+  }));
+  const clients = [
+    ...before.clients.flatMap((one) => {
+      if (one === moved) return added;
+      return gone.includes(one) ? [] : { address: one.address, ...edit(one) };
+    }),
+    ...(moved === undefined ? added : []),
+  ];
+  const kept = added[0] && networksAfterMove(before, added[0].address);
+  const networks =
+    kept && [...new Set([...kept, ...clients.map(({ address }) => networkNameOf(address))])].sort();
+  const plan = planChange({ before, clients, edit, start, owners, boot, settings: { networks } });
+  const warnings = [
+    ...(await newNetworkWarnings([...owners.keys()], planning)),
+    ...(differs(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
+  ];
+  return { ...plan, warnings: [...warnings, ...(plan.warnings ?? [])] };
+}
+
+/** The owners of the added addresses, in the cluster's spelling. `own` has those that the host has already. */
+async function readOwners({ name, added, takesOver }: HostEdit, planning: Planning) {
+  if (added.length > MAX_HOST_ADDRESSES)
+    throw new Error(`A host can have at most ${MAX_HOST_ADDRESSES} addresses`);
+  const [owners, own] = [new Map<string, Host>(), new Set<string>()];
+  for (const typed of added) {
+    const { ip: address, host } = await planning.client.explain(
+      { ip: typed, limit: 1 },
+      { signal: planning.signal },
+    );
+    if (host === name) {
+      own.add(address);
+      continue;
+    }
+    const owner = await (host
+      ? readHost(host, planning)
+      : readAlone(address, { isEarlier: false }, planning));
+    if (exists(owner) && !takesOver)
+      throw new Error(
+        `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or let the form take it over`,
+      );
+    owners.set(address, owner);
+  }
+  return { owners, own };
+}
+
+const MAX_NAMED_READERS = 5;
+
+/** Like `metadctl host remove`. The preview lists the values that `withData` removes. */
+export async function planEnd(name: string, withData: boolean, planning: Planning): Promise<BatchPlan> {
+  const plan = planRemoval(await readExisting(name, planning));
+  if (!withData) return plan;
+  const path = dataPathOf(name);
+  const { client, signal } = planning;
+  const { items } = await client.audience.readersPage(path, {
+    signal,
+    pageSize: MAX_HOST_ADDRESSES + MAX_NAMED_READERS,
+  });
+  const others = items
+    .filter(({ host }) => host !== name)
+    .map(({ host, address, range }) => host ?? address ?? range);
+  return {
+    ...plan,
+    warnings:
+      others.length === 0
+        ? []
+        : [`Others still read ${path}, such as ${others.slice(0, MAX_NAMED_READERS).join(', ')}.`],
+    batch: { ...plan.batch, do: [...plan.batch.do, deletionOf(path)] },
+  };
+}

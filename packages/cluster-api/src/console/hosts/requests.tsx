@@ -1,0 +1,78 @@
+import type { GuestRequest, RequestOptions } from '@metad/metad-api/client';
+import { Badge, Card, Table } from '../parts/layout.tsx';
+import { Failure, Loaded, Silence } from '../parts/notice.tsx';
+import { Ago, shortened, Text } from '../parts/text.tsx';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+/** Requests make no version, so the session's pulse does not tell of them. Each time, the node asks all members. */
+export const REQUESTS_REFRESH_MS = 3000;
+const MAX_REQUESTS = 20;
+
+/** Like `metadctl requests`: the latest request for each path, on all nodes. */
+export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'address'> }) {
+  const { client } = useSession();
+  const read = useRead(
+    JSON.stringify(of),
+    (options) => client.audience.requests({ ...options, ...of, limit: MAX_REQUESTS }),
+    { everyMs: REQUESTS_REFRESH_MS },
+  );
+  return (
+    <Card title="Latest requests">
+      <Loaded read={read}>
+        {({ requests, truncated, silent, gaps }) => (
+          <>
+            <Failure error={read.error} />
+            <Silence of={silent} />
+            {requests.length === 0 ? (
+              <p class="padded muted">No node remembers a request.</p>
+            ) : (
+              <Table label="Requests" heads={['When', 'From', 'Request', 'Status', 'Node', 'Count', 'Note']}>
+                {requests.map((request, i) => (
+                  <Row key={i} request={request} isOfHost={of.host !== undefined} />
+                ))}
+              </Table>
+            )}
+            {(truncated || gaps.length > 0) && (
+              <footer class="muted">
+                {truncated
+                  ? 'There are older ones.'
+                  : 'Some may be missing: a node has restarted, was removed or had no room.'}
+              </footer>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function Row({ request, isOfHost }: { readonly request: GuestRequest; readonly isOfHost: boolean }) {
+  const { time, address, identified, host, method, path, status, node, count, waiting, kind, reason } =
+    request;
+  const notes = [
+    waiting && `its ${kind} is open`,
+    reason,
+    isOfHost && host === null && 'before the host had this address',
+  ];
+  return (
+    <tr>
+      <th scope="row" class="when">
+        <Ago iso={time} />
+      </th>
+      <td>
+        {!identified && 'via '}
+        <Text of={address} />
+      </td>
+      <td>
+        <Text of={`${method} ${path}`} />
+      </td>
+      <td>{status === null ? '–' : <Badge tone={status < 400 ? 'good' : 'warn'}>{status}</Badge>}</td>
+      <td>{node}</td>
+      <td>{count.toLocaleString('en')}</td>
+      <td class="muted">
+        <bdi>{shortened(notes.filter(Boolean).join('; '))}</bdi>
+      </td>
+    </tr>
+  );
+}

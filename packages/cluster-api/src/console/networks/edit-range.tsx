@@ -1,0 +1,93 @@
+import type { ManagedRange } from '@metad/metad-api/client';
+import { type Grant, grantOf, NO_GRANT } from '../../operator/grant.ts';
+import { editGrant } from '../../operator/grant-edit.ts';
+import { planRange } from '../../operator/hosts/range-changes.ts';
+import { FormCard } from '../changes/form-card.tsx';
+import { changedKeys, KEYS_HINT, keysText } from '../changes/keys.ts';
+import { newNetworkWarnings } from '../changes/new-network.ts';
+import { type Plan, type Planning, Review } from '../changes/review.tsx';
+import { Field } from '../parts/fields.tsx';
+import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
+import { shortened } from '../parts/text.tsx';
+
+export interface RangeDraft {
+  readonly range: string;
+  /** The mapping when the user began. Null for a new range. */
+  readonly base: Grant['mapping'] | null;
+  readonly keys: string;
+}
+
+export const NEW_RANGE: RangeDraft = { range: '', base: null, keys: '' };
+
+export function rangeDraft(range: ManagedRange): RangeDraft {
+  const grant = grantOf(range);
+  return { range: range.range, base: grant.mapping, keys: keysText(grant) };
+}
+
+/** Like `metadctl range set`, `edit` and `remove`. `change` returns null to remove the range. */
+export async function planRangeChange(
+  { range, base }: RangeDraft,
+  change: (grant: Grant) => Grant | null,
+  planning: Planning,
+): Promise<Plan> {
+  const state = await planning.client.ranges.get(range, { signal: planning.signal });
+  if (state.found && base === null) throw new Error('This range exists. Edit it instead');
+  if (!state.found && base !== null) throw new Error('Somebody has removed this range');
+  const grant = state.found ? grantOf(state.value) : null;
+  const plan = planRange({ range, grant, version: state.version }, change(grant ?? NO_GRANT));
+  return { ...plan, warnings: await newNetworkWarnings([range], planning) };
+}
+
+export function RangeEditor({
+  draft,
+  onChange,
+}: {
+  readonly draft: RangeDraft;
+  readonly onChange: (draft: RangeDraft | null) => void;
+}) {
+  const range = draft.range.trim();
+  const isNew = draft.base === null;
+  const { keys, fault } = changedKeys(draft.base ?? NO_GRANT.mapping, draft.keys);
+  const hasNewKeys = keys.length > 0 || fault !== null;
+  const review = (close: () => void) => (
+    <Review
+      title={`Save the range ${shortened(range)}?`}
+      words={['Save', 'Saved the range']}
+      plan={(planning) =>
+        planRangeChange({ ...draft, range }, (grant) => editGrant(grant, { path: keys }), planning)
+      }
+      onDone={() => onChange(null)}
+      onClose={close}
+    />
+  );
+  return (
+    <FormCard
+      title={isNew ? 'Add a range' : `Mapping of ${range}`}
+      isChanged={hasNewKeys || (isNew && range !== '')}
+      isComplete={hasNewKeys && range !== ''}
+      review={review}
+      onDiscard={() => onChange(null)}
+    >
+      {isNew && (
+        <Field
+          label="Range"
+          placeholder="10.0.8.0/24"
+          hint="Write 10.0.8.0/24@red for another network."
+          limit={MAX_NAME_CHARACTERS}
+          value={draft.range}
+          onInput={(text) => onChange({ ...draft, range: text })}
+        />
+      )}
+      <Field
+        label="Keys in /self"
+        placeholder="cluster=/clusters/shop"
+        hint={KEYS_HINT}
+        fault={fault}
+        rows={4}
+        limit={MAX_LIST_CHARACTERS}
+        value={draft.keys}
+        onInput={(text) => onChange({ ...draft, keys: text })}
+      />
+    </FormCard>
+  );
+}

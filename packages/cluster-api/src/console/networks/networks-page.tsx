@@ -1,0 +1,159 @@
+import type { FleetCounts, ManagedNetwork } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { Review } from '../changes/review.tsx';
+import { SearchBox } from '../parts/controls.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { PageHead, Table } from '../parts/layout.tsx';
+import { Loaded } from '../parts/notice.tsx';
+import { count, Text } from '../parts/text.tsx';
+import { useDraft } from '../state/drafts.ts';
+import { LINKS } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { type NetworkDraft, NetworkEditor, networkDraft, planNetwork } from './edit-network.tsx';
+import { Ranges } from './ranges.tsx';
+
+const MAX_ROWS = 50;
+const HEADS = [
+  'Network',
+  'Hosts',
+  'Ranges',
+  'Proxies',
+  'Session tokens',
+  'Reports',
+  'OpenStack',
+  'Maximum lag',
+];
+
+export function NetworksPage() {
+  const { client, scopes } = useSession();
+  const [query, setQuery] = useState('');
+  const [draft, setDraft] = useDraft<NetworkDraft>('network');
+  const [clearing, setClearing] = useState<string | null>(null);
+  const read = useRead('networks', async (options) => {
+    const settings = new Map<string, ManagedNetwork>();
+    for await (const one of client.networks.list(options)) settings.set(one.name, one);
+    return { settings, counts: await client.fleet.counts(options) };
+  });
+  const text = query.trim().toLowerCase();
+  const matching = read.value?.counts.networks.filter(({ name }) => name.includes(text)) ?? [];
+  const only =
+    text !== '' && matching.length === 1
+      ? matching[0]?.name
+      : matching.find(({ name }) => name === text)?.name;
+  const changesOf = (name: string, settings: ManagedNetwork | undefined) => (
+    <td class="changes">
+      <button
+        type="button"
+        aria-label={`Edit ${name}`}
+        disabled={draft !== null}
+        onClick={() => setDraft(networkDraft(settings ?? { name }))}
+      >
+        Edit
+      </button>
+      <button
+        type="button"
+        class="bad"
+        aria-label={`Reset ${name}`}
+        disabled={!settings}
+        onClick={() => setClearing(name)}
+      >
+        Reset
+      </button>
+    </td>
+  );
+  const add = scopes.admin && (
+    <button
+      type="button"
+      class="primary"
+      disabled={draft !== null}
+      onClick={() => setDraft(networkDraft({ name: '' }))}
+    >
+      <Icon name="plus" />
+      Add a network
+    </button>
+  );
+  return (
+    <>
+      <PageHead title="Networks" actions={add}>
+        <span class="muted">each has its own addresses and ranges</span>
+      </PageHead>
+      {draft && <NetworkEditor draft={draft} onChange={setDraft} />}
+      <div class="card">
+        <div class="toolbar">
+          <SearchBox
+            label="Search networks"
+            placeholder="Any part of a name"
+            value={query}
+            onInput={setQuery}
+          />
+        </div>
+        <Loaded read={read}>
+          {({ settings, counts }) =>
+            matching.length === 0 ? (
+              <p class="padded muted">
+                {text === '' ? 'No network has a host, a range or settings yet.' : 'No network matches.'}
+              </p>
+            ) : (
+              <>
+                <Table label="Networks" heads={[...HEADS, ...(scopes.admin ? ['Settings'] : [])]}>
+                  {matching.slice(0, MAX_ROWS).map((one) => (
+                    <NetworkRow key={one.name} counts={one} settings={settings.get(one.name)}>
+                      {scopes.admin && changesOf(one.name, settings.get(one.name))}
+                    </NetworkRow>
+                  ))}
+                </Table>
+                {(matching.length > MAX_ROWS || counts.truncated) && (
+                  <footer class="muted">
+                    The first of {counts.truncated && 'more than '}
+                    {count(matching.length, 'network')}. The search finds others.
+                  </footer>
+                )}
+              </>
+            )
+          }
+        </Loaded>
+      </div>
+      <Ranges key={only} network={only} />
+      {clearing !== null && (
+        <Review
+          title={`Remove the settings of ${clearing}?`}
+          words={['Remove the settings', 'Removed the settings']}
+          isRemoval
+          plan={(planning) => planNetwork(clearing, null, planning)}
+          onDone={() => setClearing(null)}
+          onClose={() => setClearing(null)}
+        >
+          <p class="muted">Its hosts and ranges stay.</p>
+        </Review>
+      )}
+    </>
+  );
+}
+
+function NetworkRow({
+  counts: { name, hosts, ranges },
+  settings = { name },
+  children,
+}: {
+  readonly counts: FleetCounts['networks'][number];
+  readonly settings: ManagedNetwork | undefined;
+  readonly children: ComponentChildren;
+}) {
+  const { proxies = [], session, reports, neutron, maxLag = null } = settings;
+  const muted = (text: string) => <span class="muted">{text}</span>;
+  return (
+    <tr>
+      <th scope="row">{name}</th>
+      <td>{hosts === 0 ? muted('0') : <a href={LINKS.hosts(`@${name}`)}>{count(hosts, 'host')}</a>}</td>
+      <td>{ranges === 0 ? muted('0') : ranges.toLocaleString('en')}</td>
+      <td>{proxies.length === 0 ? muted('none') : <Text of={proxies.join(', ')} />}</td>
+      <td>{session ?? muted('default')}</td>
+      <td>{reports ? 'on' : muted('off')}</td>
+      <td>{neutron ? 'on' : muted('off')}</td>
+      <td>{maxLag === null ? muted('none') : `${maxLag} s`}</td>
+      {children}
+    </tr>
+  );
+}

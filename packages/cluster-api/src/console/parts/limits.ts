@@ -1,0 +1,11 @@
+// The limits of typed text. No field has the attribute `maxlength`: with it, a browser silently cuts pasted text.
+
+export const MAX_NAME_CHARACTERS = 253;
+export const MAX_PATH_CHARACTERS = 4096;
+export const MAX_LIST_CHARACTERS = 32 * 1024;
+
+/** Returns null if the text is short enough. */
+export function findExcess(text: string, limit: number): string | null {
+  if (text.length <= limit) return null;
+  return `This has ${text.length.toLocaleString('en')} characters, and the console takes at most ${limit.toLocaleString('en')}.`;
+}

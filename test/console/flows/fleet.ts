@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest';
+import { send } from '../../harness/http.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import type { Stage } from '../stage.ts';
+
+/** The list of hosts. */
+export function fleetFlows(stage: Stage): void {
+  const { cluster } = stage;
+
+  test('counts hosts by network, and finds any part of a name or an address', async () => {
+    const { client, tab } = stage;
+    const hosts = {
+      'prod-shop-0': '10.20.0.5',
+      'a-neighbour': '10.20.0.50',
+      'of-lime': '10.20.0.5@lime',
+      'of-teal': '10.20.0.5@teal',
+      'more-teal': '10.21.0.1@teal',
+    };
+    await client.batch({
+      do: Object.entries(hosts).map(([name, address]) => ({
+        put: `/v1/hosts/${name}`,
+        value: { addresses: [address] },
+      })),
+    });
+    await tab.go('#/hosts');
+    const names = tab.rows('Hosts').locator('th');
+    await tab.link('@teal 2').click();
+    await tab.shows(names, ['more-teal', 'of-teal']);
+    for (const [query, found] of Object.entries({
+      '10.20.0.5': ['prod-shop-0', 'a-neighbour', 'of-lime', 'of-teal'],
+      shop: ['prod-shop-0'],
+      '10.20.0.': ['a-neighbour', 'of-lime', 'of-teal', 'prod-shop-0'],
+      PROD: ['prod-shop-0'],
+      '.20.@teal': ['of-teal'],
+    })) {
+      await tab.field('Search hosts').fill(query);
+      await tab.shows(names, found);
+    }
+  });
+
+  test('says when a host last asked and has reported, and makes a host of a stranger', async () => {
+    const { client, tab } = stage;
+    await client.hosts.put('seen-1', { addresses: ['10.22.0.1'], instanceId: 'i-22', data: { a: '1' } });
+    await tab.go('#/hosts?q=seen-');
+    const cells = tab.rows('Hosts').locator('td:nth-last-child(-n + 2)');
+    await tab.shows(cells, ['never', 'not yet']);
+    const headers = { 'X-Forwarded-For': '10.22.0.1' };
+    const report = {
+      port: cluster.node(3).ports.metadata,
+      method: 'POST',
+      path: '/phone-home',
+      body: 'instance_id=i-22',
+    };
+    await waitUntil(async () => (await send({ ...report, headers })).status === 200, 'the report');
+    await tab.shows(cells, [expect.stringMatching(/^\d+s ago$/), expect.stringMatching(/^\d+s ago$/)]);
+
+    await cluster.metadata(2, '/<b>self', '10.22.0.2');
+    await tab.go('#/hosts');
+    const stranger = tab.rows('Unknown addresses').filter({ hasText: '10.22.0.2' });
+    await stranger.getByText('/<b>self').waitFor();
+    await tab.expectAccessible();
+    await stranger.getByRole('link', { name: 'Make it a host' }).click();
+    await tab.field('Name').fill('seen-2');
+    await tab.button('Review changes').click();
+    await tab.submit('Add the host');
+    await tab.shows(tab.rows('Requests'), [
+      expect.stringMatching(/GET \/<b>self 404 2 1 .*before the host had this address/),
+    ]);
+    expect(await client.hosts.get('seen-2')).toMatchObject({ value: { addresses: ['10.22.0.2'] } });
+  });
+
+  test('returns from a host to its page of the list, and keeps the explained path across a reload', async () => {
+    const { client, tab } = stage;
+    const many = Array.from({ length: 51 }, (_, i) => ({
+      put: `/v1/hosts/vm-${100 + i}`,
+      value: { addresses: [`10.1.0.${i}`] },
+    }));
+    await client.batch({ do: many });
+    await tab.go('#/hosts?q=vm-');
+    await tab.button('Next').click();
+    await tab.link('vm-150').click();
+    await tab.field('Path that it reads').fill('/nodes/vm-150/missing');
+    await tab.button('Explain').click();
+    await tab.page.reload();
+    await tab.shows(tab.rows('Values and reasons'), [
+      '/nodes/vm-150/missing empty /nodes/vm-150/missing there is no value',
+    ]);
+    await tab.page.goBack();
+    await tab.shows(tab.rows('Hosts').locator('th'), ['vm-150']);
+    await tab.button('Previous').click();
+    await tab.shows(tab.rows('Hosts').locator('th').last(), ['vm-149']);
+  });
+}

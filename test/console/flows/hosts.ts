@@ -1,0 +1,152 @@
+import { expect, test } from 'vitest';
+import type { Stage } from '../stage.ts';
+
+/** The life of a host. */
+export function hostFlows(stage: Stage): void {
+  const fileOf = async (host: string, file: 'user-data' | 'vendor-data') => {
+    const state = await stage.client.hosts.file(host, file);
+    return state.found ? Buffer.from(state.value) : null;
+  };
+
+  test('cuts no pasted user-data, and asks before it discards a form', async () => {
+    const { client, tab } = stage;
+    await tab.go('#/add-host');
+    await tab.field('Name').fill('too-long');
+    await tab.field('Addresses').fill('10.30.0.1');
+    await tab.paste(tab.field('user-data'), `${'x'.repeat(99)} `.repeat(11_000));
+    await tab.sees('This has 1,100,000 characters, and the console takes at most 1,048,576.');
+    await tab.button('Review changes').click();
+    tab.agrees = false;
+    await tab.button('Discard').click();
+    expect(tab.questions.at(-1)).toBe('Discard your unsaved changes?');
+    expect(await tab.field('user-data').inputValue()).toHaveLength(1_100_000);
+    tab.agrees = true;
+    await tab.button('Discard').click();
+    await tab.field('Search hosts').waitFor();
+    expect(await client.hosts.get('too-long')).toMatchObject({ found: false });
+  });
+
+  test("edits addresses and keys with the cluster's warnings, and keeps a colleague's change", async () => {
+    const { client, tab } = stage;
+    await client.hosts.put('owner', { addresses: ['10.31.0.9'] });
+    await client.hosts.put('edited', {
+      addresses: ['10.31.0.1', 'fd00::31'],
+      mapping: { node: '/nodes/edited', old: '/sites/fra' },
+      rules: [
+        { path: '/nodes/edited', mode: 1 },
+        { path: '/sites/fra', mode: 1 },
+      ],
+      data: { key: 'own' },
+    });
+    await tab.go('#/hosts/edited');
+    await tab.button('Edit host').click();
+    await tab.field('Addresses').fill('10.31.0.9 FD00:0::31 10.31.0.2@rde');
+    await tab.field('Keys in /self').fill('node=/nodes/edited\nrole=/roles/web');
+    await tab.button('Review changes').click();
+    await tab.sees('10.31.0.9 belongs to the host owner');
+    await tab.button('Cancel').click();
+    await tab.field('Take addresses from their present owners').check();
+    await tab.button('Review changes').click();
+    await tab.sees('This makes the new network rde');
+    await tab.sees('this lets the network rde read its data');
+    await tab.dialog.getByText('host of 10.31.0.9').waitFor();
+    await tab.expectAccessible();
+    await client.mapping.merge('/fd00::31', { theirs: '/clusters/shop' });
+    await tab.button('Save').click();
+    await tab.button('Review again').click();
+    await tab.submit('Save');
+    const state = await client.hosts.get('edited');
+    expect(state.found && state.value.addresses.toSorted()).toEqual([
+      '10.31.0.2@rde',
+      '10.31.0.9',
+      'fd00::31',
+    ]);
+    expect(await client.mapping.get('/fd00::31')).toEqual(
+      expect.objectContaining({
+        value: { node: '/nodes/edited', role: '/roles/web', theirs: '/clusters/shop' },
+      }),
+    );
+    expect(await client.preview({ ip: '10.31.0.9', path: '/self/role/port' })).toMatchObject({
+      value: '8443',
+    });
+    expect(await client.preview({ ip: 'fd00::31', path: '/sites/fra' })).toMatchObject({ found: false });
+  });
+
+  test("edits one boot file, merges a colleague's lines, and leaves the other files alone", async () => {
+    const { client, tab } = stage;
+    const binary = Buffer.from([0x1f, 0x8b, 0xff, 0]);
+    const filesWith = (text: string) => ({ cloudInit: { 'user-data': text, 'vendor-data': binary } });
+    await client.hosts.put('booted', {
+      addresses: ['10.32.0.1'],
+      ...filesWith('#cloud-config\na: 1\nb: 1\n'),
+    });
+    await tab.go('#/hosts/booted');
+    await tab.button('Edit user-data').click();
+    await tab.field('user-data').fill('#cloud-conifg\na: 1\nb: 1\n');
+    await client.hosts.patch('booted', filesWith('#cloud-config\na: 1\nb: 2\n'));
+    await tab.button('Review changes').click();
+    await tab.sees('Both changes are merged.');
+    await tab.dialog.getByText(/^user-data: /).waitFor();
+    await tab.submit('Save');
+    expect(String(await fileOf('booted', 'user-data'))).toBe('#cloud-conifg\na: 1\nb: 2\n');
+    await tab.button('Remove user-data').click();
+    await tab.submit('Remove the file');
+    expect([await fileOf('booted', 'user-data'), await fileOf('booted', 'vendor-data')]).toEqual([
+      null,
+      binary,
+    ]);
+    await tab.button('Add a file').click();
+    await tab.paste(tab.field('user-data'), '#!/bin/sh\r\n');
+    await tab.button('Use line feeds only').click();
+    await tab.button('Review changes').click();
+    await tab.submit('Save');
+    expect(String(await fileOf('booted', 'user-data'))).toBe('#!/bin/sh\n');
+  });
+
+  test('removes a host with its data, and brings it back from its own history', async () => {
+    const { client, tab } = stage;
+    await client.hosts.put('ended', { addresses: ['10.33.0.1'], data: { key: 'kept' } });
+    const ruled = await client.hosts.patch('ended', { rules: [{ path: '/nodes/ended', mode: 1 }] });
+    await client.data.merge('/unrelated', 'x');
+    await tab.go('#/hosts/ended');
+    await tab.shows(tab.region('History').getByRole('link', { name: /^Version/ }), [
+      `Version ${ruled.version}`,
+      expect.any(String),
+    ]);
+    await tab.button('Remove host').click();
+    await tab.field('Remove its data at /nodes/ended, too').check();
+    await tab.dialog.getByText('/nodes/ended/key').waitFor();
+    await tab.submit('Remove the host');
+    expect(await client.data.get('/nodes/ended')).toMatchObject({ found: false });
+    await tab.go('#/hosts/ended');
+    await tab.sees('There is no such host');
+    await tab.page
+      .getByRole('button', { name: /^Undo version/ })
+      .first()
+      .click();
+    await tab.submit('Undo');
+    expect(await client.preview({ ip: '10.33.0.1', path: '/self/node/key' })).toMatchObject({
+      value: 'kept',
+    });
+  });
+
+  test('offers a read-only token no change on any page', async () => {
+    await stage.cluster.metadata(1, '/self', '10.34.0.1');
+    const reader = await stage.tabWith('auditor', { read: true, metrics: true }, '#/hosts');
+    const changes = reader.page
+      .locator('main')
+      .locator('button, a')
+      .filter({ hasText: /^(Add|Edit|Remove|Reset|Make|New|Delete|Undo|Invite|Revoke)/ });
+    for (const [fragment, last] of [
+      ['#/hosts', reader.rows('Unknown addresses')],
+      ['#/hosts/web-1', reader.region('History').getByRole('listitem')],
+      ['#/networks', reader.rows('All ranges')],
+      ['#/data/roles/web', reader.rows('Values')],
+      ['#/cluster', reader.rows('All members')],
+    ] as const) {
+      await reader.go(fragment);
+      await last.first().waitFor();
+      expect(await changes.allInnerTexts(), fragment).toEqual([]);
+    }
+  });
+}
