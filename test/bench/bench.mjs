@@ -67,7 +67,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   delivery    with 100,000 hosts: cached reads with and without the request log, and metadctl readers;
               metadctl rollout with 10,000 waiting hosts on three voters and a learner
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
-  console     opening a branch and finding a host in the web console, with 100,000 hosts; needs chromium
+  console     opening a branch, listing and finding hosts in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
   learners    10, 50 and 100 invited learners that join three voters at once: join time, links, the leader's CPU,
               and the time until a write wakes a waiter on the last one; needs 16 GiB

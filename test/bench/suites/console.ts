@@ -20,7 +20,7 @@ interface Task {
   /** The user's last action. Its event starts the clock. */
   readonly act: (page: Page, host: number) => Promise<void>;
   /** Elements with these texts stop the clock. */
-  readonly shows: (host: number) => readonly (readonly [selector: string, text: string])[];
+  readonly shows: (host: number, hosts: number) => readonly (readonly [selector: string, text: string])[];
 }
 
 const search = (name: string, queryOf: (host: number) => string): Task => ({
@@ -40,7 +40,18 @@ const TASKS: readonly Task[] = [
       ['.detail th', `${nameOf(0)}/hostname`],
     ],
   },
+  {
+    name: 'open the overview of the hosts',
+    start: ['#/data/clusters', '.detail tbody tr'],
+    act: (page) => page.getByRole('link', { name: 'Hosts', exact: true }).click(),
+    shows: (_, hosts) => [
+      ['.counts strong', hosts.toLocaleString('en')],
+      ['tbody th', nameOf(0)],
+      ['td.asked', 'never'],
+    ],
+  },
   search('find a host by name', nameOf),
+  search('find a host by a part of its name', (host) => nameOf(host).slice(2).toUpperCase()),
   search('find a host by address', addressOf),
 ];
 
@@ -75,7 +86,7 @@ export async function measureConsole({
         await register(url, { from: host, count: 1 });
         await page.goto('about:blank');
         await page.goto(`${url}/console/${task.start[0]}`);
-        times.push(await measure(page, task, host));
+        times.push(await measure(page, task, { host, hosts }));
       }
       rows.push({ name: task.name, times });
     }
@@ -93,10 +104,14 @@ export async function measureConsole({
 }
 
 /** The time from the user's event to the end of the frame that shows the result, by the page's own clock. */
-async function measure(page: Page, { start, act, shows }: Task, host: number): Promise<number> {
+async function measure(
+  page: Page,
+  { start, act, shows }: Task,
+  { host, hosts }: Readonly<Record<'host' | 'hosts', number>>,
+): Promise<number> {
   await page.locator(start[1]).first().waitFor();
   await page.evaluate(`void (window.measured = new Promise((resolve) => {
-    const isShown = () => ${JSON.stringify(shows(host))}.every(([selector, text]) =>
+    const isShown = () => ${JSON.stringify(shows(host, hosts))}.every(([selector, text]) =>
       [...document.querySelectorAll(selector)].some((one) => one.textContent === text));
     const follow = ({ timeStamp }) => {
       const check = () => (isShown() ? setTimeout(() => resolve(performance.now() - timeStamp)) : requestAnimationFrame(check));
