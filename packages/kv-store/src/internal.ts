@@ -18,6 +18,7 @@ export {
   INVITATIONS_LEVEL,
   KEPT_SESSIONS_LEVEL,
   LEASES_LEVEL,
+  LOOSE_YAML_LEVEL,
   SURVEYS_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';

@@ -5,7 +5,9 @@
  * @module
  */
 
+export { readMetaData } from './boot/files/meta-data.ts';
 export { translateNetwork } from './boot/network/translation.ts';
+export { bootWarnings } from './boot/warnings.ts';
 export { admitWrite } from './credentials/write-admission.ts';
 export { readRange } from './hosts/range.ts';
 export { isStoredReport } from './hosts/report-body.ts';
@@ -23,6 +25,7 @@ export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from 
 export { HEALTH, UP } from './manage/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write.ts';
 export { clusterTimeOf, type SurveyOutcome } from './replica.ts';
+export { addRoute } from './routes/add-route.ts';
 export type { RequestVariables } from './routes/context.ts';
 export { withdrawalBetween } from './routes/guard.ts';
 export { parseJson } from './routes/json-body.ts';
@@ -31,3 +34,4 @@ export { jsonBody, queryOf, response } from './routes/schemas.ts';
 export { restoredSessionSettings } from './sessions/policy.ts';
 // From the sources, the main entry would make metadctl load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './settings.ts';
+export { finish } from './steps.ts';

@@ -7,6 +7,7 @@ import { MAX_NETWORKS, readNetwork } from '../hosts/networks.ts';
 import { type Checked, ok } from '../http/problem.ts';
 import type { Document } from '../render/document.ts';
 import type { SeenClient } from '../requests/gathering.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, response } from '../routes/schemas.ts';
@@ -83,11 +84,11 @@ const ACTIVITY = createRoute({
 /** `/v1/fleet` and `/v1/activity`: many hosts at a glance. */
 export function fleetRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, observations, trees } = parts;
-  app.openapi(COUNTS, async (c) => {
+  addRoute(app, COUNTS, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     return problem === null ? answerDocument(c, trees, 'fleet', countFleet) : respond(c, problem);
   });
-  app.openapi(ACTIVITY, async (c) => {
+  addRoute(app, ACTIVITY, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const ids = [...new Set(c.req.valid('query').ids.split(','))];

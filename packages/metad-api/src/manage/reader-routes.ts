@@ -1,6 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { ok } from '../http/problem.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, REST, response } from '../routes/schemas.ts';
@@ -66,7 +67,7 @@ export function readerRoutes(app: PortApp, parts: ManageParts): void {
         ),
       },
     });
-    app.openapi(route, async (c) => {
+    addRoute(app, route, async (c) => {
       const { cursor, limit = PAGE.standard } = c.req.valid('query');
       const problem = await ensureReadable(c.var, parts);
       if (problem !== null) return respond(c, problem);

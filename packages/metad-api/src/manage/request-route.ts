@@ -8,6 +8,7 @@ import { REQUEST_KINDS, UNIDENTIFIED } from '../requests/client-record.ts';
 import type { Gathering, SeenClient, SeenRequest } from '../requests/gathering.ts';
 import { isRegistered } from '../requests/request-log.ts';
 import { MAX_LATEST } from '../requests/survey.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, response } from '../routes/schemas.ts';
@@ -83,7 +84,7 @@ export function requestRoute(app: PortApp, parts: ManageParts): void {
     request: { query: queryOf(QUERY) },
     responses: { 200: response('The newest first', documentContent(REQUESTS)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const { http, search } = c.var;
     const query = c.req.valid('query');
     // Local by default: it is needed most when the cluster has no quorum.

@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
 import { ok, type Problem, refuse } from '../http/problem.ts';
+import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, response, wholeNumber } from '../routes/schemas.ts';
@@ -72,7 +73,7 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
     request: { params: z.object({ version: VERSION }), query: queryOf(QUERY) },
     responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },
   });
-  app.openapi(route, async (c) => {
+  addRoute(app, route, async (c) => {
     const version = versionOf(c.req.valid('param').version);
     const { state: states = ['behind', 'unknown'], active, limit = LIMITS.standard } = c.req.valid('query');
     const problem = await ensureReadable(c.var, parts);

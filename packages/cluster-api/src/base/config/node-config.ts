@@ -77,6 +77,8 @@ export interface NodeConfig {
   /** Host names that requests to the manage and the cluster port may use, in lower case. Includes the node's own names. */
   readonly allowedHosts: readonly string[];
   readonly allowedOrigins: readonly string[];
+  /** Default: false. */
+  readonly listsEc2Versions?: boolean;
   /** Whether the manage port serves the web console. Default: it does. */
   readonly console?: boolean;
   /** Whether each request to the metadata port is logged. Default: no. */
@@ -136,6 +138,7 @@ export function metadSettings({
   neutronSecrets = [],
   allowedHosts,
   allowedOrigins,
+  listsEc2Versions = false,
   limits,
 }: NodeConfig): MetadSettings {
   const caches = cacheSizes(limits);
@@ -147,6 +150,7 @@ export function metadSettings({
     neutronSecrets,
     allowedHosts,
     allowedOrigins,
+    listsEc2Versions,
     maxBodyBytes: limits.maxBodyBytes,
     maxBodiesBytes: limits.maxUncommittedBytes,
     maxValueBytes: limits.maxValueBytes,

@@ -13,7 +13,7 @@ import type { Scan, Scans } from './scans.ts';
 
 /** Null unless the preview has `reach=true`. Below feature level 3 there is no list of the clients. */
 export async function reachIfAsked(
-  { http, search }: RequestVariables,
+  { http, search }: Pick<RequestVariables, 'http' | 'search'>,
   preview: Preview,
   operations: Operations,
   { scans }: { readonly scans: Scans },
