@@ -27,7 +27,7 @@ export function fleetFlows(stage: Stage): void {
     await tab.link('@teal 2').click();
     await tab.shows(names, ['more-teal', 'of-teal']);
     for (const [query, found] of Object.entries({
-      '10.20.0.5': ['prod-shop-0', 'a-neighbour', 'of-lime', 'of-teal'],
+      '10.20.0.5': ['prod-shop-0', 'of-lime', 'of-teal', 'a-neighbour'],
       shop: ['prod-shop-0'],
       '10.20.0.': ['a-neighbour', 'of-lime', 'of-teal', 'prod-shop-0'],
       PROD: ['prod-shop-0'],
@@ -36,6 +36,9 @@ export function fleetFlows(stage: Stage): void {
       await tab.field('Search hosts').fill(query);
       await tab.shows(names, found);
     }
+    await tab.field('Search hosts').fill('0.20.0.5');
+    await tab.link('see what 0.20.0.5 sees').waitFor();
+    expect(await names.count()).toBe(4);
   });
 
   test('says when a host last asked and has reported, and makes a host of a stranger', async () => {

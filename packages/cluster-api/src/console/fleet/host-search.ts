@@ -14,7 +14,7 @@ const ADDRESS = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f.]*:[\da-f.]*:[\da-f:.]*)$/i;
 export interface Found {
   readonly hosts: readonly ManagedHost[];
   readonly cursor: string | null;
-  /** Set if the query is an address. */
+  /** Set if the query is an address, and the found hosts have it at most as a part of a longer one. */
   readonly address: string | null;
   /** The first addresses that have a mapping or rules, and no host. Only for the first page without a query. */
   readonly clients: readonly UnnamedClient[];
@@ -45,11 +45,15 @@ export async function findHosts(
       isFirstPage && query === '' ? client.clients.page({ ...options, pageSize: PAGE_HOSTS }) : null,
     ]);
     const first = exact?.items.filter(({ name }) => address !== null || name === text) ?? [];
-    const hosts = new Map([...first, ...matching.items].map((host) => [host.name, host]));
+    const elsewhere = matching.items.filter(({ addresses }) =>
+      addresses.some((one) => one.startsWith(`${address}@`)),
+    );
+    const owners = address === null ? [] : [...first, ...elsewhere];
+    const hosts = new Map([...first, ...owners, ...matching.items].map((host) => [host.name, host]));
     return {
       hosts: [...hosts.values()],
       cursor: matching.cursor,
-      address,
+      address: isFirstPage && owners.length === 0 ? address : null,
       clients: unnamed?.items ?? [],
       hasHosts: true,
     };

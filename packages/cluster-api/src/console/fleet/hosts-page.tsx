@@ -38,8 +38,8 @@ export function HostsPage({
       ? await findHosts(client, query, { consistency: 'local', cursor, signal: new AbortController().signal })
       : read.value;
     const [first] = found?.hosts ?? [];
-    if (first !== undefined) navigate(LINKS.host(first.name));
-    else if (found?.address) navigate(LINKS.client(found.address));
+    if (found?.address) navigate(LINKS.client(found.address));
+    else if (first !== undefined) navigate(LINKS.host(first.name));
   };
   return (
     <>
@@ -91,14 +91,18 @@ function Results({
   readonly found: Found;
   readonly isSearch: boolean;
 }) {
-  if (hosts.length > 0) return <HostTable hosts={hosts} />;
+  const explain = address !== null && <a href={LINKS.client(address)}>see what {shortened(address)} sees</a>;
+  if (hosts.length > 0)
+    return (
+      <>
+        {explain && <p class="padded">These hosts have longer addresses. You can also {explain}.</p>}
+        <HostTable hosts={hosts} />
+      </>
+    );
   if (address !== null)
     return (
       <Empty icon="search" title="No host has this address">
-        <p>
-          A range or a mapping may still serve it:{' '}
-          <a href={LINKS.client(address)}>see what {shortened(address)} sees</a>.
-        </p>
+        <p>A range or a mapping may still serve it: {explain}.</p>
       </Empty>
     );
   if (!hasHosts)

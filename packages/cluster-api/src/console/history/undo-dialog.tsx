@@ -8,7 +8,7 @@ import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
-import { may } from '../state/scopes.ts';
+import { may, maySeeHosts } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
@@ -42,7 +42,11 @@ export function UndoDialog({
       try {
         return {
           entry,
-          preview: await client.dryRun.undo(version, { ...options, ...overrides, reach: true }),
+          preview: await client.dryRun.undo(version, {
+            ...options,
+            ...overrides,
+            reach: maySeeHosts(scopes),
+          }),
           refusal: null,
         };
       } catch (refusal) {
