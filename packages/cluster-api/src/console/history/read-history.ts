@@ -51,7 +51,9 @@ function joinPages(pages: readonly Page[], limit: number): Page {
   const all = [...Map.groupBy(complete, ({ version }) => version).values()]
     .map((parts) => ({
       ...(parts[0] as HistoryEntry),
-      changed: parts.some(({ changed }) => changed === null) ? null : parts.flatMap(({ changed }) => changed ?? []),
+      changed: parts.some(({ changed }) => changed === null)
+        ? null
+        : parts.flatMap(({ changed }) => changed ?? []),
       records: parts.flatMap(({ records = [] }) => records),
       erased: parts.flatMap(({ erased = [] }) => erased),
     }))
