@@ -4,6 +4,8 @@ import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { differencesBetween } from '../../operator/differences.ts';
 import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
+import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../operator/hosts/host.ts';
+import { type BootChange, planChange, planRemoval } from '../../operator/hosts/host-changes.ts';
 import { targetOf } from '../../operator/values.ts';
 import { EXIT } from '../command/command-error.ts';
 import type { PlannedWrite } from '../command/write.ts';
@@ -11,8 +13,6 @@ import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from '../
 import { MAX_REFUSALS, refusalOf } from '../definition/origins.ts';
 import { type HostSettings, settingsOfHost } from '../definition/settings.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
-import { type BootChange, planChange, planRemoval } from '../hosts/host-changes.ts';
-import { type Client, firstGrant, type Host, hostOf, nameIn } from '../hosts/host-record.ts';
 import type { Present } from './present.ts';
 import { PHASE, type Step, unchanged } from './steps.ts';
 
