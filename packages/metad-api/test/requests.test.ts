@@ -123,7 +123,19 @@ test('has the real reason for a 404, which the guest is not told', async () => {
   expect(await reasonOf(WEB, '/self/none')).toBe('the mapping has no such key');
   expect(await reasonOf(WEB, '/latest/none')).toMatch(/^the boot files/);
   expect(await reasonOf('10.0.0.2', '/self/none')).toMatch(/^no host has this address/);
-  await node.write('PATCH', '/v1/hosts/web', { rules: [] });
+  const layers = { role: ['/sites/fra', '/roles/web'] };
+  await node.write('PATCH', '/v1/hosts/web', {
+    mapping: layers,
+    rules: [...rules, { path: '/sites', mode: 1 }],
+  });
+  expect(await reasonOf(WEB, '/self/role/secret')).toBe(
+    'the rule "forbid /roles/web/secret" hides /roles/web/secret, and there is nothing at /sites/fra/secret',
+  );
+  await node.write('PATCH', '/v1/hosts/web', { rules });
+  expect(await reasonOf(WEB, '/self/role/none')).toBe(
+    'no rule allows /sites/fra/none, and there is nothing at /roles/web/none',
+  );
+  await node.write('PATCH', '/v1/hosts/web', { mapping: { role: '/roles/web' }, rules: [] });
   expect(await reasonOf(WEB, '/self/role/none')).toBe('no rule allows /roles/web/none');
   await node.addWeb('late', '10.0.0.2');
   expect((await node.requests('host=late')).requests).toMatchObject([

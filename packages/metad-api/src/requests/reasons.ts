@@ -32,14 +32,17 @@ export function explainMissing(profile: ClientProfile, path: string): string {
   const open = sources.filter((source) => access.searchPaths(source).length > 0);
   const [first] = sources;
   if (first === undefined) return 'the mapping has no such key';
-  if (open.length === 0) {
-    const rule = access.ruling(first);
-    if (rule !== null) return `the rule "forbid ${rule.path}" hides ${first}`;
-    return hasRules ? `no rule allows ${first}` : `no target of the mapping contains ${first}`;
-  }
+  const [hiding] = sources.flatMap((source) => {
+    const rule = open.includes(source) ? null : access.ruling(source);
+    return rule === null ? [] : `the rule "forbid ${rule.path}" hides ${source}`;
+  });
+  if (open.length === 0)
+    return hiding ?? (hasRules ? `no rule allows ${first}` : `no target of the mapping contains ${first}`);
   if (seed !== path) return `the seed in ${open.join(', ')} has nothing for this path`;
-  const isAllOpen = sources.every((source) => access.allowsAllBelow(source) === true);
-  return `there is ${isAllOpen ? 'nothing' : 'nothing that the rules allow'} at ${open.join(', ')}`;
+  const isAllOpen = open.every((source) => access.allowsAllBelow(source) === true);
+  const absence = `there is ${isAllOpen ? 'nothing' : 'nothing that the rules allow'} at ${open.join(', ')}`;
+  const closed = sources.find((source) => !open.includes(source));
+  return closed === undefined ? absence : `${hiding ?? `no rule allows ${closed}`}, and ${absence}`;
 }
 
 /** For any error but a 404. */
