@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LONG_ONLY } from '../../skips.ts';
 import type { Stage } from '../stage.ts';
 
 /** Changes of the data: their exact text, their reach and their history. */
@@ -59,7 +58,7 @@ export function changeFlows(stage: Stage): void {
     await tab.expectAccessible();
   });
 
-  test('shows a token for one path neither readers nor rollouts, and lets it save', LONG_ONLY, async () => {
+  test('shows a token for one path neither readers nor rollouts, and lets it save', async () => {
     await stage.client.data.merge('/team/key', '1');
     const scoped = await stage.tabWith('team', { read: ['/team'], write: ['/team'] }, '#/data/team/key');
     await scoped.button('Edit').click();
@@ -93,24 +92,20 @@ export function changeFlows(stage: Stage): void {
     await tab.region('Stored value').waitFor();
   });
 
-  test(
-    'undoes over a later change only when the user says so, and previews the real change',
-    LONG_ONLY,
-    async () => {
-      const { client, tab } = stage;
-      await client.data.merge('/undone', '1');
-      const { version } = await client.data.merge('/undone', '2');
-      await client.data.merge('/undone', '3');
-      await tab.go(`#/history/${version}`);
-      await tab.button(`Undo version ${version}`).click();
-      await tab.sees('/undone has changed after this version; choose below whether to overwrite that.');
-      expect(await tab.button('Undo').isDisabled()).toBe(true);
-      await tab.page.getByLabel('Overwrite later changes').check();
-      await tab.shows(tab.dialog.getByRole('listitem'), ['~ /undone 3 → 1']);
-      await tab.submit('Undo');
-      expect(await client.data.get('/undone')).toMatchObject({ value: '1' });
-    },
-  );
+  test('undoes over a later change only when the user says so, and previews the real change', async () => {
+    const { client, tab } = stage;
+    await client.data.merge('/undone', '1');
+    const { version } = await client.data.merge('/undone', '2');
+    await client.data.merge('/undone', '3');
+    await tab.go(`#/history/${version}`);
+    await tab.button(`Undo version ${version}`).click();
+    await tab.sees('/undone has changed after this version; choose below whether to overwrite that.');
+    expect(await tab.button('Undo').isDisabled()).toBe(true);
+    await tab.page.getByLabel('Overwrite later changes').check();
+    await tab.shows(tab.dialog.getByRole('listitem'), ['~ /undone 3 → 1']);
+    await tab.submit('Undo');
+    expect(await client.data.get('/undone')).toMatchObject({ value: '1' });
+  });
 
   test('keeps masked values and boot files out of the page until they are clicked', async () => {
     const { client, tab } = stage;

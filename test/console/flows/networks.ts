@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { LONG_ONLY } from '../../skips.ts';
 import type { Stage } from '../stage.ts';
 
 /** Networks, ranges and invitations. */
@@ -27,7 +26,7 @@ export function networkFlows(stage: Stage): void {
     expect(await client.networks.get('plum')).toMatchObject({ found: false });
   });
 
-  test('adds, edits and removes a range', LONG_ONLY, async () => {
+  test('adds, edits and removes a range', async () => {
     const { client, tab } = stage;
     const self = () => client.preview({ ip: '10.51.0.7', path: '/self/site/workers' });
     await tab.go('#/networks');
