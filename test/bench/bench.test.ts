@@ -24,7 +24,7 @@ const TABLES = {
   first: ['first GET /self', 'kept connections', 'new connections'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'goal'],
-  memory: ['hosts', '1000 hosts', 'and long polls'],
+  memory: ['An empty node has', 'hosts', '1000 hosts'],
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],
   failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
   elections: ['elections', 'a flapping link', 'busy loops'],
