@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest';
-import { APT_INSTALL, debianRoot, install } from './debian.ts';
+import { CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { ROOT, sh } from './shell.ts';
 import { Terminals } from './terminals.ts';
@@ -11,17 +11,6 @@ import { Terminals } from './terminals.ts';
 
 const PAGE = 'docs/operations/cloud-init.md';
 const MAC = '52:54:00:00:00:13';
-
-/** Like Debian's cloud images. */
-const CLOUD_IMAGE = `
-  ${APT_INSTALL} linux-image-cloud-amd64 systemd-sysv dbus udev e2fsprogs iproute2 netplan.io openssh-server sudo cloud-init
-  update-locale LANG=C.UTF-8
-  systemctl enable systemd-networkd
-  echo '/dev/vda / ext4 defaults 0 0' > /etc/fstab
-  echo '127.0.0.1 localhost' > /etc/hosts
-  : > /etc/resolv.conf
-  apt-get clean
-`;
 
 const NETWORK_CONFIG = `version: 2
 ethernets:

@@ -4,6 +4,17 @@ import { sh } from './shell.ts';
 
 export const APT_INSTALL = 'DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends';
 
+/** A `setup` for a system like Debian's cloud images. */
+export const CLOUD_IMAGE = `
+  ${APT_INSTALL} linux-image-cloud-amd64 systemd-sysv dbus udev e2fsprogs iproute2 netplan.io openssh-server sudo cloud-init
+  update-locale LANG=C.UTF-8
+  systemctl enable systemd-networkd
+  echo '/dev/vda / ext4 defaults 0 0' > /etc/fstab
+  echo '127.0.0.1 localhost' > /etc/hosts
+  : > /etc/resolv.conf
+  apt-get clean
+`;
+
 /** Root file systems stay here for the next run. */
 const CACHE = '/var/cache/metad-tests';
 

@@ -32,10 +32,10 @@ export class Machines {
     this.#debian = debian;
   }
 
-  /** Makes the network, without machines. */
-  static async connect(): Promise<Machines> {
+  /** Makes the network, without machines. The script `setup` prepares the system that all of them begin with. */
+  static async connect(setup = ''): Promise<Machines> {
     await install('systemd-container', 'iproute2');
-    const machines = new Machines(await debianRoot('bookworm', SERVER));
+    const machines = new Machines(await debianRoot('bookworm', SERVER + setup));
     const network = machines.#name;
     machines.#group = join((await sh('findmnt -nfo TARGET -t cgroup2')).trim(), network);
     await sh(`
@@ -49,23 +49,27 @@ export class Machines {
 
   /** Adds a machine that is switched off. */
   async add(address: string): Promise<void> {
-    const { folder, network, root } = this.#partsOf(address);
-    const port = `port${this.#addresses.push(address)}`;
+    const { folder, root } = this.#partsOf(address);
+    this.#addresses.push(address);
     await sh(`
       mkdir -p ${folder}/changes ${folder}/work ${root}
       mount -t overlay -o lowerdir=${this.#debian},upperdir=${folder}/changes,workdir=${folder}/work overlay ${root}
-      ip netns add ${network}
-      ip -n ${network} link add eth0 type veth peer name ${port} netns ${this.#name}
-      ip -n ${this.#name} link set ${port} master switch up
-      ip -n ${network} address add ${address}/24 dev eth0
-      ip -n ${network} link set eth0 up
-      ip -n ${network} link set lo up
     `);
+    await this.#plugIn(address);
   }
 
   /** Starts systemd on a machine, and with it the SSH server. */
   start(address: string): void {
     spawn('bash', ['-c', this.#enter(address, '--boot --console=read-only')], { stdio: 'ignore' });
+  }
+
+  /** Cuts the power of a machine and starts it again. It keeps its files, and nothing of its network settings. */
+  async powerCycle(address: string): Promise<void> {
+    const { group, network } = this.#partsOf(address);
+    await killGroup(group);
+    await sh(`ip -n ${network} link delete eth0 && ip netns delete ${network}`);
+    await this.#plugIn(address);
+    this.start(address);
   }
 
   /** Runs a script on a machine that is switched off, as root in its home directory. Returns the output. */
@@ -80,17 +84,26 @@ export class Machines {
 
   /** Kills and removes all machines. */
   async stop(): Promise<void> {
-    await sh(`
-      echo 1 > ${this.#group}/cgroup.kill
-      until grep -q 'populated 0' ${this.#group}/cgroup.events; do sleep 0.1; done
-      find ${this.#group} -depth -type d -exec rmdir {} +
-    `);
+    await killGroup(this.#group);
     for (const address of this.#addresses) {
       const { network, root } = this.#partsOf(address);
       await sh(`ip netns delete ${network} && umount ${root}`);
     }
     await sh(`ip netns delete ${this.#name}`);
     rmSync(this.#folder, { recursive: true });
+  }
+
+  async #plugIn(address: string): Promise<void> {
+    const { network } = this.#partsOf(address);
+    const port = `port${this.#addresses.indexOf(address) + 1}`;
+    await sh(`
+      ip netns add ${network}
+      ip -n ${network} link add eth0 type veth peer name ${port} netns ${this.#name}
+      ip -n ${this.#name} link set ${port} master switch up
+      ip -n ${network} address add ${address}/24 dev eth0
+      ip -n ${network} link set eth0 up
+      ip -n ${network} link set lo up
+    `);
   }
 
   #partsOf(address: string): Record<'folder' | 'group' | 'network' | 'root', string> {
@@ -111,4 +124,13 @@ export class Machines {
         --machine=${network} --directory=${root} --network-namespace-path=/run/netns/${network} ${options} < /dev/null
     `;
   }
+}
+
+/** Kills the processes of a control group, and removes it. */
+async function killGroup(group: string): Promise<void> {
+  await sh(`
+    echo 1 > ${group}/cgroup.kill
+    until grep -q 'populated 0' ${group}/cgroup.events; do sleep 0.1; done
+    find ${group} -depth -type d -exec rmdir {} +
+  `);
 }
