@@ -187,6 +187,65 @@ test('network set changes only the settings that it names', async () => {
   expect(await run('network set green --session required')).toMatchObject({ code: 4 });
 });
 
+async function proxiesOf(network: string) {
+  const state = await manage.networks.get(network);
+  return state.found ? [...(state.value.proxies ?? [])].sort() : null;
+}
+
+test('hypervisors add and take off their own proxies at once, and lose none', async () => {
+  const each = (flag: string, numbers: number[]) =>
+    numbers.map((number) => must(`network set shared ${flag} 10.0.9.${number}`));
+  await Promise.all([...each('--add_proxies', [1, 2, 3, 4, 5]), must('network set shared --max_lag 7')]);
+  await Promise.all([...each('--remove-proxies', [1, 3, 5]), ...each('--add-proxies', [6, 7])]);
+  expect(await proxiesOf('shared')).toEqual(['10.0.9.2', '10.0.9.4', '10.0.9.6', '10.0.9.7']);
+  expect(await manage.networks.get('shared')).toMatchObject({ value: { maxLag: 7 } });
+});
+
+test('a proxy speaks for a network from when it is added until it is taken off, and again after an undo', async () => {
+  await must('host add proxied 10.0.8.1@gated');
+  const ask = () => read('10.0.8.1', '/self/node/name', { 'X-Metad-Network': 'gated' });
+  await manage.data.merge('/nodes/proxied', { name: 'proxied' });
+  expect(await ask()).toBe(404);
+  await must('network set gated --add_proxies 10.0.9.2,127.0.0.1');
+  expect(await ask()).toBe('proxied');
+  const output = await must('network set gated --remove_proxies ::ffff:127.0.0.1');
+  expect(await ask()).toBe(404);
+  await must(`undo ${/undo (\d+)/.exec(output)?.[1]} --yes --expose`);
+  expect(await ask()).toBe('proxied');
+});
+
+test.each([
+  ['--add_proxies 10.0.9.2/32 --add_proxies FD00:0::2', 0, 'Nothing to change'],
+  ['--remove_proxies 10.0.9.3', 0, 'Nothing to change'],
+  ['--remove_proxies 10.0.10.3', 4, 'overlaps the proxy 10.0.10.0/28'],
+  ['--remove_proxies 10.0.9.0/24', 4, 'overlaps the proxy 10.0.9.2'],
+  ['--remove_proxies 10.0.9.2 --add_proxies 10.0.9.2', 2, 'both added and taken off'],
+  ['--remove_proxies 10.0.9.2,hv1', 2, '"hv1" is not an IP address'],
+  ['--remove_proxies ,', 2, 'is not an IP address'],
+  ['--add_proxies 10.0.9.3 --proxies 10.0.9.4', 2, 'cannot be used with'],
+  ['--add_proxies 0.0.0.0/0', 1, 'would trust every address'],
+  [`--add_proxies ${Array.from({ length: 30 }, (_, i) => `10.0.11.${i}`)}`, 1, 'at most 32'],
+])('network set %s leaves the proxies as they are', async (flags, code, message) => {
+  const proxies = ['10.0.10.0/28', '10.0.9.2', 'fd00::2'];
+  await manage.networks.put('steady', { proxies });
+  expect(await run(`network set steady ${flags}`)).toMatchObject({
+    code,
+    output: expect.stringContaining(message),
+  });
+  expect(await proxiesOf('steady')).toEqual(proxies);
+});
+
+test('a range of proxies is replaced by a part of it in one write', async () => {
+  await manage.networks.put('narrowed', { proxies: ['10.0.10.0/28', '10.0.9.2'] });
+  await must('network set narrowed --remove_proxies 10.0.10.0/28 --add_proxies 10.0.10.0/29');
+  expect(await proxiesOf('narrowed')).toEqual(['10.0.10.0/29', '10.0.9.2']);
+});
+
+test('taking a proxy off a network without settings creates none', async () => {
+  expect(await must('network set unset --remove_proxies 10.0.9.2')).toContain('Nothing to change');
+  expect(await proxiesOf('unset')).toBeNull();
+});
+
 test('a guest reports its boot, and known-hosts has only its key under the names that the operator chose', async () => {
   await manage.hosts.put('booting', { addresses: ['10.0.7.1', '10.0.7.2@red'], instanceId: 'i-7' });
   await manage.networks.put('default', { reports: true });

@@ -105,6 +105,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl range show 10.0.8.0/24',
       'metadctl range remove 10.0.8.0/24',
       'metadctl network set red --proxies 10.0.9.2 --max_lag 10',
+      'metadctl network set red --add_proxies 10.0.9.3',
       'metadctl network list',
       'metadctl network show red -o yaml',
       'metadctl network remove red',

@@ -15,6 +15,7 @@ import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '
 import { expectLevel } from '../grants/level.ts';
 import { parseNetwork } from '../grants/names.ts';
 import { sessionOption } from '../hosts/host-flags.ts';
+import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
 
 const NETWORK = [
   '<network>',
@@ -24,8 +25,7 @@ const NETWORK = [
 const HEADINGS = ['NAME', 'MAX LAG', 'SESSION', 'NEUTRON', 'REPORTS', 'PROXIES'];
 const MAX_LAG_SECONDS = 86_400;
 
-interface SetFlags extends WriteFlags {
-  readonly proxies?: readonly string[];
+interface SetFlags extends WriteFlags, ProxyFlags {
   readonly max_lag?: number | 'none';
   readonly session?: SessionMode | 'default';
   readonly neutron?: 'true' | 'false';
@@ -40,13 +40,9 @@ export function networkCommand(options: ProgramOptions): Command {
 }
 
 function setCommand(options: ProgramOptions): Command {
-  return writeCommand('set', 'Change some settings of a network. The others stay.')
-    .argument(...NETWORK)
-    .option(
-      '--proxies <addresses>',
-      'Addresses and ranges of the proxies that may name it, separated by commas; empty for none',
-      (text) => text.split(',').flatMap((one) => one.trim() || []),
-    )
+  const set = writeCommand('set', 'Change some settings of a network. The others stay.').argument(...NETWORK);
+  for (const option of proxyOptions()) set.addOption(option);
+  return set
     .option(
       '--max_lag <seconds>',
       'Seconds that a node may be behind and still serve it, or "none"',
@@ -74,18 +70,22 @@ function setCommand(options: ProgramOptions): Command {
 
 async function planSettings(name: string, flags: SetFlags, session: ManageSession): Promise<SingleWrite> {
   const { settings: before, version } = await readNetwork(name, session);
-  const { proxies, max_lag: lag, session: mode, neutron, reports } = flags;
+  const { max_lag: lag, session: mode, neutron, reports } = flags;
+  const listed = before?.proxies ?? [];
+  const proxies = editProxies(listed, flags);
   const after: NetworkSettings = {
     ...before,
-    ...(proxies && { proxies }),
+    ...(proxies !== listed && { proxies }),
     ...(lag !== undefined && { maxLag: lag === 'none' ? null : lag }),
     ...(mode && { session: mode === 'default' ? null : mode }),
     ...(neutron && { neutron: neutron === 'true' }),
     ...(reports && { reports: reports === 'true' }),
   };
   const onlyIf = before === null ? 'absent' : { version };
+  // Taking a proxy off must not create settings.
+  const isIdle = flags.remove_proxies !== undefined && Object.keys(after).length === 0;
   return {
-    differences: networkDifferences(name, before, after),
+    differences: isIdle ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
     preview: () => session.client.dryRun.network(name, after, { onlyIf, signal: session.signal }),
   };
