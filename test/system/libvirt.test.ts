@@ -1,0 +1,351 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, onTestFailed, test } from 'vitest';
+import { waitUntil } from '../harness/wait-until.ts';
+import { APT_INSTALL, CLOUD_IMAGE, debianRoot, install } from './debian.ts';
+import { commandsIn } from './document.ts';
+import { Machines } from './machines.ts';
+import { RELEASE, ROOT, sh } from './shell.ts';
+
+// The page runs on the machine of an operator. The hypervisor is a container with systemd and libvirt's daemon, on a LAN
+// without a way out.
+
+const PAGE = 'docs/operations/libvirt.md';
+const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const OPERATOR = '10.0.0.9';
+const HYPERVISOR = '10.0.0.21';
+/** It only answers ARP. */
+const ROUTER = '10.0.0.254';
+const IMAGES = '/var/lib/libvirt/images';
+/** An emulated machine takes minutes to boot. */
+const BOOT_LIMIT_MS = 10 * 60_000;
+
+const PACKAGES = `
+  ${APT_INSTALL} libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ifupdown bridge-utils procps isc-dhcp-client
+  ${APT_INSTALL} --download-only haproxy nftables dnsmasq-base
+`;
+
+/** The hypervisor that the page begins with. In a container, libvirt can make neither cgroups nor device files. */
+const PLAIN_BRIDGE = `
+  cat > /etc/network/interfaces.d/br0 << END
+auto br0
+iface br0 inet static
+  address ${HYPERVISOR}/24
+  bridge_ports eth0
+  bridge_fd 0
+  pre-up ip address flush eth0
+END
+  printf 'cgroup_controllers = []\\nnamespaces = []\\n' >> /etc/libvirt/qemu.conf
+`;
+
+const STAND_INS = readFileSync(join(ROOT, 'test/system/stand-ins.sh'), 'utf8');
+
+let machines: Machines;
+const operate = (commands: string): Promise<string> => machines.run(OPERATOR, commands);
+const remotely = (ssh: string, shell: string, script: string): Promise<string> =>
+  operate(`ssh -o ConnectTimeout=20 ${ssh} '${shell} -ec "$(cat)"' << 'SCRIPT'\n${script}\nSCRIPT`);
+const onHypervisor = (script: string): Promise<string> =>
+  remotely(`root@${HYPERVISOR}`, 'bash', STAND_INS + script);
+const inGuest = (address: string, script: string): Promise<string> =>
+  remotely(`-o UserKnownHostsFile=known_hosts debian@${address}`, 'sudo bash', script);
+
+/** Runs the blocks of a section, and returns the output of the last. */
+async function follow(heading: string, adapt = (commands: string): string => commands): Promise<string> {
+  let output = '';
+  for (const commands of commandsIn(PAGE, heading)) output = await operate(adapt(commands));
+  return output;
+}
+
+/** The only changes to the page's domain: no hardware support, and an image without a boot loader. */
+function emulated(commands: string): string {
+  const kernel = `<kernel>${IMAGES}/vmlinuz</kernel><initrd>${IMAGES}/initrd.img</initrd>`;
+  return commands
+    .replace("<domain type='kvm'>", "<domain type='qemu'>")
+    .replace('</os>', `${kernel}<cmdline>root=/dev/vda rw console=ttyS0</cmdline></os>`);
+}
+
+async function untilHypervisorIsUp(): Promise<void> {
+  const state = (): Promise<string> => onHypervisor('systemctl is-system-running --wait || true');
+  await waitUntil(async () => /running|degraded/.test(await state()), 'the hypervisor', BOOT_LIMIT_MS);
+}
+
+beforeAll(async () => {
+  machines = await Machines.connect(PACKAGES);
+  return () => machines.stop();
+});
+
+beforeAll(async () => {
+  for (const address of [...NODES, OPERATOR, HYPERVISOR, ROUTER]) await machines.add(address);
+  for (const node of NODES) {
+    await machines.run(node, 'systemctl mask libvirtd');
+    machines.start(node);
+  }
+  await install('e2fsprogs');
+  const guest = await debianRoot('trixie', CLOUD_IMAGE);
+  await sh(`
+    cp ${RELEASE}/*_amd64.deb ${machines.rootOf(OPERATOR)}/root
+    cd ${machines.rootOf(HYPERVISOR)}${IMAGES}
+    cp ${guest}/vmlinuz ${guest}/initrd.img .
+    mkfs.ext4 -d ${guest} disk 2G
+  `);
+  await machines.run(
+    HYPERVISOR,
+    `cd ${IMAGES}; qemu-img convert -O qcow2 disk debian.qcow2; rm disk; ${PLAIN_BRIDGE}`,
+  );
+  machines.start(HYPERVISOR);
+  await untilHypervisorIsUp();
+  for (const commands of commandsIn('docs/operations/start-a-cluster.md')) await operate(commands);
+  await follow('## Set up the hypervisor');
+});
+
+test('a VM boots from its user-data', async () => {
+  onTestFailed(async () => console.log(await onHypervisor('journalctl --lines 100')));
+  expect(await follow('## Boot a VM', emulated)).toBe('WORKERS=4');
+  const [hostname, result = ''] = (
+    await inGuest(
+      '10.0.0.13',
+      'hostname; cloud-init status --wait > /dev/null || true; cat /run/cloud-init/result.json',
+    )
+  ).split(/(?<=^.*)\n/);
+  expect(hostname).toBe('web-3');
+  expect(JSON.parse(result).v1).toMatchObject({
+    datasource: expect.stringContaining('NoCloudNet'),
+    errors: [],
+  });
+});
+
+test("a second VM that takes the first one's addresses gets nothing, unless its filter is removed", async () => {
+  await follow('## Boot a VM', (commands) =>
+    emulated(commands)
+      .replaceAll('web-3', 'web-4')
+      .replaceAll(/(?<=[.:])13\b/g, '14'),
+  );
+  const ask = (): Promise<string> =>
+    inGuest(
+      '10.0.0.14',
+      `ask() {
+         "\${@:2}" python3 -c "if True:
+           import http.client
+           metad = http.client.HTTPConnection('169.254.169.254', timeout=5, source_address=('$1', 0))
+           metad.request('GET', '/latest/meta-data/local-hostname')
+           print(metad.getresponse().read().decode())" 2> /tmp/error || tail -1 /tmp/error
+       }
+       nic=$(ls /sys/class/net | grep ^en)
+       echo own: $(ask 10.0.0.14)
+
+       ip address add 10.0.0.13/32 dev $nic
+       ip route add 169.254.169.254 dev $nic
+       echo IP: $(ask 10.0.0.13)
+       ip route delete 169.254.169.254
+       ip address delete 10.0.0.13/32 dev $nic
+       ip neighbour flush to 169.254.169.254
+
+       ip netns add twin
+       ip link add twin link $nic address 52:54:00:00:00:13 netns twin type macvlan
+       ip -n twin address add 10.0.0.13/24 dev twin
+       ip -n twin link set twin up
+       ip -n twin route add default dev twin
+       echo IP and MAC: $(ask 10.0.0.13 ip netns exec twin)
+       ip -n twin link delete twin
+       ip netns delete twin`,
+    );
+  const nothing = '(TimeoutError: timed out|OSError: .* No route to host)';
+  expect(await ask()).toMatch(new RegExp(`^own: web-4\nIP: ${nothing}\nIP and MAC: ${nothing}\n$`));
+
+  await onHypervisor('virsh nwfilter-binding-delete vm-web-4');
+  expect(await ask()).toBe('own: web-4\nIP: web-3\nIP and MAC: web-3\n');
+  await onHypervisor('virsh destroy web-4; virsh undefine web-4');
+});
+
+describe('on the bridge', () => {
+  const GUEST_MAC = '52:54:00:00:00:15';
+  const OUTSIDER_MAC = '52:54:00:00:00:17';
+  const WITHOUT_FILTER = 'virsh --quiet nwfilter-binding-delete vm-rogue > /dev/null';
+  const WITHOUT_RULES = 'nft flush table bridge metad; nft flush table ip metad';
+  const NAME_AT_NODE = `curl -sf --max-time 3 -H 'X-Metad-Network: lan' -H 'X-Forwarded-For: 10.0.0.15' \
+    http://10.0.0.1/latest/meta-data/local-hostname`;
+
+  /** Runs a script beside two guests with filters and a machine without one. Only `guest` is a host in metad. */
+  const withMachines = (script: string): Promise<string> =>
+    onHypervisor(`
+      trap 'unplug guest vm-guest; unplug rogue vm-rogue; unplug outsider vnet9; nft -f /etc/metad-guests/rules.nft' EXIT
+      plug guest br0 vm-guest ${GUEST_MAC} 10.0.0.15; filter vm-guest ${GUEST_MAC} 10.0.0.15
+      plug rogue br0 vm-rogue 52:54:00:00:00:16 10.0.0.16; filter vm-rogue 52:54:00:00:00:16 10.0.0.16
+      plug outsider br0 vnet9 ${OUTSIDER_MAC} 10.0.0.17
+      ip -n br0 neighbour flush all
+      ${script}`);
+
+  beforeAll(async () => {
+    await operate('metadctl host add guest 10.0.0.15@lan --cloud-init web-3');
+    await waitUntil(() => withMachines('ask guest'), 'the host');
+  });
+
+  /** Each has the guard to remove, and a script whose last command succeeds if the attempt does. */
+  const ATTEMPTS: readonly (readonly [string, string, string])[] = [
+    [
+      'a guest sends IPv6',
+      WITHOUT_FILTER,
+      `sniff outsider 'ip6 saddr fd00::16'
+       ip -n rogue address add fd00::16/64 dev eth0 nodad; knock rogue '[fd00::17]'
+       sniffed outsider`,
+    ],
+    [
+      "a guest claims the router's address by ARP",
+      WITHOUT_FILTER,
+      `sniff guest 'ether saddr 52:54:00:00:00:16 arp saddr ip ${ROUTER}'
+       ip -n rogue address add ${ROUTER} dev eth0; knock rogue 10.0.0.15 --interface ${ROUTER}
+       sniffed guest`,
+    ],
+    [
+      'a guest listens for flooded responses',
+      WITHOUT_RULES,
+      `sniff rogue 'tcp sport 80'
+       bridge link set dev vm-guest learning off; bridge fdb flush dev br0 brport vm-guest dynamic
+       ask guest > /dev/null
+       sniffed rogue`,
+    ],
+    [
+      'a guest sends DHCP replies to the LAN',
+      WITHOUT_RULES,
+      `sniff outsider 'udp dport 68'
+       on rogue bash -c 'echo > /dev/udp/10.0.0.17/68'; knock rogue 10.0.0.17
+       sniffed outsider`,
+    ],
+    [
+      'another machine sends DHCP replies to a guest',
+      WITHOUT_RULES,
+      `sniff guest 'udp dport 68'
+       on outsider bash -c 'echo > /dev/udp/10.0.0.15/68'; knock outsider 10.0.0.15
+       sniffed guest`,
+    ],
+    [
+      'another machine claims the metadata address by ARP',
+      WITHOUT_RULES,
+      `sniff guest 'ether saddr ${OUTSIDER_MAC} arp saddr ip 169.254.169.254'
+       ip -n outsider address add 169.254.169.254 dev eth0; knock outsider 10.0.0.15 --interface 169.254.169.254
+       sniffed guest`,
+    ],
+    [
+      'another machine sends packets from the metadata address',
+      WITHOUT_RULES,
+      `sniff guest 'ether saddr ${OUTSIDER_MAC} ip saddr 169.254.169.254'
+       ip -n outsider neighbour add 10.0.0.15 lladdr ${GUEST_MAC} dev eth0
+       ip -n outsider address add 169.254.169.254 dev eth0; knock outsider 10.0.0.15 --interface 169.254.169.254
+       sniffed guest`,
+    ],
+    [
+      "another machine takes the namespace's MAC address",
+      WITHOUT_RULES,
+      `ip -n outsider link set eth0 address 02:00:a9:fe:a9:fe; knock outsider 10.0.0.15
+       bridge fdb show brport vnet9 | grep -q 02:00:a9:fe:a9:fe`,
+    ],
+    [
+      "another machine asks the namespace from a guest's address",
+      WITHOUT_RULES,
+      `ip -n outsider address add 10.0.0.15 dev eth0
+       [ "$(ask outsider --interface 10.0.0.15)" = guest ]`,
+    ],
+    [
+      "another machine reports to the namespace blindly, from a guest's address",
+      WITHOUT_RULES,
+      `on br0 nft flush ruleset; sniff br0 'ether saddr ${OUTSIDER_MAC} tcp dport 80'
+       ip -n outsider neighbour add 169.254.169.254 lladdr 02:00:a9:fe:a9:fe dev eth0
+       ip -n outsider address add 10.0.0.15 dev eth0; knock outsider 169.254.169.254 --interface 10.0.0.15
+       sniffed br0`,
+    ],
+    [
+      "a machine behind the hypervisor's NAT poses as the proxy",
+      WITHOUT_RULES,
+      `ip link set vnet9 nomaster; ip address add 192.168.122.1/24 dev vnet9
+       ip -n outsider address flush eth0; ip -n outsider address add 192.168.122.2/24 dev eth0
+       ip -n outsider route replace default via 192.168.122.1
+       sysctl -qw net.ipv4.ip_forward=1
+       nft 'table ip lend { chain out { type nat hook postrouting priority srcnat; ip saddr 192.168.122.2 masquerade; }; }'
+       [ "$(on outsider ${NAME_AT_NODE})" = guest ]`,
+    ],
+  ];
+
+  test.each(ATTEMPTS)('%s: only without the guard', async (_, removeGuard, attempt) => {
+    const outcome = (before = ''): Promise<string> =>
+      withMachines(`${before}\n${attempt} && echo succeeded || echo stopped`);
+    expect(await outcome()).toBe('stopped\n');
+    expect(await outcome(removeGuard)).toBe('succeeded\n');
+  });
+
+  test('neither headers nor a request to a node give a machine the data of another', async () => {
+    const seen = await withMachines(`
+      ask guest -H 'X-Forwarded-For: 10.0.0.13' -H 'X-Metad-Network: default'; echo
+      ip -n guest link set eth0 down
+      ip -n outsider address add 10.0.0.15 dev eth0
+      on outsider ${NAME_AT_NODE} --interface 10.0.0.15 -w '%{http_code}' || true`);
+    expect(seen).toBe('guest\n404');
+  });
+
+  test("the LAN's DHCP server hears other machines, but no guest", async () => {
+    const seen = await withMachines(`
+      sniff outsider 'udp dport 67'
+      lease rogue 2 || true; sniffed outsider && echo guest
+      ip link set vm-rogue down name vnet8 up
+      lease rogue 2 || true; sniffed outsider && echo other
+      ip link set vnet8 down name vm-rogue`);
+    expect(seen).toBe('other\n');
+  });
+
+  test('the command of the page puts the filters back after a flush', async () => {
+    const [, repair] =
+      /`(systemctl restart libvirtd .*?)`/.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? [];
+    const rules = (): Promise<string> => onHypervisor('nft list table bridge metad; ebtables -t nat -L');
+    await onHypervisor(`nft flush ruleset; ${repair}; virsh list`);
+    expect(await rules()).toMatch(/chain forward.*I-vm-web-3-ipv4-ip.*--ip-src 10\.0\.0\.13/s);
+  });
+
+  test('a hypervisor that is taken off gets no data', async () => {
+    await operate(`metadctl network set lan --remove_proxies ${HYPERVISOR}`);
+    const status = (): Promise<string> => withMachines("ask guest -o /dev/null -w '%{http_code}' || true");
+    await waitUntil(async () => (await status()) === '404', 'a refusal');
+    await operate(`metadctl network set lan --add_proxies ${HYPERVISOR}`);
+    await waitUntil(async () => (await status()) === '200', 'an answer');
+  });
+});
+
+describe('tenants whose subnets overlap', () => {
+  const withGuests = (script: string): Promise<string> =>
+    onHypervisor(`
+      trap 'unplug red-db vm-red-db; unplug blue-db vm-blue-db' EXIT
+      plug red-db red vm-red-db 52:54:00:00:01:05; filter vm-red-db 52:54:00:00:01:05 10.0.0.5; lease red-db
+      plug blue-db blue vm-blue-db 52:54:00:00:02:05; filter vm-blue-db 52:54:00:00:02:05 10.0.0.5; lease blue-db
+      ${script}`);
+  const NAMES = "echo $(ask red-db) $(ask blue-db) $(ask red-db -H 'X-Metad-Network: blue')";
+
+  test('get their own data at the same address', async () => {
+    await follow('## Tenants whose subnets overlap');
+    expect(await withGuests(NAMES)).toBe('red-db blue-db red-db\n');
+  });
+
+  test('do not reach the hypervisor, unless rp_filter is off', async () => {
+    const arrives = (before = ''): Promise<string> =>
+      withGuests(`
+        ${before}
+        nft 'table inet seen { chain in { type filter hook input priority 0; iifname red tcp dport 80 counter; }; }'
+        ip -n red-db neighbour add ${HYPERVISOR} lladdr $(cat /sys/class/net/red/address) dev eth0
+        knock red-db ${HYPERVISOR}
+        nft list table inet seen | grep -o 'packets [0-9]*'; nft delete table inet seen`);
+    expect(await arrives()).toBe('packets 0\n');
+    expect(await arrives('sysctl -qw net.ipv4.conf.{all,red}.rp_filter=0')).toMatch(/packets [1-9]/);
+  });
+
+  test('are served after a reboot of the hypervisor, and so is the VM', async () => {
+    const boot = await inGuest('10.0.0.13', 'sync; cat /proc/sys/kernel/random/boot_id');
+    await machines.powerCycle(HYPERVISOR);
+    await untilHypervisorIsUp();
+    expect(await withGuests(NAMES)).toBe('red-db blue-db red-db\n');
+    const state = await waitUntil(
+      () => inGuest('10.0.0.13', 'cat /run/cloud-init/result.json /proc/sys/kernel/random/boot_id'),
+      'the VM',
+      BOOT_LIMIT_MS,
+    );
+    expect(state).toContain('NoCloudNet');
+    expect(state).not.toContain(boot);
+    expect(await onHypervisor('ebtables -t nat -L')).toContain('--ip-src 10.0.0.13');
+  });
+});
