@@ -99,8 +99,8 @@ beforeAll(async () => {
 });
 
 test('a VM boots from its user-data', async () => {
-  onTestFailed(async () => console.log(await onHypervisor('journalctl --lines 100')));
-  expect(await follow('## Boot a VM', emulated)).toBe('WORKERS=4');
+  onTestFailed(async () => console.log(await onHypervisor('journalctl -u metad-guests@br0 -u haproxy -u libvirtd')));
+  expect(await follow('## Boot a VM', emulated)).toMatch(/\nWORKERS=4$/);
   const [hostname, result = ''] = (
     await inGuest(
       '10.0.0.13',
@@ -320,6 +320,19 @@ describe('tenants whose subnets overlap', () => {
   test('get their own data at the same address', async () => {
     await follow('## Tenants whose subnets overlap');
     expect(await withGuests(NAMES)).toBe('red-db blue-db red-db\n');
+  });
+
+  test('boot a VM without a router', async () => {
+    const [, domain = ''] = commandsIn(PAGE, '## Boot a VM');
+    await operate(
+      emulated(domain)
+        .replace("bridge='br0'", "bridge='red'")
+        .replaceAll('web-3', 'red-db')
+        .replace('52:54:00:00:00:13', '52:54:00:00:01:05')
+        .replace('10.0.0.13', '10.0.0.5'),
+    );
+    expect(await operate('metadctl host wait red-db')).toMatch(/hostname: +red-db$/m);
+    await onHypervisor('virsh destroy red-db; virsh undefine red-db');
   });
 
   test('do not reach the hypervisor, unless rp_filter is off', async () => {

@@ -114,13 +114,14 @@ export class Machines {
 
   /**
    * The command that enters a machine. Without a group of its own, each systemd would end the processes of the others. When
-   * the test process dies, the machine shuts down.
+   * the test process dies, the machine shuts down. A machine may change the settings of its own network.
    */
   #enter(address: string, options: string): string {
     const { group, network, root } = this.#partsOf(address);
     return `
       mkdir -p ${group} && echo $$ > ${group}/cgroup.procs
-      SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec setpriv --pdeathsig TERM systemd-nspawn --quiet --register=no --keep-unit \
+      export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
+      exec setpriv --pdeathsig TERM systemd-nspawn --quiet --register=no --keep-unit --capability=CAP_NET_ADMIN \
         --machine=${network} --directory=${root} --network-namespace-path=/run/netns/${network} ${options} < /dev/null
     `;
   }
