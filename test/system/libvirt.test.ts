@@ -99,7 +99,9 @@ beforeAll(async () => {
 });
 
 test('a VM boots from its user-data', async () => {
-  onTestFailed(async () => console.log(await onHypervisor('journalctl -u metad-guests@br0 -u haproxy -u libvirtd')));
+  onTestFailed(async () =>
+    console.log(await onHypervisor('journalctl -u metad-guests@br0 -u haproxy -u libvirtd')),
+  );
   expect(await follow('## Boot a VM', emulated)).toMatch(/\nWORKERS=4$/);
   const [hostname, result = ''] = (
     await inGuest(
