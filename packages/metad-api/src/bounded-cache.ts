@@ -10,9 +10,9 @@ export class BoundedCache<V> {
     this.#entries = new LRUCache({ maxSize, maxEntrySize: Math.floor(maxSize / 2) });
   }
 
-  /** Whether the next entries will evict others. */
-  get isFull(): boolean {
-    return this.#entries.calculatedSize > 0.95 * this.#entries.maxSize;
+  /** The used part of the maximum weight, from 0 to 1. */
+  get fill(): number {
+    return this.#entries.calculatedSize / this.#entries.maxSize;
   }
 
   get(key: string): V | undefined {

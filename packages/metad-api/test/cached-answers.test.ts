@@ -192,8 +192,8 @@ test('a full cache keeps the shared branch and the hosts that ask often', async 
   expect(node.apps.cache().bytes).toBeLessThanOrEqual(10_000);
 });
 
-test('reads of /self do not fill a full cache of profiles again', async () => {
-  const { readAll } = await fleet(10, { maxCachedClients: 4 });
+test('reads of /self fill only an eighth of the cache of profiles', async () => {
+  const { readAll } = await fleet(10, { maxCachedClients: 32 });
   const load = vi.spyOn(ClientProfiles.prototype, 'load');
   expect((await readAll())[9]).toEqual({ node: { name: 'web-10' }, shop: { release: '1' } });
   expect(load).toHaveBeenCalledTimes(4);

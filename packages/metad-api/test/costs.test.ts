@@ -54,12 +54,16 @@ test('a registration with 12 values', async () => {
 });
 
 test.for([
-  { cache: 'has room', maxCachedClients: 1000, reads: 6 },
-  { cache: 'is full', maxCachedClients: 2, reads: 4 },
-])('a first read while the cache of profiles $cache', async ({ maxCachedClients, reads }) => {
+  { size: 'small', maxCachedClients: 1000, reads: 5 },
+  { size: 'large', maxCachedClients: 16, reads: 3 },
+])('a first read in a $size fleet', async ({ maxCachedClients, reads }) => {
   const { node, expectCosts } = await fleet({ maxCachedClients });
-  const read = async () =>
+  const read = async () => {
+    expect(node.apps.claimants.ofConnection('10.0.0.2').rank).toBe('client');
     expect(await node.json('/self', '10.0.0.2')).toMatchObject({ node: hostOf(2).data });
+  };
   await expectCosts(read, { ...LOCAL, reads });
   await expectCosts(read, { ...LOCAL, reads: 0 });
+  const readRole = async () => expect(await node.json('/self/node/role', '10.0.0.2')).toBe('web');
+  await expectCosts(readRole, { ...LOCAL, reads: 1 });
 });

@@ -20,11 +20,18 @@ import { bootAt } from '../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { FAVICON } from '../view/mapping.ts';
 import { readMetadata } from '../view/metadata-read.ts';
-import { answerDocument, contentOf, documentContent, LIMIT, type ManageParts, READ_QUERY } from './common.ts';
+import {
+  answerDocument,
+  contentOf,
+  documentContent,
+  LIMIT,
+  type ManageParts,
+  pageSize,
+  READ_QUERY,
+} from './common.ts';
 import { type Branch, explain, type LeafVerdict } from './explanation.ts';
 import { findRefusals } from './refusals.ts';
 
-const LIMITS = { standard: 100, max: 1000 };
 const MAX_LISTED_BYTES = 4 * 1024 * 1024;
 
 /** The client's answer when a path has more content than the metadata API sends. */
@@ -109,7 +116,7 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     const problem = findPathProblem(path, settings) ?? (await freshness.ensure(http, search, 'linearizable'));
     if (problem !== null) return respond(c, problem);
     const host = clientOf(query);
-    const limit = Math.min(query.limit ?? LIMITS.standard, LIMITS.max);
+    const limit = pageSize(query.limit);
     const refusals = await findRefusals(host, parts);
     // The refusals depend on more than the version.
     return answerDocument(c, trees, `explain ${host} ${limit} ${JSON.stringify(refusals)} ${path}`, (view) =>

@@ -72,6 +72,12 @@ export const READ_QUERY = {
 };
 
 export const LIMIT = wholeNumber({ min: 1, max: 999_999_999 }, 'expected a number of entries, at least 1');
+const PAGE = { standard: 100, max: 1000 };
+
+/** The entries of a page for a `LIMIT`. */
+export function pageSize(limit: number = PAGE.standard): number {
+  return Math.min(limit, PAGE.max);
+}
 
 /** The cursor contains the last name or path of a page, so it stays valid on every node and after every change. */
 export function cursorOf(name: string): string {

@@ -27,13 +27,13 @@ import {
   LIMIT,
   type ManageParts,
   nameIn,
+  pageSize,
   READ_QUERY,
 } from './common.ts';
 import { findUnchanged } from './conditional-read.ts';
 import { CLIENT, HOST, HostReader } from './hosts/host-documents.ts';
 import { bootPathOf } from './hosts/host-permissions.ts';
 
-const PAGE = { standard: 100, max: 1000 };
 const MAX_SEARCH_CHARACTERS = 1024;
 /** SQLite looks at these in about half a millisecond. */
 const HOSTS_PER_STEP = 512;
@@ -195,7 +195,7 @@ function readFile(view: StateView, { identity, path }: RequestVariables): Result
 }
 
 function* readPage(view: StateView, member: 'hosts' | 'clients', query: Filter): Steps<Checked<Document>> {
-  const limit = Math.min(query.limit ?? PAGE.standard, PAGE.max);
+  const limit = pageSize(query.limit);
   const page = { prefix: query.prefix, after: query.cursor && nameIn(query.cursor), limit: limit + 1 };
   const names =
     member === 'hosts' ? yield* findHosts(view, query, page) : view.registry().names('unnamed', page);

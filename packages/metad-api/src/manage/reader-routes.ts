@@ -14,10 +14,9 @@ import {
   LIMIT,
   type ManageParts,
   nameIn,
+  pageSize,
   READ_QUERY,
 } from './common.ts';
-
-const PAGE = { standard: 100, max: 1000 };
 
 const QUERY = z.object({
   limit: LIMIT.optional(),
@@ -68,11 +67,11 @@ export function readerRoutes(app: PortApp, parts: ManageParts): void {
       },
     });
     addRoute(app, route, async (c) => {
-      const { cursor, limit = PAGE.standard } = c.req.valid('query');
+      const { cursor, limit } = c.req.valid('query');
       const problem = await ensureReadable(c.var, parts);
       if (problem !== null) return respond(c, problem);
       const after = cursor === undefined ? null : readCursor(cursor);
-      const page = { path: c.var.path, after, limit: Math.min(limit, PAGE.max) };
+      const page = { path: c.var.path, after, limit: pageSize(limit) };
       const made = await parts.scans.run(c.var.http, function* (scan) {
         const { readers, last } = yield* findReaders(scan, page);
         const body = { readers, cursor: last && cursorOf(`${last.kind} ${last.name}`) };

@@ -10,9 +10,16 @@ import { Rollout } from './audience/rollout.ts';
 import type { Scan } from './audience/scans.ts';
 import { VersionChange } from './audience/version-change.ts';
 import { respondWith, SILENT, silentNodes } from './audience-answer.ts';
-import { documentContent, ensureReadable, LIMIT, type ManageParts, READ_QUERY, VERSION } from './common.ts';
+import {
+  documentContent,
+  ensureReadable,
+  LIMIT,
+  type ManageParts,
+  pageSize,
+  READ_QUERY,
+  VERSION,
+} from './common.ts';
 
-const LIMITS = { standard: 100, max: 1000 };
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
 
 const STATE = z.enum(
@@ -75,11 +82,11 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
   });
   addRoute(app, route, async (c) => {
     const version = versionOf(c.req.valid('param').version);
-    const { state: states = ['behind', 'unknown'], active, limit = LIMITS.standard } = c.req.valid('query');
+    const { state: states = ['behind', 'unknown'], active, limit } = c.req.valid('query');
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
-    const options = { states, activeSince, limit: Math.min(limit, LIMITS.max) };
+    const options = { states, activeSince, limit: pageSize(limit) };
     const gathering = parts.observations.gathering();
     const made = await parts.scans.run(c.var.http, function* (scan) {
       const missing = findMissing(scan, version);

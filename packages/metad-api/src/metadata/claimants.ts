@@ -36,7 +36,10 @@ export function createClaimants(parts: {
     maxEntries: parts.maxRecords,
     changedBy: ['owner', 'mapping', 'rules'],
     load(view, host) {
-      const profile = profileIn(view, host);
+      const at = { version: view.version(), changesKnownTo: feed.deliveredVersion };
+      const ofSelf = profiles.forSelf(view, host, at);
+      // That profile may lack the boot files.
+      const profile = seesAnything(ofSelf) ? ofSelf : profileIn(view, host);
       return seesAnything(profile) && profile.range === undefined;
     },
   });

@@ -41,7 +41,7 @@ export class Observations {
     const { replica, feed, clock, onAccess, isRestart = feed.version > 0 } = parts;
     this.#replica = replica;
     this.#feed = feed;
-    this.#log = new RequestLog({ feed, clock, limits: parts.requestLimits });
+    this.#log = new RequestLog({ feed, profiles: parts.profiles, clock, limits: parts.requestLimits });
     this.recorder = new Recorder({ ...parts, log: this.#log, onAccess });
     this.#members = replica.status().members ?? [];
     this.#isRecovering = isRestart;

@@ -1,5 +1,6 @@
 import type { Change, StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
+import { type ClientProfiles, followsRanges } from '../view/client-profiles.ts';
 import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
@@ -32,6 +33,7 @@ export class RequestLog {
   loss: Loss | null = null;
   readonly repeats = new Repeats();
   readonly #feed: ChangeFeed;
+  readonly #profiles: ClientProfiles;
   readonly #clock: Clock;
   readonly #limits: RequestLimits;
   readonly #room: Room;
@@ -47,10 +49,12 @@ export class RequestLog {
 
   constructor(parts: {
     readonly feed: ChangeFeed;
+    readonly profiles: ClientProfiles;
     readonly clock: Clock;
     readonly limits?: RequestLimits | undefined;
   }) {
     this.#feed = parts.feed;
+    this.#profiles = parts.profiles;
     this.#clock = parts.clock;
     this.#limits = parts.limits ?? REQUEST_LIMITS;
     this.#room = new Room(this.#limits);
@@ -162,6 +166,9 @@ export class RequestLog {
 
   #placeOf(client: string): Place {
     if (client.startsWith(UNIDENTIFIED)) return { type: 'nobody', group: this.share(networkNameOf(client)) };
+    const { version, deliveredVersion: changesKnownTo } = this.#feed;
+    const profile = this.#profiles.knownForSelf(client, { version, changesKnownTo });
+    if (profile !== null && !followsRanges(profile)) return REGISTERED;
     return this.#feed.read((view) => {
       if (isRegistered(view, client)) return REGISTERED;
       const range = findRange(view.registry(), client)?.name;
@@ -237,7 +244,6 @@ export class RequestLog {
 
 /** Whether the address has a host, a mapping or rules. Below feature level 3 the registry is empty. */
 export function isRegistered(view: StateView, client: string): boolean {
-  // In this order, because a first read has just loaded the pages of the grant.
   return view.grants().has(client) || view.registry().row('address', client) !== undefined;
 }
 

@@ -4,6 +4,7 @@ import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
 import { type Boot, bootOf } from './boot-files.ts';
 import { type Mapping, readMapping } from './mapping.ts';
+import { ProfileHistory } from './profile-history.ts';
 import { findRange, type StoredRange } from './ranges.ts';
 
 /** Everything that decides what a client sees. Immutable. Clients with equal rules and mapping and no boot files share one. */
@@ -52,6 +53,12 @@ interface At {
 const SIZE_PER_CLIENT = 6;
 /** Larger profiles cost too much to compile for one read. */
 const MAX_UNSHARED_WEIGHT = 4;
+/** Enough for the reads that follow a connection or each other. More would outlive V8's young generation. */
+const MAX_PASSING = 256;
+/** Plain reads fill this part of the cache with different profiles. The rest is for waits and other paths. */
+const SHARE_OF_READERS = 1 / 8;
+/** Beyond this, new entries soon evict others. */
+const FULL = 0.95;
 
 /** A request may name any network. Beyond this number, the cache starts again. */
 const MAX_NETWORKS = 100_000;
@@ -68,7 +75,9 @@ export class ClientProfiles {
   readonly #byContent: BoundedCache<ClientProfile>;
   /** Equal rule lists are one `Access`, even for clients with different mappings. `scopeKey` relies on this. */
   readonly #byRules: BoundedCache<Access>;
-  readonly #history: ProfileHistory;
+  /** The unshared profiles of `forSelf`. */
+  readonly #passing = new BoundedCache<CachedProfile>({ maxWeight: MAX_PASSING });
+  readonly #history: ProfileHistory<ClientProfile>;
   /** The current period of each network. */
   readonly #periods = new Map<string, RangePeriod>();
   readonly #maxWeight: number;
@@ -84,9 +93,7 @@ export class ClientProfiles {
 
   /** The cached profile; null when it is missing or may be out of date. */
   known(host: string, at: At): ClientProfile | null {
-    const cached = this.#byHost.get(host);
-    if (cached === undefined) return null;
-    return at.version <= validTo(cached, at.changesKnownTo) ? cached.profile : null;
+    return validProfile(this.#byHost.get(host), at);
   }
 
   /** The profile at an earlier version; null when it is unknown. */
@@ -95,23 +102,31 @@ export class ClientProfiles {
   }
 
   /**
-   * Returns a profile for one read below `/self`, whose answer is then cached. In a fleet beyond the size of this cache, keeping
-   * the profile would cost a third of that read, and evict those of waiting clients. So it may be unshared, and lack `boot`.
+   * Returns a profile for a connection, or for a read below `/self`, whose answer is then cached. In a large fleet, keeping each
+   * would cost a third of that read, and evict those of waiting clients. So it may be unshared, and lack `boot`.
    */
   forSelf(view: StateView, host: string, at: At): ClientProfile {
-    const known = this.known(host, at);
-    if (known !== null || !this.#byHost.isFull) return known ?? this.load(view, host, at);
+    const known = this.knownForSelf(host, at);
+    if (known !== null) return known;
+    if (this.#byHost.fill < FULL && this.#byContent.fill < SHARE_OF_READERS) return this.load(view, host, at);
     const { rules, mapping } = readOwn(view, host);
     if (mapping === null || this.#weightOf(rules, mapping) > MAX_UNSHARED_WEIGHT)
       return this.load(view, host, at);
     this.#lastId += 1;
-    const access = rules ? Access.ofRules(rules) : accessToTargets(mapping);
-    return { id: this.#lastId, access, mapping, hasRules: rules !== undefined };
+    const profile = compileProfile(this.#lastId, rules ?? null, mapping);
+    this.#passing.set(host, { profile, readAt: at.version, ranges: null });
+    return profile;
+  }
+
+  /** Like `known`, but also finds what `forSelf` has recently returned. */
+  knownForSelf(host: string, at: At): ClientProfile | null {
+    return validProfile(this.#passing.get(host), at) ?? this.known(host, at);
   }
 
   /** Reads the profile from the view and caches it. */
   load(view: StateView, host: string, at: At): ClientProfile {
     this.#remember(host, at.changesKnownTo);
+    this.#passing.delete(host);
     const { rules, mapping } = readOwn(view, host);
     const registry = view.registry();
     const owner = registry.binding(host)?.host;
@@ -156,6 +171,7 @@ export class ClientProfiles {
   }
 
   #forget(host: string, changed: Version): void {
+    this.#passing.delete(host);
     const cached = this.#byHost.get(host);
     // A profile that was read at this version or later already includes the change.
     if (cached === undefined || cached.readAt >= changed) return;
@@ -166,6 +182,7 @@ export class ClientProfiles {
   #clear(): void {
     this.#periods.clear();
     this.#byHost.clear();
+    this.#passing.clear();
     this.#history.clear();
   }
 
@@ -221,8 +238,18 @@ function readOwn(
   return { rules: view.rules(host), mapping: readMapping(hostPath, view.leaves('mapping', hostPath)) };
 }
 
+/** A profile that shares nothing with others. */
+export function compileProfile(id: number, rules: Grant['rules'], mapping: Mapping | null): ClientProfile {
+  const access = rules ? Access.ofRules(rules) : mapping && accessToTargets(mapping);
+  return { id, access, mapping, hasRules: rules !== null };
+}
+
 function accessToTargets(mapping: Mapping): Access {
   return Access.ofTargets(mapping.flatMap(({ targets }) => targets));
+}
+
+function validProfile(cached: CachedProfile | undefined, at: At): ClientProfile | null {
+  return cached !== undefined && at.version <= validTo(cached, at.changesKnownTo) ? cached.profile : null;
 }
 
 /** The last version for which a profile is certainly valid, if its client has not changed up to `unchangedTo`. */
@@ -238,40 +265,4 @@ export function profileAt(
 ): ClientProfile {
   if (host === null) return NO_PROFILE;
   return profiles.known(host, at) ?? profiles.load(at.view, host, at);
-}
-
-/** A range of versions, both ends included, in which a client had this profile. */
-interface Period {
-  readonly profile: ClientProfile;
-  readonly from: Version;
-  readonly until: Version;
-}
-
-const MAX_PERIODS_PER_CLIENT = 8;
-
-/**
- * Recent profiles that are no longer valid. With them, a client that comes back with an old version is not told of a rule
- * change that makes no difference to it.
- */
-class ProfileHistory {
-  readonly #byHost: BoundedCache<readonly Period[]>;
-
-  constructor(options: { readonly maxCachedClients: number }) {
-    this.#byHost = new BoundedCache({ maxWeight: options.maxCachedClients });
-  }
-
-  /** Periods of one client must be added in the order of their versions. */
-  add(host: string, period: Period): void {
-    const earlier = this.#byHost.get(host) ?? [];
-    this.#byHost.set(host, [...earlier, period].slice(-MAX_PERIODS_PER_CLIENT));
-  }
-
-  at(host: string, version: Version): ClientProfile | null {
-    const periods = this.#byHost.get(host) ?? [];
-    return periods.find(({ from, until }) => from <= version && version <= until)?.profile ?? null;
-  }
-
-  clear(): void {
-    this.#byHost.clear();
-  }
 }

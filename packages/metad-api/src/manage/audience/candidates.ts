@@ -3,7 +3,7 @@ import { type ClientKind, type Grant, targetsOf } from '@metad/kv-store/internal
 import { BoundedCache } from '../../bounded-cache.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
-import type { ClientProfile } from '../../view/client-profiles.ts';
+import { type ClientProfile, compileProfile } from '../../view/client-profiles.ts';
 import { readMapping } from '../../view/mapping.ts';
 import type { Scan } from './scans.ts';
 
@@ -127,8 +127,5 @@ export function profileOfGrant(
     '',
     leaves.filter(([key]) => !groups.has(key)),
   );
-  const access = rules
-    ? Access.ofRules(rules)
-    : mapping && Access.ofTargets(mapping.flatMap(({ targets }) => targets));
-  return { id: -1, access, mapping, hasRules: rules !== null, ...more };
+  return { ...compileProfile(-1, rules, mapping), ...more };
 }
