@@ -82,6 +82,8 @@ test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of it
     delivery: fc.constantFrom('now', 'now', 'late', 'reset'),
     // Some clients miss several writes.
     clients: fc.shuffledSubarray([...world.clients], { minLength: 1 }),
+    // Any other path makes a node keep the client's profile.
+    isOnlySelf: fc.boolean(),
   });
   const counts = { hit: 0, miss: 0 };
   const property = fc.asyncProperty(
@@ -97,14 +99,14 @@ test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of it
       try {
         replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));
-        for (const { commands, delivery, clients } of steps) {
+        for (const { commands, delivery, clients, isOnlySelf } of steps) {
           if (delivery === 'late') replica.holdBack();
           else replica.deliverHeldBack();
           const batch = replica.applyAll(commands.map((command) => writeOf([command])));
           if (delivery === 'reset')
             replica.deliver({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
           for (const client of clients)
-            for (const path of world.queries)
+            for (const path of isOnlySelf ? ['/self'] : world.queries)
               for (const form of forms) {
                 const target = form.pretty ? `${path}?pretty=true` : path;
                 const response = await askMetadata(apps, target, {
@@ -199,6 +201,19 @@ test('reads of /self fill only an eighth of the cache of profiles', async () => 
   expect(load).toHaveBeenCalledTimes(4);
   load.mockRestore();
 });
+
+test.for(['now', 'late', 'reset'])(
+  'a profile that is not kept ends with its rules, delivered: %s',
+  async (delivery) => {
+    const { node, readAll } = await fleet(3, { maxCachedClients: 2 });
+    await readAll();
+    node.replica.holdBack();
+    node.replica.applyAll([writeOf([{ type: 'setRules', rules: [['10.1.0.3', []]] }])]);
+    if (delivery === 'now') node.replica.deliverHeldBack();
+    if (delivery === 'reset') node.replica.installSnapshot();
+    expect((await readAll())[2]).toEqual({});
+  },
+);
 
 test('two clients whose recipes have the same key get their own responses', async () => {
   const asked = { path: '/self', form: { format: 'json', pretty: false } } as const;
