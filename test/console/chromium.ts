@@ -1,12 +1,15 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Browser } from 'playwright-core';
+import { skipFor } from '../skips.ts';
 
 /** The browser on the PATH, or undefined. Nothing is downloaded. */
 export const CHROMIUM = (process.env.PATH ?? '')
   .split(delimiter)
   .map((folder) => join(folder, 'chromium'))
   .find(existsSync);
+
+export const NEEDS_CHROMIUM = skipFor(CHROMIUM === undefined ? 'chromium is missing' : null);
 
 const LAUNCH_LIMIT_MS = 150_000;
 

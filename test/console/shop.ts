@@ -1,14 +1,10 @@
 import type { MetadManageClient } from '@metad/metad-api/client';
 
-import { waitUntil } from '../harness/wait-until.ts';
-
 export const USER_DATA =
   '#cloud-config\npackages:\n  - nginx\nphone_home:\n  url: http://169.254.169.254/phone-home\n';
 
 /** Writes a small fleet with layers, rules, boot files, a range and a second network. */
 export async function writeShop({ data, hosts, networks, ranges }: MetadManageClient): Promise<void> {
-  // A new cluster gets the feature level of hosts a moment after its first leader.
-  await waitUntil(() => hosts.page(), 'the feature level');
   await networks.put('default', { reports: true });
   await networks.put('staging', {});
   await data.merge('/', {
@@ -47,4 +43,17 @@ export async function writeShop({ data, hosts, networks, ranges }: MetadManageCl
     await hosts.put(name, { addresses: [address], mapping: mappingOf(name, role), data: own });
   }
   await ranges.put('10.0.8.0/24', { mapping: { cluster: '/clusters/shop' } });
+}
+
+/** Removes all that a flow can make. */
+export async function removeEverything(client: MetadManageClient): Promise<void> {
+  const { hosts, ranges, networks, credentials, cluster } = client;
+  const targets = ['/v1/mapping', '/v1/data'];
+  for await (const { name } of hosts.list()) targets.unshift(`/v1/hosts/${encodeURIComponent(name)}`);
+  await client.batch({ do: targets.map((target) => ({ delete: target })) });
+  for await (const { range } of ranges.list()) await ranges.delete(range);
+  for await (const { name } of networks.list()) await networks.delete(name);
+  for (const { name } of await credentials.list()) await credentials.revoke(name);
+  for (const { id, state } of await cluster.invitations())
+    if (state === 'valid') await cluster.revokeInvitation(id);
 }

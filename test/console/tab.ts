@@ -23,16 +23,16 @@ export class Tab {
   readonly questions: string[] = [];
   agrees = true;
   readonly page: Page;
-  readonly #base: string;
+  /** The address of the manage port, as the browser knows it. */
+  readonly base: string;
 
-  /** `base` is the address of the manage port, as the browser knows it. */
   static async open(browser: Browser, base: string): Promise<Tab> {
     return new Tab(await browser.newPage({ viewport: WIDE }), base);
   }
 
   constructor(page: Page, base: string) {
     this.page = page;
-    this.#base = base;
+    this.base = base;
     page.setDefaultTimeout(LIMIT_MS);
     page.on('pageerror', (error) => this.incidents.push(String(error.stack)));
     page.on('console', (message) => {
@@ -50,8 +50,20 @@ export class Tab {
     });
   }
 
+  /** Leaves the console, and forgets its token, drafts and settings. A new tab would need a new process. */
+  async reset(): Promise<void> {
+    const { page } = this;
+    this.agrees = true;
+    // The console stores its drafts while it leaves. So the storage is cleared from another page of its origin.
+    await page.goto(`${this.base}/console/icon.svg`);
+    await page.evaluate('sessionStorage.clear(); localStorage.clear()');
+    await page.emulateMedia({ colorScheme: 'light' });
+    await page.setViewportSize(WIDE);
+    for (const list of [this.incidents, this.urls, this.questions]) list.length = 0;
+  }
+
   async go(fragment: string): Promise<void> {
-    await this.page.goto(`${this.#base}/console/${fragment}`);
+    await this.page.goto(`${this.base}/console/${fragment}`);
     // The browser sends this event later. Until then, a test would find the buttons of the previous page.
     await this.page.evaluate(
       'dispatchEvent(new HashChangeEvent("hashchange")); new Promise((done) => setTimeout(done))',

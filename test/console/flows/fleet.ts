@@ -1,11 +1,35 @@
 import { expect, test } from 'vitest';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
 import type { Stage } from '../stage.ts';
 
 /** The list of hosts. */
 export function fleetFlows(stage: Stage): void {
   const { cluster } = stage;
+
+  test('finds hosts by name, address and network', async () => {
+    const { tab } = stage;
+    await tab.go('#/hosts');
+    const names = tab.rows('Hosts').locator('th');
+    await tab.link('canary-1').waitFor();
+    await tab.page.keyboard.press('/');
+    await tab.page.keyboard.type('web-2');
+    await tab.shows(names, ['web-2']);
+    for (const [query, name] of [
+      ['10.0.0.21', 'db-1'],
+      ['@staging', 'canary-1'],
+      ['FD00:0::11', 'web-1'],
+      ['10.0.0.31', 'canary-1'],
+    ] as const) {
+      await tab.field('Search hosts').fill(query);
+      await tab.shows(names, [name]);
+    }
+    await tab.field('Search hosts').fill('10.0.8.7');
+    await tab.page.keyboard.press('Enter');
+    await tab.sees('The range 10.0.8.0/24 serves this address.');
+    await tab.sees('It sees 3 of 3 values here.');
+  });
 
   test('counts hosts by network, and finds any part of a name or an address', async () => {
     const { client, tab } = stage;
@@ -44,6 +68,7 @@ export function fleetFlows(stage: Stage): void {
   test('says when a host last asked and has reported, and makes a host of a stranger', async () => {
     const { client, tab } = stage;
     await client.hosts.put('seen-1', { addresses: ['10.22.0.1'], instanceId: 'i-22', data: { a: '1' } });
+    await cluster.metadata(2, '/<b>self', '10.22.0.2');
     await tab.go('#/hosts?q=seen-');
     const cells = tab.rows('Hosts').locator('td:nth-last-child(-n + 2)');
     await tab.shows(cells, ['never', 'not yet']);
@@ -57,7 +82,6 @@ export function fleetFlows(stage: Stage): void {
     await waitUntil(async () => (await send({ ...report, headers })).status === 200, 'the report');
     await tab.shows(cells, [expect.stringMatching(/^\d+s ago$/), expect.stringMatching(/^\d+s ago$/)]);
 
-    await cluster.metadata(2, '/<b>self', '10.22.0.2');
     await tab.go('#/hosts');
     const stranger = tab.rows('Unknown addresses').filter({ hasText: '10.22.0.2' });
     await stranger.getByText('/<b>self').waitFor();
@@ -70,6 +94,14 @@ export function fleetFlows(stage: Stage): void {
       expect.stringMatching(/GET \/<b>self 404 2 1 .*before the host had this address/),
     ]);
     expect(await client.hosts.get('seen-2')).toMatchObject({ value: { addresses: ['10.22.0.2'] } });
+  });
+
+  test('lists the addresses that have no host', LONG_ONLY, async () => {
+    const { client, tab } = stage;
+    await client.mapping.merge('/10.9.9.9', { cluster: '/clusters/shop' });
+    await tab.go('#/hosts');
+    await tab.region('Addresses').getByRole('link', { name: '10.9.9.9' }).click();
+    await tab.sees('This address has a mapping or rules of its own');
   });
 
   test('returns from a host to its page of the list, and keeps the explained path across a reload', async () => {

@@ -8,6 +8,28 @@ export function hostFlows(stage: Stage): void {
     return state.found ? Buffer.from(state.value) : null;
   };
 
+  test('adds a host, but not over another one', async () => {
+    const { client, tab } = stage;
+    await tab.go('#/hosts');
+    await tab.page.getByRole('link', { name: 'Add a host' }).click();
+    await tab.field('Name').fill('db-1');
+    await tab.field('Addresses').fill('10.0.0.13');
+    await tab.field('More keys in /self').fill('config=/sites/fra,/roles/web');
+    await tab.field('user-data').fill('#cloud-config\n');
+    await tab.button('Review changes').click();
+    await tab.sees('A host with this name exists');
+    await tab.button('Cancel').click();
+    await tab.expectAccessible();
+    await tab.field('Name').fill('web-3');
+    await tab.button('Review changes').click();
+    await tab.submit('Add the host');
+    await tab.page.getByRole('heading', { name: 'web-3' }).waitFor();
+    expect(await client.preview({ ip: '10.0.0.13', path: '/self/config/workers' })).toMatchObject({
+      value: '16',
+    });
+    expect(await client.hosts.get('web-3')).toMatchObject({ value: { files: ['user-data'] } });
+  });
+
   test('cuts no pasted user-data, and asks before it discards a form', async () => {
     const { client, tab } = stage;
     await tab.go('#/add-host');
@@ -128,25 +150,5 @@ export function hostFlows(stage: Stage): void {
     expect(await client.preview({ ip: '10.33.0.1', path: '/self/node/key' })).toMatchObject({
       value: 'kept',
     });
-  });
-
-  test('offers a read-only token no change on any page', async () => {
-    await stage.cluster.metadata(1, '/self', '10.34.0.1');
-    const reader = await stage.tabWith('auditor', { read: true, metrics: true }, '#/hosts');
-    const changes = reader.page
-      .locator('main')
-      .locator('button, a')
-      .filter({ hasText: /^(Add|Edit|Remove|Reset|Make|New|Delete|Undo|Invite|Revoke)/ });
-    for (const [fragment, last] of [
-      ['#/hosts', reader.rows('Unknown addresses')],
-      ['#/hosts/web-1', reader.region('History').getByRole('listitem')],
-      ['#/networks', reader.rows('All ranges')],
-      ['#/data/roles/web', reader.rows('Values')],
-      ['#/cluster', reader.rows('All members')],
-    ] as const) {
-      await reader.go(fragment);
-      await last.first().waitFor();
-      expect(await changes.allInnerTexts(), fragment).toEqual([]);
-    }
   });
 }

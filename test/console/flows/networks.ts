@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Stage } from '../stage.ts';
 
-/** Networks, ranges and invitations. */
+/** Networks and ranges. */
 export function networkFlows(stage: Stage): void {
   test('lists a network without settings, and changes only the settings that the user has changed', async () => {
     const { client, tab } = stage;
@@ -46,33 +46,5 @@ export function networkFlows(stage: Stage): void {
     await tab.button('Remove 10.51.0.0/24').click();
     await tab.submit('Remove the range');
     expect(await self()).toMatchObject({ found: false });
-  });
-
-  test('makes an invitation, shows it once, and revokes it', async () => {
-    const { client, tab } = stage;
-    await tab.go('#/cluster');
-    await tab.button('Invite a learner').click();
-    await tab.field('Learners').fill('3');
-    await tab.field('Expires').fill('soon');
-    await tab.button('Make the invitation').click();
-    await tab.dialog.getByRole('alert').waitFor();
-    await tab.field('Expires').fill('never');
-    await tab.button('Make the invitation').click();
-    const secret = await tab.region('Invitation').innerText();
-    expect(secret).toMatch(/^metad_invitation_\S+$/);
-    await tab.expectAccessible();
-    await tab.button('Close').click();
-    const made = (await client.cluster.invitations()).at(-1);
-    expect(made).toMatchObject({
-      state: 'valid',
-      uses: 3,
-      expires: null,
-      removeAfterSeconds: 86_400,
-      tokens: false,
-    });
-    expect(await tab.page.content()).not.toContain(secret);
-    await tab.button(`Revoke ${made?.id}`).click();
-    await tab.sees('None is valid.');
-    expect((await client.cluster.invitations()).at(-1)).toMatchObject({ state: 'revoked' });
   });
 }

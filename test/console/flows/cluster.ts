@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import type { Stage } from '../stage.ts';
+
+/** The page of a healthy cluster. */
+export function clusterFlows(stage: Stage): void {
+  const { cluster } = stage;
+
+  test('shows the members, open waits, and the command for a change', async () => {
+    const { tab } = stage;
+    await tab.go('#/cluster');
+    await tab.sees('the cluster can lose 1 more voter');
+    await tab.page
+      .getByRole('img', { name: /^node 1: \w+, node 2: \w+, node 3: \w+$/ })
+      .and(tab.page.getByRole('img', { name: /leader/ }))
+      .waitFor();
+    await tab.sees('all tests pass');
+    await tab.field('Change of the members').selectOption('Replace');
+    await tab.field('Member').selectOption('node 2');
+    await tab.sees('metadctl member replace 2 NEW_ID HOST:PORT');
+
+    const headers = { 'X-Forwarded-For': '10.0.0.11', Accept: 'text/event-stream' };
+    const stream = await fetch(`http://127.0.0.1:${cluster.node(1).ports.metadata}/self`, { headers });
+    await tab.expectAccessible();
+    await tab.shows(tab.page.locator('figcaption'), [
+      expect.stringMatching(/^Reads\/s · node 1 [\d.]+$/),
+      expect.stringMatching(/^Writes\/s · cluster [\d.]+$/),
+      'Waits · node 1 1',
+    ]);
+    await stream.body?.cancel();
+  });
+
+  test('makes an invitation, shows it once, and revokes it', async () => {
+    const { client, tab } = stage;
+    await tab.go('#/cluster');
+    await tab.button('Invite a learner').click();
+    await tab.field('Learners').fill('3');
+    await tab.field('Expires').fill('soon');
+    await tab.button('Make the invitation').click();
+    await tab.dialog.getByRole('alert').waitFor();
+    await tab.field('Expires').fill('never');
+    await tab.button('Make the invitation').click();
+    const secret = await tab.region('Invitation').innerText();
+    expect(secret).toMatch(/^metad_invitation_\S+$/);
+    await tab.expectAccessible();
+    await tab.button('Close').click();
+    const made = (await client.cluster.invitations()).at(-1);
+    expect(made).toMatchObject({
+      state: 'valid',
+      uses: 3,
+      expires: null,
+      removeAfterSeconds: 86_400,
+      tokens: false,
+    });
+    expect(await tab.page.content()).not.toContain(secret);
+    await tab.button(`Revoke ${made?.id}`).click();
+    await tab.sees('None is valid.');
+    expect((await client.cluster.invitations()).at(-1)).toMatchObject({ state: 'revoked' });
+  });
+}

@@ -1,0 +1,125 @@
+import { expect, test } from 'vitest';
+import { send } from '../../harness/http.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { LONG_ONLY } from '../../skips.ts';
+import type { Stage } from '../stage.ts';
+
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+/** The tree, its search and its values. */
+export function dataFlows(stage: Stage): void {
+  const { cluster } = stage;
+
+  test('walks the tree by keyboard, follows changes, and searches values', async () => {
+    const { client, tab } = stage;
+    await tab.go('#/data/clusters');
+    const items = tab.page.getByRole('treeitem');
+    await tab.shows(items.filter({ hasText: /^(\/|clusters|shop|nodes|roles|sites|fra)$/ }), [
+      '/',
+      'clusters',
+      'shop',
+      'nodes',
+      'roles',
+      'sites',
+    ]);
+    await tab.page.getByRole('tree').focus();
+    for (const key of ['ArrowDown', 'ArrowRight']) await tab.page.keyboard.press(key);
+    await items.filter({ hasText: 'release' }).waitFor();
+    for (const key of ['ArrowRight', 'ArrowDown', 'ArrowDown']) await tab.page.keyboard.press(key);
+    await tab.shows(tab.region('Stored value'), ['2.4.1']);
+    expect(tab.page.url()).toBe(`${tab.base}/console/#/data/clusters/shop/release`);
+    await client.data.merge('/clusters/shop', { release: '2.5.0', tier: 'gold' });
+    await tab.expectAccessible();
+    await tab.shows(tab.region('Stored value'), ['2.5.0']);
+    await items.filter({ hasText: 'tier' }).waitFor();
+    await tab.field('Search data').fill('NTP.fra');
+    await tab.page.keyboard.press('Enter');
+    await tab.shows(tab.region('Stored value'), ['ntp.fra.shop.internal']);
+  });
+
+  test('reads a large branch in pages, draws only a part, and follows a link beyond it', async () => {
+    const { client, tab } = stage;
+    await client.data.merge(
+      '/large',
+      Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`key-${1000 + i}`, `v${i}`])),
+    );
+    await tab.go('#/data/large/key-2400');
+    await tab.shows(tab.region('Stored value'), ['v1400']);
+    await tab.shows(tab.page.getByRole('treeitem', { selected: true }), ['key-2400']);
+    expect(await tab.page.getByRole('treeitem').count()).toBeLessThan(100);
+    await tab.page.getByRole('treeitem', { name: 'Show more' }).click();
+    await tab.page.getByRole('treeitem', { name: 'key-2001' }).waitFor();
+    await tab.go('#/data/large');
+    await tab.sees('The first 200 values.');
+    // A save would delete the values that were not read.
+    expect(await tab.button('Edit').count()).toBe(0);
+  });
+
+  test('draws only the start of a value with very many lines', LONG_ONLY, async () => {
+    const { client, tab } = stage;
+    await client.data.merge('/lines', 'x\n'.repeat(400_000));
+    await tab.go('#/data/lines');
+    await tab.sees('790,001 more characters');
+    await tab.sees('too large to edit here');
+  });
+
+  test('finds a hidden value, and deletes it with the last value below it', async () => {
+    const { client, tab } = stage;
+    await client.data.merge('/vault', { key: 'old-secret', stays: '1' });
+    await client.data.merge('/vault/key/path', 'x');
+    await tab.go('#/data/vault/key/path');
+    await tab.field('Search data').fill('old-secret');
+    await tab.sees('Hidden by the values below it');
+    await tab.field('Search data').fill('');
+    await tab.button('Delete').click();
+    await tab.sees('This also deletes 1 hidden value');
+    await tab.submit('Delete 1 value');
+    expect(await stage.valueAt('/vault')).toEqual({ stays: '1' });
+  });
+
+  test('keeps names, values and reports as text, in links and through an edit', async () => {
+    const { client, tab } = stage;
+    const names = ['__proto__', 'a%2Fb #?&=+', MARKUP, 'gnp\u202e.exe'];
+    const value = `${MARKUP}\u202e\u001b[31m\r\n`;
+    const odd = Object.fromEntries(names.map((name) => [name, value]));
+    await client.data.merge('/odd', odd, { author: MARKUP });
+    for (const name of names) {
+      await tab.go('#/data/odd');
+      const shown = name.replace('\u202e', '\\u{202e}');
+      await tab.region('Values').getByRole('link', { name: shown, exact: true }).click();
+      await tab.shows(tab.page.getByRole('heading', { level: 2 }), [`/odd/${shown}`]);
+      await tab.shows(tab.region('Stored value'), [`${MARKUP}\\u{202e}\\u{1b}[31m\\u{d}`]);
+    }
+    await tab.go('#/data/odd');
+    await tab.button('Edit').click();
+    await tab.field('YAML').fill(`${await tab.field('YAML').inputValue()}added: x\n`);
+    await tab.button('Review changes').click();
+    await tab.submit('Save');
+    expect(Object.entries((await stage.valueAt('/odd')) ?? {}).sort()).toEqual(
+      [...Object.entries(odd), ['added', 'x']].sort(),
+    );
+    await tab.button('History').click();
+    await tab.sees(`${MARKUP} (127.0.0.1)`);
+
+    const name = '__proto__';
+    await client.hosts.put(name, { addresses: ['10.0.0.66'], instanceId: 'i-66', mapping: { odd: '/odd' } });
+    const body = String(new URLSearchParams({ instance_id: 'i-66', hostname: `${MARKUP}\u202e` }));
+    const report = { port: cluster.node(1).ports.metadata, method: 'POST', path: '/phone-home', body };
+    await waitUntil(
+      async () => (await send({ ...report, headers: { 'X-Forwarded-For': '10.0.0.66' } })).status === 200,
+      'the report',
+    );
+    await tab.go('#/hosts');
+    await tab.page.getByRole('link', { name, exact: true }).click();
+    await tab.sees('has reported');
+    await tab.region('Report of the guest').getByText(`${MARKUP}\\u{202e}`, { exact: true }).waitFor();
+    await tab.shows(tab.rows('Values and reasons').filter({ hasText: '__proto__' }).locator('td').first(), [
+      `${MARKUP}\\u{202e}\\u{1b}[31m\\u{d}\\n`,
+    ]);
+    expect(await tab.page.locator('main img').count()).toBe(0);
+    await tab.go(`#/hosts/${encodeURIComponent(`${MARKUP}%#?`)}`);
+    await tab.page.getByRole('heading', { name: `${MARKUP}%#?` }).waitFor();
+    await tab.go('#/data/100%');
+    await tab.sees('This link leads nowhere');
+  });
+}

@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import type { Stage } from '../stage.ts';
+
+/** The history, and undo. */
+export function historyFlows(stage: Stage): void {
+  test('filters the history, shortens long values there, and links to their paths', async () => {
+    const { client, tab } = stage;
+    const first = await client.data.merge('/logged/a', `${'long '.repeat(2000)}end`, { author: 'nightly' });
+    await client.data.merge('/logged/b', '1', { author: 'other' });
+    const last = await client.data.merge('/unlogged', '1', { author: 'nightly' });
+    await tab.go('#/history');
+    const versions = tab.page.locator('main').getByRole('link', { name: /^Version/ });
+    await tab.field('Author').fill('Nightly');
+    await tab.button('Filter').click();
+    await tab.shows(versions, [`Version ${last.version}`, `Version ${first.version}`]);
+    await tab.field('Path').fill('/logged');
+    await tab.button('Filter').click();
+    await tab.shows(versions, [`Version ${first.version}`]);
+    expect((await tab.page.locator('.history').innerText()).length).toBeLessThan(500);
+    await tab.button('Show whole lines…').click();
+    await tab.sees('long end');
+    await tab.link('/logged/a').click();
+    await tab.region('Stored value').waitFor();
+  });
+
+  test('deletes a branch, and brings it back from the history', async () => {
+    const { client, tab } = stage;
+    const before = await stage.valueAt('/sites/fra');
+    await tab.go('#/data/sites/fra');
+    await tab.button('Delete').click();
+    await tab.submit('Delete 3 values');
+    await tab.sees('There is nothing at this path');
+    const [deletion] = (await client.history('/sites/fra')).changes;
+    expect(deletion?.author).toMatch(/^console/);
+    await tab.go('#/history');
+    await tab.button(`Undo version ${deletion?.version}`).waitFor();
+    await tab.expectAccessible();
+    await tab.button(`Undo version ${deletion?.version}`).click();
+    await tab.shows(tab.page.getByRole('dialog').getByRole('listitem').filter({ hasText: 'dns' }), [
+      '+ /sites/fra/dns 10.0.0.2',
+    ]);
+    await tab.expectAccessible();
+    await tab.submit('Undo');
+    expect(await stage.valueAt('/sites/fra')).toEqual(before);
+  });
+
+  test('undoes over a later change only when the user says so, and previews the real change', async () => {
+    const { client, tab } = stage;
+    await client.data.merge('/undone', '1');
+    const { version } = await client.data.merge('/undone', '2');
+    await client.data.merge('/undone', '3');
+    await tab.go(`#/history/${version}`);
+    await tab.button(`Undo version ${version}`).click();
+    await tab.sees('/undone has changed after this version; choose below whether to overwrite that.');
+    expect(await tab.button('Undo').isDisabled()).toBe(true);
+    await tab.page.getByLabel('Overwrite later changes').check();
+    await tab.shows(tab.dialog.getByRole('listitem'), ['~ /undone 3 → 1']);
+    await tab.submit('Undo');
+    expect(await client.data.get('/undone')).toMatchObject({ value: '1' });
+  });
+}

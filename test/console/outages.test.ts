@@ -1,0 +1,93 @@
+import { describe, expect, test } from 'vitest';
+import { waitUntil } from '../harness/wait-until.ts';
+import { NEEDS_CHROMIUM } from './chromium.ts';
+import { TOKEN, useStage } from './stage.ts';
+import { PATIENT } from './tab.ts';
+
+// These flows have a cluster of their own: a restarted node has lost its requests, and other flows would see that.
+
+describe('the console in an outage', NEEDS_CHROMIUM, () => {
+  const stage = useStage();
+  const { cluster, proxy } = stage;
+
+  /** The proxy moves to a survivor first, as a load balancer would. */
+  async function killLeader(): Promise<number> {
+    const leader = await waitUntil(
+      async () => (await stage.client.cluster.status()).current_leader,
+      'a leader',
+    );
+    proxy.target = cluster.node(cluster.runningIds.find((id) => id !== leader) ?? 0).ports.manage;
+    await cluster.kill9(leader);
+    return leader;
+  }
+
+  test('loses no text when the connection breaks, and saves it while the leader is killed', async () => {
+    const { client, tab } = stage;
+    const { version: start } = await client.data.merge('/clusters/shop/name', 'store');
+    await tab.go('#/data/clusters/shop/name');
+    await tab.shows(tab.region('Stored value'), ['store']);
+    await tab.button('Edit').click();
+    await tab.field('Value').fill('boutique');
+    proxy.fault = 'cut';
+    await tab.sees('This node does not answer');
+    expect(await tab.field('Value').inputValue()).toBe('boutique');
+    proxy.fault = null;
+    await tab.button('Review changes').click();
+    const killed = Promise.withResolvers<number>();
+    proxy.beforeWrite = () => killLeader().then(killed.resolve, killed.reject);
+    await tab.submit('Save');
+    await tab.shows(tab.region('Stored value'), ['boutique']);
+    const { changes } = await client.history('/clusters/shop/name');
+    expect(changes.filter(({ version }) => version > start)).toHaveLength(1);
+    await tab.go('#/cluster');
+    await tab.sees(`can't reach node ${await killed.promise}`);
+    await tab.sees(`To repair it, start node ${await killed.promise}`);
+    await tab.page
+      .getByRole('img', { name: /leader/ })
+      .and(tab.page.getByRole('img', { name: `node ${await killed.promise}: no answer` }))
+      .waitFor();
+  });
+
+  test('says what to do without a quorum, and still shows what a host sees', async () => {
+    const { tab } = stage;
+    await cluster.kill9(2, 3);
+    await tab.go('#/cluster');
+    await tab.sees('To repair it, start node 2, node 3. If they run');
+    await tab.expectAccessible();
+    await tab.sees('This node has no quorum');
+    await tab.go('#/hosts/db-1');
+    await tab.page.reload();
+    await tab.sees('db-1.shop.internal');
+  });
+
+  test('needs no token on an open port, warns of that, says how to fill an empty cluster, and shows no health of a dead node', async () => {
+    const { ports } = await cluster.add(9, '--cluster_token', TOKEN);
+    await cluster.start(9);
+    await waitUntil(() => cluster.client([9]).hosts.page(), 'the feature level');
+    const direct = await stage.openTab(`http://127.0.0.1:${ports.manage}`);
+    await direct.go('');
+    await direct.sees('To repair it, set manage_token_file.');
+    await direct.go('#/hosts');
+    await direct.sees('There are no hosts yet');
+    await direct.go('#/data');
+    await direct.sees('There are no data yet');
+    await direct.button('dark').click();
+    await direct.page.reload();
+    await expect
+      .poll(() => direct.page.evaluate('getComputedStyle(document.body).colorScheme'), PATIENT)
+      .toBe('dark');
+    await direct.button('New').click();
+    await direct.field('Name').fill('first/value');
+    await direct.button('Continue').click();
+    await direct.field('Value').fill('1');
+    await direct.button('Review changes').click();
+    await direct.submit('Save');
+    expect(await cluster.client([9]).data.get('/')).toMatchObject({ value: { first: { value: '1' } } });
+
+    await direct.go('#/cluster');
+    await direct.sees('all tests pass');
+    await cluster.kill9(9);
+    await direct.sees('This node does not answer');
+    expect(await direct.page.getByText(/all tests pass|1 of 1|^leader$/).count()).toBe(0);
+  });
+});
