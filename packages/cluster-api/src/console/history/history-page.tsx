@@ -1,4 +1,3 @@
-import { ROOT } from '@metad/kv-store/internal/path';
 import { useState } from 'preact/hooks';
 import { Rollout } from '../changes/rollout.tsx';
 import { Select, submitting, VERBATIM } from '../parts/controls.tsx';
@@ -9,6 +8,7 @@ import { maySeeData, maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { Entry, HistoryList } from './history-list.tsx';
+import { readEntry } from './read-history.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 
 const MAX_BEHIND = 100;
@@ -98,19 +98,7 @@ function Filters({ filter }: { readonly filter: HistoryFilter }) {
 export function VersionPage({ version }: { readonly version: number }) {
   const { client, scopes } = useSession();
   const [isUndoing, setUndoing] = useState(false);
-  const read = useRead(
-    String(version),
-    async (options) => {
-      const { changes } = await client.history(ROOT, {
-        ...options,
-        before: version + 1,
-        limit: 1,
-        partial: true,
-      });
-      return changes.find((one) => one.version === version) ?? null;
-    },
-    { isCostly: true },
-  );
+  const read = useRead(String(version), (options) => readEntry(client, version, options), { isCostly: true });
   return (
     <>
       <PageHead title={`Version ${version}`} parent={['History', LINKS.history()]} />

@@ -1,6 +1,12 @@
 import { dataPathOf } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, ROOT } from '@metad/kv-store/internal/path';
-import type { CredentialScopes, HistoryEntry, HistoryOptions, HistoryPage } from '@metad/metad-api/client';
+import type {
+  CredentialScopes,
+  HistoryEntry,
+  HistoryOptions,
+  HistoryPage,
+  MetadManageClient,
+} from '@metad/metad-api/client';
 import { differencesIn } from '../../operator/differences.ts';
 import type { Linked } from '../parts/differences.tsx';
 import { type HistoryFilter, LINKS } from '../state/route.ts';
@@ -25,6 +31,21 @@ export async function readHistory(
     sources.map(([tree, path]) => signedIn.client.history(path, { ...options, tree, author, partial: true })),
   );
   return joinPages(pages, options.limit);
+}
+
+/** All parts of one version that the token may read. Null if the history lacks it. */
+export async function readEntry(
+  client: MetadManageClient,
+  version: number,
+  options: ReadOptions,
+): Promise<HistoryEntry | null> {
+  const { changes } = await client.history(ROOT, {
+    ...options,
+    before: version + 1,
+    limit: 1,
+    partial: true,
+  });
+  return changes.find((one) => one.version === version) ?? null;
 }
 
 /** A host's history has its record and files, its own data, and the mapping and rules of its present addresses. */

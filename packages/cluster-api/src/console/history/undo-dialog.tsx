@@ -12,6 +12,7 @@ import { may, maySeeHosts } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
+import { readEntry } from './read-history.ts';
 
 const OVERRIDES = [
   ['overwrite', 'Overwrite later changes of the same paths'],
@@ -32,13 +33,7 @@ export function UndoDialog({
     JSON.stringify([version, overrides]),
     async (options) => {
       // The history of a path lists only a part of a version, but an undo reverses all of it.
-      const { changes } = await client.history(ROOT, {
-        ...options,
-        before: version + 1,
-        limit: 1,
-        partial: true,
-      });
-      const entry = changes.find((one) => one.version === version) ?? listed;
+      const entry = (await readEntry(client, version, options)) ?? listed;
       try {
         return {
           entry,
