@@ -88,6 +88,6 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await direct.sees('all tests pass');
     await cluster.kill9(9);
     await direct.sees('This node does not answer');
-    expect(await direct.page.getByText(/all tests pass|1 of 1|^leader$/).count()).toBe(0);
+    expect(await direct.page.getByText(/all tests pass|1 of 1|^leader$|Invite a learner/).count()).toBe(0);
   });
 });

@@ -13,9 +13,9 @@ const FLAGS = ['--manage_token', TOKEN, '--cluster_token', `${TOKEN}1`];
 const VOTERS = [1, 2, 3];
 
 /**
- * Three nodes and a browser, which reaches a single node below the path of a proxy. Each flow begins with all nodes running, a new
- * copy of the shop and nothing else, and a newly loaded console without stored settings. Only the history and the request logs remember earlier flows. So
- * a flow looks there only for its own versions and addresses.
+ * Three nodes and a browser, which reaches a single node below the path of a proxy. Each flow begins with all nodes running, a
+ * new copy of the shop and nothing else, and a new session. Only the history and the request logs remember earlier flows, so a
+ * flow looks there only for its own versions and addresses.
  */
 export function useStage(): Stage {
   const stage = new Stage(useCluster());
@@ -66,13 +66,13 @@ export class Stage {
   async beginFlow(): Promise<void> {
     Object.assign(this.proxy, { target: this.cluster.node(1).ports.manage, fault: null, beforeWrite: null });
     await this.#restartNodes();
-    await this.tab.reset();
+    await Promise.all([this.tab.restart(TOKEN), this.#restoreShop()]);
+  }
+
+  async #restoreShop(): Promise<void> {
     await removeEverything(this.client);
     await writeShop(this.client);
     await this.#catchUp();
-    await this.tab.go('#/nowhere');
-    await this.tab.signIn(TOKEN);
-    await this.tab.button('Sign out').waitFor();
   }
 
   async #restartNodes(): Promise<void> {
@@ -82,8 +82,8 @@ export class Stage {
 
   async endFlow(): Promise<void> {
     const others = this.#otherTabs.splice(0);
-    const incidents = [this.tab, ...others].flatMap((tab) => tab.incidents);
-    const urls = [this.tab, ...others].flatMap((tab) => tab.urls);
+    const incidents = [this.tab, ...others].flatMap((tab) => tab.incidents.splice(0));
+    const urls = [this.tab, ...others].flatMap((tab) => tab.urls.splice(0));
     await Promise.all(others.map(({ page }) => page.close()));
     expect(incidents).toEqual([]);
     expect(urls.filter((url) => url.includes(TOKEN) || url.includes('metad_'))).toEqual([]);

@@ -50,16 +50,17 @@ export class Tab {
     });
   }
 
-  /** Leaves the console, and forgets its token, drafts and settings. A new tab would need a new process. */
-  async reset(): Promise<void> {
-    const { page } = this;
+  /** Begins a new session on an empty page, without drafts and masks. That is much cheaper than a new tab. */
+  async restart(token: string): Promise<void> {
     this.agrees = true;
-    // The console stores its drafts while it leaves. So the storage is cleared from another page of its origin.
-    await page.goto(`${this.base}/console/icon.svg`);
-    await page.evaluate('sessionStorage.clear(); localStorage.clear()');
-    await page.emulateMedia({ colorScheme: 'light' });
-    await page.setViewportSize(WIDE);
-    for (const list of [this.incidents, this.urls, this.questions]) list.length = 0;
+    await this.page.emulateMedia({ colorScheme: 'light' });
+    await this.page.setViewportSize(WIDE);
+    await this.go('#/nowhere');
+    const signOut = this.button('Sign out');
+    await signOut.or(this.field('Token')).waitFor();
+    if (await signOut.isVisible()) await signOut.dispatchEvent('click');
+    await this.signIn(token);
+    await this.field('Mask values').uncheck();
   }
 
   async go(fragment: string): Promise<void> {

@@ -75,6 +75,10 @@ export function accessFlows(stage: Stage): void {
     expect(await scoped.page.getByText(/rollout|Readers/i).count()).toBe(0);
     await scoped.go('#/history');
     await scoped.shows(scoped.field('Kind of change').locator('option'), ['all', 'data']);
+    await scoped.sees('write /team');
+    await scoped.field('Path').fill('/sites');
+    await scoped.button('Filter').click();
+    await scoped.sees('This needs the scope read for /sites.');
   });
 
   test('offers a read-only token no change on any page', async () => {
@@ -116,6 +120,9 @@ export function accessFlows(stage: Stage): void {
     await scoped.go('#/hosts/web-1');
     await scoped.region('user-data').waitFor();
     expect(await scoped.button('Edit rules').count()).toBe(0);
+    await client.hosts.put('parked', { addresses: [], cloudInit: { 'user-data': '#cloud-config\n' } });
+    await scoped.go('#/hosts/parked');
+    await scoped.sees('your token may not read the stored one');
 
     const guarded = await client.hosts.patch('web-1', { rules: [] });
     const free = await client.hosts.patch('canary-1', { rules: [] });

@@ -19,6 +19,7 @@ export function historyFlows(stage: Stage): void {
     expect((await tab.page.locator('.history').innerText()).length).toBeLessThan(500);
     await tab.button('Show whole lines…').click();
     await tab.sees('long end');
+    expect(await tab.page.getByText('No newline').count()).toBe(0);
     await tab.link('/logged/a').click();
     await tab.region('Stored value').waitFor();
   });
@@ -51,11 +52,21 @@ export function historyFlows(stage: Stage): void {
     await client.data.merge('/undone', '3');
     await tab.go(`#/history/${version}`);
     await tab.button(`Undo version ${version}`).click();
+    await tab.sees('A later change is in the way');
     await tab.sees('/undone has changed after this version; choose below whether to overwrite that.');
     expect(await tab.button('Undo').isDisabled()).toBe(true);
     await tab.page.getByLabel('Overwrite later changes').check();
     await tab.shows(tab.dialog.getByRole('listitem'), ['~ /undone 3 → 1']);
     await tab.submit('Undo');
     expect(await client.data.get('/undone')).toMatchObject({ value: '1' });
+  });
+
+  test("warns that an undo from one path's history reverses the whole version", async () => {
+    const { client, tab } = stage;
+    const { version } = await client.data.merge('/roles', { web: { port: '1' }, db: { port: '2' } });
+    await tab.go('#/history?kind=data&name=/roles/web');
+    await tab.button(`Undo version ${version}`).click();
+    await tab.sees('This version changed more than the list shows.');
+    await tab.dialog.getByText('/roles/db/port').waitFor();
   });
 }

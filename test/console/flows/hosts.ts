@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Stage } from '../stage.ts';
+import { type Stage, TOKEN } from '../stage.ts';
 
 /** The life of a host. */
 export function hostFlows(stage: Stage): void {
@@ -150,5 +150,34 @@ export function hostFlows(stage: Stage): void {
     expect(await client.preview({ ip: '10.33.0.1', path: '/self/node/key' })).toMatchObject({
       value: 'kept',
     });
+  });
+
+  test('tells the second of two operators where the first has changed the same host', async () => {
+    const { client, tab } = stage;
+    const colleague = await stage.openTab();
+    await colleague.go('#/hosts/db-1');
+    await colleague.signIn(TOKEN);
+    await tab.go('#/hosts/db-1');
+    for (const [operator, address, keys] of [
+      [colleague, '10.0.0.22', 'cluster=/clusters/theirs\nsite=/sites/fra'],
+      [tab, '10.0.0.23', 'cluster=/clusters/mine'],
+    ] as const) {
+      await operator.button('Edit host').click();
+      await operator.field('Addresses').fill(address);
+      await operator.field('Keys in /self').fill(`node=/nodes/db-1\n${keys}`);
+    }
+    await colleague.page.keyboard.press('Control+Enter');
+    await colleague.submit('Save');
+    await tab.button('Review changes').click();
+    await tab.shows(tab.dialog.getByText(/^Somebody else/), [
+      'Somebody else has changed the addresses meanwhile. With both changes, the host has 10.0.0.22, 10.0.0.23.',
+      'Somebody else has changed the key cluster meanwhile. Your change replaces theirs.',
+    ]);
+    await tab.submit('Save');
+    const state = await client.hosts.get('db-1');
+    expect(state.found && [state.value.addresses, state.value.mapping]).toEqual([
+      ['10.0.0.22', '10.0.0.23'],
+      { node: '/nodes/db-1', cluster: '/clusters/mine', site: '/sites/fra' },
+    ]);
   });
 }

@@ -47,6 +47,8 @@ export function ruleFlows(stage: Stage): void {
     proxy.beforeWrite = () => client.hosts.patch('web-2', { rules });
     await tab.button('Save rules').click();
     await tab.button('Apply my changes on top').waitFor();
+    // It would show the loss of their rules, which no save can cause.
+    expect(await tab.page.getByRole('list', { name: 'Gains' }).count()).toBe(0);
     expect(await client.hosts.get('web-2')).toMatchObject({ value: { rules } });
     await tab.button('Apply my changes on top').click();
     await tab.submit('Save rules');
@@ -57,7 +59,8 @@ export function ruleFlows(stage: Stage): void {
   });
 
   test('does not take a reversed edit for a saved one', LONG_ONLY, async () => {
-    const { tab } = stage;
+    const { client, tab } = stage;
+    await client.hosts.patch('web-2', { rules: [{ path: '/roles/web', mode: 1 }] });
     await tab.go('#/hosts/web-2');
     await tab.button('Edit rules').click();
     await tab.field('Path of a new rule').fill('/sites');

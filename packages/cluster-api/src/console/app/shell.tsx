@@ -5,6 +5,7 @@ import { Check, Switch } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { messageOf, Notice, plainWords } from '../parts/notice.tsx';
 import { Secret } from '../parts/secret.tsx';
+import { shortened } from '../parts/text.tsx';
 import { setMasking, useMasking } from '../state/mask.ts';
 import { LINKS, useRoute } from '../state/route.ts';
 import { maySeeHosts } from '../state/scopes.ts';
@@ -12,6 +13,8 @@ import { type Contact, useSession } from '../state/session.ts';
 import { applyTheme, storedTheme, THEMES } from '../state/theme.ts';
 import { useToast } from '../state/toast.ts';
 import { Page, SECTIONS, sectionOf } from './pages.tsx';
+
+const MAX_SCOPE_CHARACTERS = 60;
 
 const CONTACT: Readonly<Record<Contact, string>> = {
   live: 'Live',
@@ -95,7 +98,11 @@ function Account({ onSignOut }: { readonly onSignOut: () => void }) {
         <strong>
           {name === null ? (session.hasToken ? 'Manage token' : 'No token needed') : printable(name)}
         </strong>
-        <span>{Object.keys(scopes).join(', ')}</span>
+        {Object.entries(scopes).map(([scope, limits]) => (
+          <span key={scope}>
+            {scope} {Array.isArray(limits) && shortened(limits.join(', '), MAX_SCOPE_CHARACTERS)}
+          </span>
+        ))}
       </p>
       {session.hasToken && (
         <button type="button" onClick={onSignOut}>

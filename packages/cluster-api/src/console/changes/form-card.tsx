@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { submitting } from '../parts/controls.tsx';
+import { isReviewKey, submitting } from '../parts/controls.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
 import { mayDiscard } from '../state/drafts.ts';
 
@@ -26,7 +26,13 @@ export function FormCard({
   useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
   return (
     <>
-      <form ref={form} class="card" aria-label={title} onSubmit={submitting(() => setReviewing(true))}>
+      <form
+        ref={form}
+        class="card"
+        aria-label={title}
+        onSubmit={submitting(() => setReviewing(true))}
+        onKeyDown={(event) => isReviewKey(event) && isComplete && event.currentTarget.requestSubmit()}
+      >
         <header>
           <h2>{title}</h2>
         </header>
@@ -35,7 +41,7 @@ export function FormCard({
           <button type="button" onClick={() => mayDiscard(isChanged) && onDiscard()}>
             Discard
           </button>
-          <button type="submit" class="primary" disabled={!isComplete}>
+          <button type="submit" class="primary" aria-keyshortcuts="Control+Enter" disabled={!isComplete}>
             Review changes
           </button>
         </footer>

@@ -41,3 +41,18 @@ export function changedKeys(
   const removed = [...mapping.keys()].filter((key) => !names.includes(key)).map((key): Key => [key, null]);
   return { keys: [...removed, ...added.map(parseKey).filter((key) => key !== null)], fault: null };
 }
+
+/** Warns of each key that a colleague has changed in another way since the user began. */
+export function overrideWarnings(
+  keys: readonly Key[],
+  { base, present }: Readonly<Record<'base' | 'present', Grant['mapping']>>,
+): string[] {
+  return keys
+    .filter(
+      ([key, mine]) =>
+        ![base.get(key), mine].some((target) => String(target ?? '') === String(present.get(key) ?? '')),
+    )
+    .map(
+      ([key]) => `Somebody else has changed the key ${key.slice(1)} meanwhile. Your change replaces theirs.`,
+    );
+}

@@ -102,7 +102,7 @@ function Straggler({ host }: { readonly host: RolloutHost }) {
       <td>{path === null ? '–' : <Text of={path} />}</td>
       <td>{version ?? '–'}</td>
       <td class="muted">
-        <bdi>{shortened(reason ?? (waiting ? 'its request is open' : ''))}</bdi>
+        <bdi>{shortened(reason ?? (waiting ? 'its request is open' : '–'))}</bdi>
       </td>
     </tr>
   );

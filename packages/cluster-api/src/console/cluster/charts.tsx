@@ -94,7 +94,8 @@ function optionsFor(element: HTMLElement, onPoint: (index: number | null) => voi
     axes: [
       {
         ...axis,
-        size: 20,
+        size: 24,
+        gap: 9,
         space: 48,
         incrs: [10, 15, 30, 60, 120, 300],
         values: (_, ticks) => ticks.map(ageText),

@@ -92,7 +92,7 @@ function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld:
           <Members view={view} />
         </>
       )}
-      {scopes.admin && view.asked.feature_level >= INVITATION_LEVEL && <Invitations />}
+      {scopes.admin && view.asked.feature_level >= INVITATION_LEVEL && <Invitations isHidden={isOld} />}
     </>
   );
 }

@@ -23,8 +23,7 @@ const PASSED: Readonly<Record<string, string>> = {
 export function Health({ view }: { readonly view: ClusterView }) {
   const tests = testCluster(view);
   const failed = tests.filter(({ passed }) => !passed);
-  // Nodes with the same settings have the same warnings.
-  const warnings = [...Map.groupBy(warningsOf(view), ({ remedy }) => remedy).values()];
+  const warnings = byRemedy(warningsOf(view));
   return (
     <Card
       title="Health"
@@ -40,7 +39,7 @@ export function Health({ view }: { readonly view: ClusterView }) {
       }
     >
       <ul class="findings">
-        {[...failed.map((finding) => [finding]), ...warnings].map(
+        {[...byRemedy(failed), ...warnings].map(
           ([first, ...others]) =>
             first && <Problem key={`${first.test} ${first.remedy}`} finding={first} others={others} />,
         )}
@@ -56,6 +55,11 @@ export function Health({ view }: { readonly view: ClusterView }) {
       </ul>
     </Card>
   );
+}
+
+/** One cause often fails several tests, and nodes with the same settings have the same warnings. */
+function byRemedy(findings: readonly Finding[]): Finding[][] {
+  return [...Map.groupBy(findings, ({ remedy }) => remedy).values()];
 }
 
 function Problem({
@@ -74,8 +78,8 @@ function Problem({
         {others.length > 0 && (
           <details>
             <summary>{others.length} more with this remedy</summary>
-            {others.map((other) => (
-              <p key={other.fault}>{printable(other.fault ?? '')}.</p>
+            {[...new Set(others.map((other) => other.fault ?? ''))].map((text) => (
+              <p key={text}>{printable(text)}.</p>
             ))}
           </details>
         )}

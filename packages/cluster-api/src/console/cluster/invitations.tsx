@@ -14,8 +14,8 @@ const MAX_TERM_CHARACTERS = 40;
 const STANDARD = { uses: '1', expires: '1h', removeAfter: '1d', reports: false, tokens: false };
 const REFRESH_MS = 5000;
 
-/** Like `metadctl member invite`, `invitations` and `revoke`. Only for an admin. */
-export function Invitations() {
+/** Like `metadctl member invite`, `invitations` and `revoke`. Only for an admin. An open dialog stays while the list is hidden. */
+export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
   const { client } = useSession();
   const [isInviting, setInviting] = useState(false);
   const [changes, setChanges] = useState(0);
@@ -35,7 +35,7 @@ export function Invitations() {
       Invite a learner
     </button>
   );
-  return (
+  const list = (
     <Card title="Invitations" actions={invite}>
       <Failure error={error} />
       <Loaded read={read}>
@@ -57,8 +57,13 @@ export function Invitations() {
           );
         }}
       </Loaded>
-      {isInviting && <InviteDialog onMade={refresh} onClose={() => setInviting(false)} />}
     </Card>
+  );
+  return (
+    <>
+      {!isHidden && list}
+      {isInviting && <InviteDialog onMade={refresh} onClose={() => setInviting(false)} />}
+    </>
   );
 }
 

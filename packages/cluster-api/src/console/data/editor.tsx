@@ -2,7 +2,7 @@ import type { BatchCondition } from '@metad/metad-api/client';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { differencesOf, type Values } from '../../operator/values.ts';
 import { Reach } from '../changes/readers.tsx';
-import { Switch } from '../parts/controls.tsx';
+import { isReviewKey, Switch } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { TextArea } from '../parts/fields.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
@@ -148,9 +148,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
               rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
               value={text}
               onInput={(next) => onChange({ ...draft, text: next })}
-              onKeyDown={(event) =>
-                event.key === 'Enter' && (event.ctrlKey || event.metaKey) && setReview(parse())
-              }
+              onKeyDown={(event) => isReviewKey(event) && setReview(parse())}
             />
             {excess !== null && <Notice tone="bad" title={`${excess} Use metadctl put.`} />}
             {invalid !== null && (

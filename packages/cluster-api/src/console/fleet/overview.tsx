@@ -91,6 +91,7 @@ function Stranger({
       </td>
       <td class="when">
         {!identified && <span class="muted">check this proxy</span>}
+        {identified && !mayAdd && <span class="muted">it needs a host</span>}
         {identified && mayAdd && (
           <a href={LINKS.addHost(address)} aria-label={`Make it a host: ${address}`}>
             Make it a host

@@ -1,11 +1,13 @@
+import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { branchesOf } from '../../operator/differences.ts';
 import { Differences } from '../parts/differences.tsx';
 import { Badge } from '../parts/layout.tsx';
-import { Empty, Loaded } from '../parts/notice.tsx';
+import { Empty, Forbidden, Loaded } from '../parts/notice.tsx';
 import { count, shortened, Time } from '../parts/text.tsx';
 import { type HistoryFilter, LINKS } from '../state/route.ts';
+import { maySeePartOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { linkedDifferences, readHistory } from './read-history.ts';
@@ -37,15 +39,7 @@ export function HistoryList({
     <Loaded read={read}>
       {({ changes, next }) => (
         <>
-          {changes.length === 0 && (
-            <Empty icon="history" title="No changes to show">
-              <p>
-                {next === null
-                  ? 'Changes appear here as they are made. A node keeps only the newest versions.'
-                  : 'There may be older ones.'}
-              </p>
-            </Empty>
-          )}
+          {changes.length === 0 && <NoChanges filter={filter} hasOlder={next !== null} />}
           <ol class="history">
             {changes.map((entry) => (
               <Entry key={entry.version} entry={entry} isBrief onUndo={() => setUndoing(entry)} />
@@ -73,6 +67,27 @@ export function HistoryList({
         </>
       )}
     </Loaded>
+  );
+}
+
+function NoChanges({
+  filter: { kind, name, author },
+  hasOlder,
+}: {
+  readonly filter: HistoryFilter;
+  readonly hasOlder: boolean;
+}) {
+  const { scopes } = useSession();
+  const path = canonicalPath(name);
+  // The node leaves out what the token may not read, so it would look as if nobody had changed the path.
+  if (kind === 'data' && !maySeePartOf(scopes, path))
+    return <Forbidden needs={`the scope read for ${shortened(path)}`} />;
+  const cause =
+    kind === 'all' && author === '' ? 'Changes appear here as they are made.' : 'No version matches.';
+  return (
+    <Empty icon="history" title="No changes to show">
+      <p>{hasOlder ? 'There may be older ones.' : `${cause} A node keeps only the newest versions.`}</p>
+    </Empty>
   );
 }
 

@@ -7,7 +7,7 @@ import { describeReach } from '../../operator/reach.ts';
 import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
-import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
+import { Failure, Loaded, messageOf, Notice, Warnings } from '../parts/notice.tsx';
 import { may, maySeeHosts } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -80,10 +80,22 @@ export function UndoDialog({
     >
       <Loaded read={read}>
         {({ entry, preview }) => {
+          if (isKind(refusal, 'preconditionFailed'))
+            return (
+              <Notice tone="warn" title="A later change is in the way">
+                <p>{messageOf(refusal)}</p>
+              </Notice>
+            );
           if (refusal !== null) return <Failure error={refusal} />;
           const changes = undoDifferences(entry, preview);
           return (
             <>
+              {placesIn(entry) > placesIn(listed) && (
+                <Notice
+                  tone="warn"
+                  title="This version changed more than the list shows. All of it is undone."
+                />
+              )}
               {changes === null ? (
                 <p>This restores too many values to list{branchesOf(entry)}.</p>
               ) : (
@@ -110,4 +122,8 @@ export function UndoDialog({
         ))}
     </Dialog>
   );
+}
+
+function placesIn({ changed, records = [] }: HistoryEntry): number {
+  return changed === null ? Number.POSITIVE_INFINITY : changed.length + records.length;
 }

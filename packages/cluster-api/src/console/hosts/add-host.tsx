@@ -53,9 +53,7 @@ function Form({ address }: { readonly address: string }) {
     <Review
       title={`Add ${name}?`}
       words={['Add the host', 'Added the host']}
-      plan={(planning) =>
-        planHost({ name, isNew: true, added, removed: [], keys, takesOver, boot }, planning)
-      }
+      plan={(planning) => planHost({ name, base: null, added, removed: [], keys, takesOver, boot }, planning)}
       onDone={() => leave(LINKS.host(name))}
       onClose={close}
     />

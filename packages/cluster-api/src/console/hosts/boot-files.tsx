@@ -1,12 +1,12 @@
-import type { BootFile, ManagedHost, MetadManageClient } from '@metad/metad-api/client';
+import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Review } from '../changes/review.tsx';
 import { Switch } from '../parts/controls.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
 import { Block } from '../parts/text.tsx';
-import { mayChangeBootFiles } from '../state/scopes.ts';
-import { useSession } from '../state/session.ts';
+import { bootPathOf, may, mayChangeBootFiles } from '../state/scopes.ts';
+import { type SignedIn, useSession } from '../state/session.ts';
 import { type ReadOptions, useRead } from '../state/use-read.ts';
 import { MAX_FILE_CHARACTERS, planFile, textIn } from './boot-plans.ts';
 import { type FileDraft, missingFiles } from './edit-boot-file.tsx';
@@ -96,9 +96,9 @@ function Changes({
 }
 
 function Content({ file, ...machine }: Machine & { readonly file: BootFile }) {
-  const { client } = useSession();
+  const signedIn = useSession();
   const read = useRead(`${machine.address} ${file}`, (options) =>
-    readFile(client, { ...machine, file }, options),
+    readFile(signedIn, { ...machine, file }, options),
   );
   return (
     <Loaded read={read}>
@@ -114,7 +114,7 @@ function Content({ file, ...machine }: Machine & { readonly file: BootFile }) {
 
 /** Prefers the file as it is served, because the node completes some of them. */
 async function readFile(
-  client: MetadManageClient,
+  { client, scopes }: SignedIn,
   { host, address, file }: Machine & { readonly file: BootFile },
   options: ReadOptions,
 ): Promise<{ readonly text: string | null; readonly origin: string }> {
@@ -126,6 +126,8 @@ async function readFile(
       ? { text: document, origin: `As it is served at ${path}.` }
       : { text: null, origin: `${BINARY} It is served at ${path}.` };
   }
+  if (!may(scopes, 'read', bootPathOf(host.name)))
+    return { text: null, origin: 'This file is not served now, and your token may not read the stored one.' };
   const stored = await client.hosts.file(host.name, file, options);
   if (!stored.found) return { text: null, origin: 'This file is missing.' };
   const text = textIn(stored.value);

@@ -1,7 +1,7 @@
 import { dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { type Grant, grantOf } from '../../operator/grant.ts';
+import { grantOf } from '../../operator/grant.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { changedKeys, KEYS_HINT, keysText } from '../changes/keys.ts';
 import { Review } from '../changes/review.tsx';
@@ -13,14 +13,13 @@ import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
 import { may } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
-import { planEnd, planHost } from './host-plans.ts';
+import { type HostBase, planEnd, planHost } from './host-plans.ts';
 
 export const ADDRESSES_HINT = 'Separate several by spaces. Write 10.0.0.13@red for another network.';
 export const TAKE_OVER = 'Take addresses from their present owners';
 
 interface Draft {
-  /** The host when the user began. */
-  readonly base: { readonly addresses: readonly string[]; readonly mapping: Grant['mapping'] };
+  readonly base: HostBase;
   readonly addresses: string;
   readonly keys: string;
   readonly takesOver: boolean;
@@ -51,7 +50,7 @@ export function HostEditor({
     <Review
       title={`Change ${shortened(name)}?`}
       words={['Save', 'Saved the host']}
-      plan={(planning) => planHost({ name, isNew: false, added, removed, keys, takesOver }, planning)}
+      plan={(planning) => planHost({ name, base, added, removed, keys, takesOver }, planning)}
       onDone={() => onChange(null)}
       onClose={close}
     />

@@ -164,12 +164,12 @@ function Host({
             </Sees>
           )}
           {bootFilesAt(address)}
+          {report && <Report report={report} />}
         </div>
         <div class="stack">
           <Details host={host} />
           <Mapping grant={grant} />
           <Rules {...rules} />
-          {report && <Report report={report} />}
         </div>
       </div>
     </>

@@ -4,9 +4,10 @@ import {
   networkNameOf,
   ruledGrant,
 } from '@metad/kv-store/internal/host-model';
-import { fromStored, type Grant, grantForNext } from '../../operator/grant.ts';
+import { fromStored, type Grant, grantForNext, grantOf } from '../../operator/grant.ts';
 import { editGrant, type Key } from '../../operator/grant-edit.ts';
 import {
+  type Client,
   differs,
   exists,
   type Host,
@@ -18,13 +19,21 @@ import {
 import { type BootChange, planChange, planRemoval } from '../../operator/hosts/host-changes.ts';
 import type { BatchPlan } from '../../operator/previews.ts';
 import { deletionOf } from '../../operator/values.ts';
+import { overrideWarnings } from '../changes/keys.ts';
 import { newNetworkWarnings } from '../changes/new-network.ts';
 import type { Planning } from '../changes/review.tsx';
+
+/** A host when the user began to edit it. */
+export interface HostBase {
+  readonly addresses: readonly string[];
+  readonly mapping: Grant['mapping'];
+}
 
 /** What the user has changed. It is applied to the host as it is now, so a colleague's other changes stay. */
 export interface HostEdit {
   readonly name: string;
-  readonly isNew: boolean;
+  /** Null for a new host. */
+  readonly base: HostBase | null;
   readonly added: readonly string[];
   readonly removed: readonly string[];
   readonly keys: readonly Key[];
@@ -45,7 +54,8 @@ export async function readExisting(name: string, planning: Planning): Promise<Ho
 
 /** Like `metadctl host add` and `host edit`. */
 export async function planHost(change: HostEdit, planning: Planning): Promise<BatchPlan> {
-  const { name, isNew, keys, boot = null } = change;
+  const { name, keys, boot = null } = change;
+  const isNew = change.base === null;
   const before = await (isNew ? readHost : readExisting)(name, planning);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
   const { owners, own } = await readOwners(change, planning);
@@ -70,10 +80,28 @@ export async function planHost(change: HostEdit, planning: Planning): Promise<Ba
     kept && [...new Set([...kept, ...clients.map(({ address }) => networkNameOf(address))])].sort();
   const plan = planChange({ before, clients, edit, start, owners, boot, settings: { networks } });
   const warnings = [
+    ...conflictWarnings(change, before, clients),
     ...(await newNetworkWarnings([...owners.keys()], planning)),
     ...(differs(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
   ];
   return { ...plan, warnings: [...warnings, ...(plan.warnings ?? [])] };
+}
+
+/** The form shows the host as it was. Says where a colleague's change makes the result differ from it. */
+function conflictWarnings(
+  { base, added, removed, keys }: HostEdit,
+  { record }: Host,
+  after: readonly Client[],
+): string[] {
+  if (base === null || record === null) return [];
+  const warnings = overrideWarnings(keys, { base: base.mapping, present: grantOf(record).mapping });
+  const isOvertaken = String(record.addresses.toSorted()) !== String(base.addresses.toSorted());
+  if (!isOvertaken || added.length + removed.length === 0) return warnings;
+  const result = after.map(({ address }) => address).join(', ') || 'none';
+  return [
+    `Somebody else has changed the addresses meanwhile. With both changes, the host has ${result}.`,
+    ...warnings,
+  ];
 }
 
 /** The owners of the added addresses, in the cluster's spelling. `own` has those that the host has already. */

@@ -143,6 +143,7 @@ function Editor({
   const isUnchanged = isSame(rules, grant.rules);
   // The page is live, so most conflicts show before the user saves. The condition catches the others.
   const isOvertaken = !isSame(base, grant.rules) && !isUnchanged;
+  const isReady = !isUnchanged && !isOvertaken;
   useLateSuccess(write, isUnchanged, () => setDraft(null));
   useFocusReturn();
   useEffect(() => input.current?.focus(), []);
@@ -198,8 +199,8 @@ function Editor({
         {isUnchanged && (
           <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
         )}
-        {!isUnchanged && address !== undefined && <Preview address={address} before={grant} after={after} />}
-        {!isUnchanged && (
+        {isReady && address !== undefined && <Preview address={address} before={grant} after={after} />}
+        {isReady && (
           <Reach
             batch={{
               do: [
@@ -228,7 +229,7 @@ function Editor({
             </button>
           </Notice>
         )}
-        {!isUnchanged && !isOvertaken && <Failure error={write.error} />}
+        {isReady && <Failure error={write.error} />}
       </div>
       <footer class="actions">
         <span class="muted grow">
@@ -237,13 +238,13 @@ function Editor({
               ? 'Allow or forbid the typed path before you save.'
               : (excess ?? 'A path starts with /.'))}
         </span>
-        <button type="button" onClick={() => mayDiscard(!isUnchanged) && setDraft(null)}>
+        <button type="button" onClick={() => mayDiscard(!isUnchanged || typed !== '') && setDraft(null)}>
           {isUnchanged ? 'Close' : 'Discard'}
         </button>
         <button
           type="button"
           class="primary"
-          disabled={isUnchanged || isOvertaken || typed !== '' || write.isBusy}
+          disabled={!isReady || typed !== '' || write.isBusy}
           onClick={() => void save()}
         >
           Save rules

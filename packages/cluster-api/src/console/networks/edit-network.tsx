@@ -53,18 +53,33 @@ function changesIn({ base, proxies, maxLag, session, neutron, reports }: Network
   };
 }
 
-/** Like `metadctl network set`. Null removes the settings. */
+/** Whether a colleague has changed one of the user's settings in another way since the user began. */
+function overrides(draft: NetworkDraft, present: ManagedNetwork): boolean {
+  const theirs = changesIn({ ...networkDraft(present), base: draft.base });
+  return Object.entries(changesIn(draft)).some(
+    ([setting, mine]) => setting in theirs && String(Reflect.get(theirs, setting)) !== String(mine),
+  );
+}
+
+/** Like `metadctl network set`. Null instead of a draft removes the settings. */
 export async function planNetwork(
   name: string,
-  changes: NetworkSettings | null,
+  draft: NetworkDraft | null,
   { client, signal }: Planning,
 ): Promise<Plan> {
   const state = await client.networks.get(name, { signal });
-  const { name: _, ...present } = state.found ? state.value : { name };
-  const after = changes && { ...present, ...changes };
+  // The form of a new network shows the defaults, which an existing one may not have.
+  if (state.found && draft?.isNew) throw new Error('This network has settings already. Edit them instead');
+  const network = state.found ? state.value : { name };
+  const { name: _, ...present } = network;
+  const after = draft && { ...present, ...changesIn(draft) };
   const onlyIf = state.found ? { version: state.version } : 'absent';
   return {
     differences: networkDifferences(name, state.found ? present : null, after),
+    warnings:
+      draft && overrides(draft, network)
+        ? ['Somebody else has changed the same settings meanwhile. Yours replace theirs.']
+        : [],
     preview: (options) => client.dryRun.network(name, after, { ...options, onlyIf }),
     send: (options) =>
       after === null
@@ -81,7 +96,6 @@ export function NetworkEditor({
   readonly onChange: (draft: NetworkDraft | null) => void;
 }) {
   const name = draft.name.trim();
-  const changes = changesIn(draft);
   const setter =
     <Part extends keyof NetworkDraft>(part: Part) =>
     (value: NetworkDraft[Part]) =>
@@ -90,7 +104,7 @@ export function NetworkEditor({
     <Review
       title={`Save the settings of ${shortened(name)}?`}
       words={['Save', 'Saved the network']}
-      plan={(planning) => planNetwork(name, changes, planning)}
+      plan={(planning) => planNetwork(name, draft, planning)}
       onDone={() => onChange(null)}
       onClose={close}
     />
@@ -98,7 +112,7 @@ export function NetworkEditor({
   return (
     <FormCard
       title={draft.isNew ? 'Add a network' : `Settings of ${name}`}
-      isChanged={Object.keys(changes).length > 0 || (draft.isNew && name !== '')}
+      isChanged={Object.keys(changesIn(draft)).length > 0 || (draft.isNew && name !== '')}
       isComplete={name !== ''}
       review={review}
       onDiscard={() => onChange(null)}

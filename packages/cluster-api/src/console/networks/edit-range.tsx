@@ -1,9 +1,9 @@
 import type { ManagedRange } from '@metad/metad-api/client';
 import { type Grant, grantOf, NO_GRANT } from '../../operator/grant.ts';
-import { editGrant } from '../../operator/grant-edit.ts';
+import { editGrant, type Key } from '../../operator/grant-edit.ts';
 import { planRange } from '../../operator/hosts/range-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
-import { changedKeys, KEYS_HINT, keysText } from '../changes/keys.ts';
+import { changedKeys, KEYS_HINT, keysText, overrideWarnings } from '../changes/keys.ts';
 import { newNetworkWarnings } from '../changes/new-network.ts';
 import { type Plan, type Planning, Review } from '../changes/review.tsx';
 import { Field } from '../parts/fields.tsx';
@@ -24,18 +24,22 @@ export function rangeDraft(range: ManagedRange): RangeDraft {
   return { range: range.range, base: grant.mapping, keys: keysText(grant) };
 }
 
-/** Like `metadctl range set`, `edit` and `remove`. `change` returns null to remove the range. */
+/** Like `metadctl range set`, `edit` and `remove`. Null instead of the changed keys removes the range. */
 export async function planRangeChange(
   { range, base }: RangeDraft,
-  change: (grant: Grant) => Grant | null,
+  keys: readonly Key[] | null,
   planning: Planning,
 ): Promise<Plan> {
   const state = await planning.client.ranges.get(range, { signal: planning.signal });
   if (state.found && base === null) throw new Error('This range exists. Edit it instead');
   if (!state.found && base !== null) throw new Error('Somebody has removed this range');
   const grant = state.found ? grantOf(state.value) : null;
-  const plan = planRange({ range, grant, version: state.version }, change(grant ?? NO_GRANT));
-  return { ...plan, warnings: await newNetworkWarnings([range], planning) };
+  const plan = planRange(
+    { range, grant, version: state.version },
+    keys && editGrant(grant ?? NO_GRANT, { path: keys }),
+  );
+  const overridden = base && grant ? overrideWarnings(keys ?? [], { base, present: grant.mapping }) : [];
+  return { ...plan, warnings: [...overridden, ...(await newNetworkWarnings([range], planning))] };
 }
 
 export function RangeEditor({
@@ -53,9 +57,7 @@ export function RangeEditor({
     <Review
       title={`Save the range ${shortened(range)}?`}
       words={['Save', 'Saved the range']}
-      plan={(planning) =>
-        planRangeChange({ ...draft, range }, (grant) => editGrant(grant, { path: keys }), planning)
-      }
+      plan={(planning) => planRangeChange({ ...draft, range }, keys, planning)}
       onDone={() => onChange(null)}
       onClose={close}
     />

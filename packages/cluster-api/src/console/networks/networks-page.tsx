@@ -146,7 +146,9 @@ function NetworkRow({
   return (
     <tr>
       <th scope="row">{name}</th>
-      <td>{hosts === 0 ? muted('0') : <a href={LINKS.hosts(`@${name}`)}>{count(hosts, 'host')}</a>}</td>
+      <td class="short">
+        {hosts === 0 ? muted('0') : <a href={LINKS.hosts(`@${name}`)}>{count(hosts, 'host')}</a>}
+      </td>
       <td>{ranges === 0 ? muted('0') : ranges.toLocaleString('en')}</td>
       <td>{proxies.length === 0 ? muted('none') : <Text of={proxies.join(', ')} />}</td>
       <td>{session ?? muted('default')}</td>

@@ -86,7 +86,7 @@ export function Ranges({ network }: { readonly network: string | undefined }) {
           title={`Remove the range ${removing.range}?`}
           words={['Remove the range', 'Removed the range']}
           isRemoval
-          plan={(planning) => planRangeChange(removing, () => null, planning)}
+          plan={(planning) => planRangeChange(removing, null, planning)}
           onDone={() => setRemoving(null)}
           onClose={() => setRemoving(null)}
         />

@@ -152,3 +152,7 @@ export function submitting(action: () => unknown): (event: Event) => void {
     action();
   };
 }
+
+export function isReviewKey({ key, ctrlKey, metaKey }: KeyboardEvent): boolean {
+  return key === 'Enter' && (ctrlKey || metaKey);
+}

@@ -15,6 +15,14 @@ const MAX_EDITS = 1000;
 
 const KINDS = { '+': 'added', '-': 'removed', '~': 'changed' } as const;
 
+/** The members of records that the console's pages call by another name than the API. */
+const MEMBERS = new Map([
+  ['instanceId', 'instance id'],
+  ['maxLag', 'maximum lag'],
+  ['neutron', 'OpenStack'],
+  ['session', 'session tokens'],
+]);
+
 /** A difference whose place may have a page. */
 export interface Linked extends Difference {
   readonly link?: string | undefined;
@@ -61,7 +69,8 @@ function More({
 }
 
 function Row({ difference, isBrief }: { readonly difference: Linked; readonly isBrief: boolean }) {
-  const { place, link } = difference;
+  const { link } = difference;
+  const place = difference.place.replace(/^\w+(?= of )/, (member) => MEMBERS.get(member) ?? member);
   const sign = signOf(difference);
   const [from, to] = [textOf(difference.from), textOf(difference.to)];
   const isLong = [from, to].some(
@@ -151,5 +160,8 @@ function compare(from: string, to: string): string[] {
   const marked = (sign: string, text: string) =>
     text === '' ? [] : text.split('\n').map((line) => sign + line);
   if (patch === undefined) return [...marked('-', from), ...marked('+', to)];
-  return patch.hunks.flatMap(({ lines }, i) => (i === 0 ? lines : ['⋯', ...lines]));
+  const all = patch.hunks.flatMap(({ lines }, i) => (i === 0 ? lines : ['⋯', ...lines]));
+  // Most values have no final line feed. The note on it matters only if one comes or goes.
+  const hasNewEnd = from !== '' && to !== '' && from.endsWith('\n') !== to.endsWith('\n');
+  return hasNewEnd ? all : all.filter((line) => !line.startsWith('\\'));
 }

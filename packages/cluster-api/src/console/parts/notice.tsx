@@ -81,12 +81,11 @@ const WORDINGS: readonly (readonly [ofNode: RegExp, ofConsole: string])[] = [
 
 export function plainWords(message: string): string {
   const text = WORDINGS.reduce((so, [ofNode, ofConsole]) => so.replace(ofNode, ofConsole), message);
-  return shortened(text, MAX_MESSAGE_CHARACTERS);
+  return shortened(/[.!?]$/.test(text) ? text : `${text}.`, MAX_MESSAGE_CHARACTERS);
 }
 
 export function messageOf(error: unknown): string {
-  const text = plainWords(error instanceof Error ? error.message : String(error));
-  return /[.!?]$/.test(text) ? text : `${text}.`;
+  return plainWords(error instanceof Error ? error.message : String(error));
 }
 
 /** Shows nothing without an error. */
@@ -121,7 +120,12 @@ export function Warnings({ of, title }: { readonly of: readonly string[]; readon
 export function Silence({ of }: { readonly of: readonly SilentNode[] }) {
   if (of.length === 0) return null;
   const nodes = shortened(of.map(({ node }) => node).join(', '));
-  return <Notice tone="warn" title={`No answer from node ${nodes}. The requests there are missing here.`} />;
+  return (
+    <Notice
+      tone="warn"
+      title={`No answer from ${of.length === 1 ? 'node' : 'nodes'} ${nodes}. The requests there are missing here.`}
+    />
+  );
 }
 
 export function Loading() {

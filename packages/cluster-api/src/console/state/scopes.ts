@@ -32,6 +32,11 @@ export function maySeeData(scopes: CredentialScopes): boolean {
   return pathsOf(scopes, 'read').length > 0;
 }
 
+/** Whether the token may read the path, or one below it. */
+export function maySeePartOf(scopes: CredentialScopes, path: string): boolean {
+  return may(scopes, 'read', path) || pathsOf(scopes, 'read').some((allowed) => isAtOrBelow(allowed, path));
+}
+
 /** The path at which boot files count as data. */
 export function bootPathOf(host: string): string {
   return `/nodes/${host}/cloud-init`;
