@@ -1,6 +1,7 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { type Session, useSession } from '../state/session.ts';
+import { onThemeChange } from '../state/theme.ts';
 import { useRead } from '../state/use-read.ts';
 import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf } from './samples.ts';
 
@@ -50,8 +51,10 @@ function Chart({ title, scope, times, values }: Series) {
     const chart = new uPlot(optionsFor(element, setPointed), [[], []], element);
     const resizing = new ResizeObserver(() => chart.setSize({ width: element.clientWidth, height: HEIGHT }));
     resizing.observe(element);
+    const stopRedrawing = onThemeChange(() => chart.redraw(false));
     plot.current = chart;
     return () => {
+      stopRedrawing();
       resizing.disconnect();
       chart.destroy();
     };

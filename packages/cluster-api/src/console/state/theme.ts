@@ -12,3 +12,15 @@ export function applyTheme(theme: Theme): void {
   document.documentElement.dataset.theme = theme;
   store('localStorage', 'theme', theme === 'system' ? null : theme);
 }
+
+/** Follows the user's choice and the system's. Returns a function that stops that. */
+export function onThemeChange(listener: () => void): () => void {
+  const system = matchMedia('(prefers-color-scheme: dark)');
+  const choice = new MutationObserver(listener);
+  system.addEventListener('change', listener);
+  choice.observe(document.documentElement, { attributeFilter: ['data-theme'] });
+  return () => {
+    system.removeEventListener('change', listener);
+    choice.disconnect();
+  };
+}
