@@ -127,14 +127,16 @@ export function hostFlows(stage: Stage): void {
 
   test('removes a host with its data, and brings it back from its own history', async () => {
     const { client, tab } = stage;
-    await client.hosts.put('ended', { addresses: ['10.33.0.1'], data: { key: 'kept' } });
+    const added = await client.hosts.put('ended', { addresses: ['10.33.0.1'], data: { key: 'kept' } });
     const ruled = await client.hosts.patch('ended', { rules: [{ path: '/nodes/ended', mode: 1 }] });
     await client.data.merge('/unrelated', 'x');
     await tab.go('#/hosts/ended');
-    await tab.shows(tab.region('History').getByRole('link', { name: /^Version/ }), [
-      `Version ${ruled.version}`,
-      expect.any(String),
-    ]);
+    // Older ones may follow: a version with too many changes to list is in the history of every path below them.
+    const newest = tab
+      .region('History')
+      .locator('li:nth-child(-n + 2)')
+      .getByRole('link', { name: /^Version/ });
+    await tab.shows(newest, [`Version ${ruled.version}`, `Version ${added.version}`]);
     await tab.button('Remove host').click();
     await tab.field('Remove its data at /nodes/ended, too').check();
     await tab.dialog.getByText('/nodes/ended/key').waitFor();
