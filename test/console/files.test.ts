@@ -68,8 +68,8 @@ test('a node without a built console says how to build it', async () => {
 });
 
 test('--console=false turns it off', async () => {
-  await cluster.kill9(1);
-  await cluster.start(1, '--console=false');
+  const { ports } = await cluster.add(2, '--console=false');
+  await cluster.start(2);
   for (const path of ['/console', '/console/', '/console/console.js'])
-    expect((await ask(path)).status).toBe(404);
+    expect((await ask(path, { port: ports.manage })).status).toBe(404);
 });
