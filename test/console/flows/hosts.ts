@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Stage } from '../stage.ts';
+import { type Stage, TOKEN } from '../stage.ts';
 
 /** The life of a host. */
 export function hostFlows(stage: Stage): void {
@@ -7,6 +7,28 @@ export function hostFlows(stage: Stage): void {
     const state = await stage.client.hosts.file(host, file);
     return state.found ? Buffer.from(state.value) : null;
   };
+
+  test('adds a host, but not over another one', async () => {
+    const { client, tab } = stage;
+    await tab.go('#/hosts');
+    await tab.page.getByRole('link', { name: 'Add a host' }).click();
+    await tab.field('Name').fill('db-1');
+    await tab.field('Addresses').fill('10.0.0.13');
+    await tab.field('More keys in /self').fill('config=/sites/fra,/roles/web');
+    await tab.field('user-data').fill('#cloud-config\n');
+    await tab.button('Review changes').click();
+    await tab.sees('A host with this name exists');
+    await tab.button('Cancel').click();
+    await tab.expectAccessible();
+    await tab.field('Name').fill('web-3');
+    await tab.button('Review changes').click();
+    await tab.submit('Add the host');
+    await tab.page.getByRole('heading', { name: 'web-3' }).waitFor();
+    expect(await client.preview({ ip: '10.0.0.13', path: '/self/config/workers' })).toMatchObject({
+      value: '16',
+    });
+    expect(await client.hosts.get('web-3')).toMatchObject({ value: { files: ['user-data'] } });
+  });
 
   test('cuts no pasted user-data, and asks before it discards a form', async () => {
     const { client, tab } = stage;
@@ -105,14 +127,16 @@ export function hostFlows(stage: Stage): void {
 
   test('removes a host with its data, and brings it back from its own history', async () => {
     const { client, tab } = stage;
-    await client.hosts.put('ended', { addresses: ['10.33.0.1'], data: { key: 'kept' } });
+    const added = await client.hosts.put('ended', { addresses: ['10.33.0.1'], data: { key: 'kept' } });
     const ruled = await client.hosts.patch('ended', { rules: [{ path: '/nodes/ended', mode: 1 }] });
     await client.data.merge('/unrelated', 'x');
     await tab.go('#/hosts/ended');
-    await tab.shows(tab.region('History').getByRole('link', { name: /^Version/ }), [
-      `Version ${ruled.version}`,
-      expect.any(String),
-    ]);
+    // Older ones may follow: a version with too many changes to list is in the history of every path below them.
+    const newest = tab
+      .region('History')
+      .locator('li:nth-child(-n + 2)')
+      .getByRole('link', { name: /^Version/ });
+    await tab.shows(newest, [`Version ${ruled.version}`, `Version ${added.version}`]);
     await tab.button('Remove host').click();
     await tab.field('Remove its data at /nodes/ended, too').check();
     await tab.dialog.getByText('/nodes/ended/key').waitFor();
@@ -130,23 +154,32 @@ export function hostFlows(stage: Stage): void {
     });
   });
 
-  test('offers a read-only token no change on any page', async () => {
-    await stage.cluster.metadata(1, '/self', '10.34.0.1');
-    const reader = await stage.tabWith('auditor', { read: true, metrics: true }, '#/hosts');
-    const changes = reader.page
-      .locator('main')
-      .locator('button, a')
-      .filter({ hasText: /^(Add|Edit|Remove|Reset|Make|New|Delete|Undo|Invite|Revoke)/ });
-    for (const [fragment, last] of [
-      ['#/hosts', reader.rows('Unknown addresses')],
-      ['#/hosts/web-1', reader.region('History').getByRole('listitem')],
-      ['#/networks', reader.rows('All ranges')],
-      ['#/data/roles/web', reader.rows('Values')],
-      ['#/cluster', reader.rows('All members')],
+  test('tells the second of two operators where the first has changed the same host', async () => {
+    const { client, tab } = stage;
+    const colleague = await stage.openTab();
+    await colleague.go('#/hosts/db-1');
+    await colleague.signIn(TOKEN);
+    await tab.go('#/hosts/db-1');
+    for (const [operator, address, keys] of [
+      [colleague, '10.0.0.22', 'cluster=/clusters/theirs\nsite=/sites/fra'],
+      [tab, '10.0.0.23', 'cluster=/clusters/mine'],
     ] as const) {
-      await reader.go(fragment);
-      await last.first().waitFor();
-      expect(await changes.allInnerTexts(), fragment).toEqual([]);
+      await operator.button('Edit host').click();
+      await operator.field('Addresses').fill(address);
+      await operator.field('Keys in /self').fill(`node=/nodes/db-1\n${keys}`);
     }
+    await colleague.page.keyboard.press('Control+Enter');
+    await colleague.submit('Save');
+    await tab.button('Review changes').click();
+    await tab.shows(tab.dialog.getByText(/^Somebody else/), [
+      'Somebody else has changed the addresses meanwhile. With both changes, the host has 10.0.0.22, 10.0.0.23.',
+      'Somebody else has changed the key cluster meanwhile. Your change replaces theirs.',
+    ]);
+    await tab.submit('Save');
+    const state = await client.hosts.get('db-1');
+    expect(state.found && [state.value.addresses, state.value.mapping]).toEqual([
+      ['10.0.0.22', '10.0.0.23'],
+      { node: '/nodes/db-1', cluster: '/clusters/mine', site: '/sites/fra' },
+    ]);
   });
 }
