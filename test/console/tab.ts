@@ -23,16 +23,16 @@ export class Tab {
   readonly questions: string[] = [];
   agrees = true;
   readonly page: Page;
-  readonly #base: string;
+  /** The address of the manage port, as the browser knows it. */
+  readonly base: string;
 
-  /** `base` is the address of the manage port, as the browser knows it. */
   static async open(browser: Browser, base: string): Promise<Tab> {
     return new Tab(await browser.newPage({ viewport: WIDE }), base);
   }
 
   constructor(page: Page, base: string) {
     this.page = page;
-    this.#base = base;
+    this.base = base;
     page.setDefaultTimeout(LIMIT_MS);
     page.on('pageerror', (error) => this.incidents.push(String(error.stack)));
     page.on('console', (message) => {
@@ -50,8 +50,21 @@ export class Tab {
     });
   }
 
+  /** Begins a new session on an empty page, without drafts and masks. That is much cheaper than a new tab. */
+  async restart(token: string): Promise<void> {
+    this.agrees = true;
+    await this.page.emulateMedia({ colorScheme: 'light' });
+    await this.page.setViewportSize(WIDE);
+    await this.go('#/nowhere');
+    const signOut = this.button('Sign out');
+    await signOut.or(this.field('Token')).waitFor();
+    if (await signOut.isVisible()) await signOut.dispatchEvent('click');
+    await this.signIn(token);
+    await this.field('Mask values').uncheck();
+  }
+
   async go(fragment: string): Promise<void> {
-    await this.page.goto(`${this.#base}/console/${fragment}`);
+    await this.page.goto(`${this.base}/console/${fragment}`);
     // The browser sends this event later. Until then, a test would find the buttons of the previous page.
     await this.page.evaluate(
       'dispatchEvent(new HashChangeEvent("hashchange")); new Promise((done) => setTimeout(done))',
