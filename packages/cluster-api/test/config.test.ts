@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { nodeId } from '@metad/raft-core';
@@ -294,6 +294,21 @@ describe('warnings', () => {
       expect(warnings(['--config', harmless])).toEqual([]);
     },
   );
+
+  test("none for another user's token file that the node reads through its group, as on Kubernetes", () => {
+    const token = file(long);
+    const { uid, gid } = statSync(token);
+    const ids = process as Required<typeof process>;
+    using _user = vi.spyOn(ids, 'geteuid').mockReturnValue(uid + 1);
+    using groups = vi.spyOn(ids, 'getgroups').mockReturnValue([gid]);
+    const warns = (mode: number): boolean => {
+      chmodSync(token, mode);
+      return warnings(['--cluster_token_file', token]).some((warning) => warning.includes('other users'));
+    };
+    expect([0o440, 0o640, 0o444, 0o460].map(warns)).toEqual([false, false, true, true]);
+    groups.mockReturnValue([gid + 1]);
+    expect(warns(0o440)).toBe(true);
+  });
 
   test('a data directory that other users can read', () => {
     const path = join(directory, 'open');

@@ -1,17 +1,19 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, type Stats, statSync } from 'node:fs';
 import { reasonOf } from '../process/reason.ts';
 import type { Check } from './rules.ts';
 import { isToken, TOKEN_FORM } from './values.ts';
 
 /** Returns a warning when other users can read a file with a token, else null. */
 export function describeOpenFile(file: string): string | null {
-  const mode = openMode(file);
+  const stats = statsOf(file);
+  const mode = stats && !isSharedByGroup(stats) ? openMode(stats) : null;
   return mode && `${file} has mode ${mode}, so other users can read the token in it; run chmod 600 ${file}`;
 }
 
 /** Returns a warning when other users can read a data directory, else null. metad creates it for its owner only. */
 export function describeOpenDirectory(directory: string): string | null {
-  const mode = openMode(directory);
+  const stats = statsOf(directory);
+  const mode = stats && openMode(stats);
   return (
     mode && `${directory} has mode ${mode}, so other users can read the data; run chmod -R go= ${directory}`
   );
@@ -20,18 +22,25 @@ export function describeOpenDirectory(directory: string): string | null {
 /** All permissions of the group and of other users. */
 const OTHERS = 0o077;
 
-/** Returns the mode as `chmod` writes it, if anyone but the owner has a permission. Else null. */
-function openMode(path: string): string | null {
-  const mode = permissionsOf(path);
-  return (mode & OTHERS) === 0 ? null : `0${mode.toString(8).padStart(3, '0')}`;
+const GROUP_READ = 0o040;
+
+/** Whether another user lets this process read the file through its group, and allows no more. Kubernetes mounts secrets so. */
+function isSharedByGroup({ mode, uid, gid }: Stats): boolean {
+  const isInGroup = process.getgroups?.().includes(gid) ?? false;
+  return (mode & OTHERS) === GROUP_READ && uid !== process.geteuid?.() && isInGroup;
 }
 
-function permissionsOf(path: string): number {
+/** Returns the mode as `chmod` writes it, if anyone but the owner has a permission. Else null. */
+function openMode({ mode }: Stats): string | null {
+  return (mode & OTHERS) === 0 ? null : `0${(mode & 0o777).toString(8).padStart(3, '0')}`;
+}
+
+function statsOf(path: string): Stats | null {
   try {
-    return (statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o777;
+    return statSync(path, { throwIfNoEntry: false }) ?? null;
   } catch {
     // The caller opens the file as well, and reports the error.
-    return 0;
+    return null;
   }
 }
 
