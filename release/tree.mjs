@@ -7,7 +7,7 @@ import { normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
 
 /** Operators need these without a checkout. */
 const DOCUMENTS = ['LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'];
-const EXAMPLES = ['examples/confd', 'examples/monitoring', 'examples/proxies'];
+const EXAMPLES = ['examples/confd', 'examples/helm', 'examples/monitoring', 'examples/proxies'];
 
 /** Starts a program. It follows links, so that one in /usr/bin works. */
 const launcher = (name) => `#!/bin/sh

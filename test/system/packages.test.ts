@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
+import { buildImage } from './image.ts';
 import { RELEASE, ROOT, sh } from './shell.ts';
 import { Terminals } from './terminals.ts';
 import { printTimeToServe, UNTIL_READY } from './time-to-serve.ts';
@@ -110,12 +111,8 @@ test.each([
 });
 
 test('the container image runs as documented', async () => {
-  await install('podman', 'buildah', 'runc');
-  const podman = configurePodman();
-  const [build = '', use = ''] = commandsIn(INSTALL, '## In a container');
-  // Registries can't be reached from everywhere. The base image gets the same files from Debian's packages.
-  const base = `tar -C ${await debianRoot('bookworm')} -c . | podman import - docker.io/library/debian:12-slim`;
-  await sh(`${podman} unshare --mount bash -ec "$1"`, `${base}; cd ${ROOT}; ${build}`);
+  const podman = await buildImage(folder);
+  const [, use = ''] = commandsIn(INSTALL, '## In a container');
   const [start = '', status = '', stop = ''] = use.trim().split('\n');
   const withContainer = (script: string): Promise<string> =>
     sh(
@@ -163,24 +160,3 @@ test('the container image runs as documented', async () => {
   `);
   expect(exitCode, 'a node whose exit hangs is killed').toMatch(/^137$/m);
 });
-
-/** Returns the variables with which Podman needs no systemd, and leaves the images of this machine alone. */
-function configurePodman(): string {
-  writeFileSync(
-    join(folder, 'containers.conf'),
-    `[containers]
-    default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
-    [engine]
-    runtime = "runc"
-    cgroup_manager = "cgroupfs"
-    events_logger = "file"`,
-  );
-  writeFileSync(
-    join(folder, 'storage.conf'),
-    `[storage]
-    driver = "overlay"
-    graphroot = "${folder}/images"
-    runroot = "${folder}/running"`,
-  );
-  return `CONTAINERS_CONF=${folder}/containers.conf CONTAINERS_STORAGE_CONF=${folder}/storage.conf BUILDAH_ISOLATION=chroot`;
-}

@@ -1,0 +1,48 @@
+# The image that you built from release/container/Containerfile, with its tag or digest. Required.
+image: ""
+# Names of Secrets for its registry.
+imagePullSecrets: []
+
+# Further settings of all nodes, such as `xff: true` or `trusted_proxies: 10.0.0.2,10.0.0.3`. See docs/configuration.md.
+settings: {}
+# The name of a Secret whose files all nodes get in /etc/metad/extra, for settings such as `neutron_secret_file`.
+extraSecret: ""
+
+# The Service for the metadata port.
+guests:
+  # NodePort and LoadBalancer get `externalTrafficPolicy: Local`, which keeps the guests' addresses.
+  type: ClusterIP
+  port: 80
+  annotations: {}
+
+voters:
+  # A change adds or removes no member: see docs/operations/kubernetes.md.
+  count: 3
+  # The name of a Secret with ca.crt, cluster-token, manage-token, and node-N.crt and node-N.key for each voter.
+  secret: metad-voters
+  # Kubernetes can't change these two after the installation. An empty class is the default one.
+  storage: 10Gi
+  storageClass: ""
+  # The data directory on the volume. Only a restore needs another one.
+  directory: metad
+  # How long the cluster's DNS may answer with the old address of a pod. A restarted voter is not ready before that.
+  dnsCacheSeconds: 30
+  resources:
+    requests: { cpu: 250m, memory: 768Mi }
+    limits: { memory: 768Mi }
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
+# Their number is not a value. It starts at 1, and belongs to `kubectl scale` or an autoscaler.
+learners:
+  # The name of a Secret with the key `invitation`. Without it there are no learners.
+  secret: ""
+  # true: a stale learner stays in the Service, so that guests boot without a quorum. false: only current ones are in it.
+  serveStale: true
+  resources:
+    requests: { cpu: 250m, memory: 768Mi }
+    limits: { memory: 768Mi }
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
