@@ -27,6 +27,7 @@ voters:
   directory: metad
   # How long the cluster's DNS may answer with the old address of a pod. A restarted voter is not ready before that.
   dnsCacheSeconds: 30
+  # Enough memory for 10,000 hosts. See docs/operations/sizing.md.
   resources:
     requests: { cpu: 250m, memory: 768Mi }
     limits: { memory: 768Mi }

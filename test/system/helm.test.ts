@@ -37,6 +37,7 @@ describe('the chart', await needs('helm'), () => {
     ['guests.type=ExternalName', /guests.type.*must be one of/],
     ['learners.replicas=5', /learners.*replicas.* not allowed/],
     ['learners.secret=metad-voters', /learners must not get the keys of the voters/],
+    ['learners.secret=a,extraSecret=metad-voters', /learners must not get the keys of the voters/],
     ['settings.manage_token=secret', /settings.manage_token: a secret must not be a value/],
     ['settings.manage-token=secret', /manage-token/],
     ['settings.found=true', /settings.found: the chart decides/],
@@ -59,7 +60,7 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   const until = (script: string, output: string): Promise<boolean> =>
     waitUntil(
       async () => {
-        expect(await run(`sleep 0.5; ${script}`)).toBe(output);
+        expect(await run(`sleep 1; ${script}`)).toBe(output);
         return true;
       },
       script,
@@ -137,9 +138,8 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
 
   test('the API server accepts the other values too', async () => {
     const place = { nodeSelector: { disk: 'ssd' }, tolerations: [{ operator: 'Exists' }] };
-    const affinity = {
-      podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] },
-    };
+    const term = { topologyKey: 'rack', labelSelector: {} };
+    const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
     const values = {
       image: 'metad',
       imagePullSecrets: ['registry'],

@@ -1,7 +1,7 @@
 {{- $learners := .Values.learners }}
 {{- if $learners.secret }}
-{{- if eq $learners.secret .Values.voters.secret }}
-{{- fail "learners.secret: learners must not get the keys of the voters; name a Secret that has only the invitation" }}
+{{- if has .Values.voters.secret (list $learners.secret .Values.extraSecret) }}
+{{- fail "learners must not get the keys of the voters; name other Secrets than voters.secret in learners.secret and extraSecret" }}
 {{- end }}
 apiVersion: apps/v1
 kind: Deployment
