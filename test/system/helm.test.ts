@@ -217,7 +217,11 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
         if [ -e upgraded ]; then break; fi
         sleep 0.1
       done`);
-    await follow('## Upgrade').finally(() => run('touch upgraded'));
+    try {
+      await follow('## Upgrade');
+    } finally {
+      await run('touch upgraded');
+    }
     const results = (await requests).split('\n');
     console.log(`${results.length} writes and reads`);
     expect(results.filter((result) => result !== '200 web')).toEqual([]);
