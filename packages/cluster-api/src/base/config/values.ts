@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isAddressRange } from '@metad/metad-api';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
+import { homeFolder } from '../process/home-folder.ts';
 import {
   formatAddress,
   isHostName,
@@ -85,7 +85,7 @@ export function path() {
 
 /** No shell expands `~` in a file or after `=`. A node that already has its data in a folder named `~` must find them again. */
 export function absolutePath(raw: string): string {
-  return /^~(?:\/|$)/.test(raw) && !existsSync(raw) ? join(homedir(), raw.slice(1)) : resolve(raw);
+  return /^~(?:\/|$)/.test(raw) && !existsSync(raw) ? join(homeFolder(), raw.slice(1)) : resolve(raw);
 }
 
 /** A path, or `-` for standard input. */

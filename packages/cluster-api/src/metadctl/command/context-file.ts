@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { loadAll } from 'js-yaml';
 import type { Document } from 'yaml';
 import { z } from 'zod';
+import { homeFolder } from '../../base/process/home-folder.ts';
 import { reasonOf } from '../../base/process/reason.ts';
 import { writeDurably } from '../../base/process/text-file.ts';
 import { readUserText } from '../../base/process/user-file.ts';
@@ -35,7 +35,7 @@ export class ContextFile {
 
   /** Throws a CommandError if the file is invalid. A missing file has no contexts. */
   constructor() {
-    this.path = process.env.METADCTL_CONFIG || join(homedir(), '.config', 'metadctl.yaml');
+    this.path = process.env.METADCTL_CONFIG || join(homeFolder(), '.config', 'metadctl.yaml');
     try {
       this.#text = existsSync(this.path) ? readUserText(this.path) : '';
       const { current, contexts } = CONTENT.parse(loadAll(this.#text)[0] ?? {});
