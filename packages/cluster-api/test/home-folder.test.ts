@@ -1,17 +1,20 @@
-import { expect, test, vi } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { absolutePath } from '../src/base/config/values.ts';
 import { ContextFile } from '../src/metadctl/command/context-file.ts';
 
-vi.mock('node:os', async (original) => ({
-  ...(await original()),
-  homedir() {
-    throw new Error('A system error occurred: uv_os_homedir returned ENOENT');
-  },
-}));
-
 test('a user without a home folder has no contexts, and no files there', () => {
+  const homedir = vi.spyOn(os, 'homedir').mockImplementation(() => {
+    throw new Error('A system error occurred: uv_os_homedir returned ENOENT');
+  });
+  syncBuiltinESMExports();
   vi.stubEnv('METADCTL_CONFIG', '');
+  onTestFinished(() => {
+    homedir.mockRestore();
+    syncBuiltinESMExports();
+    vi.unstubAllEnvs();
+  });
   expect(new ContextFile()).toMatchObject({ path: '/nonexistent/.config/metadctl.yaml', current: null });
   expect(absolutePath('~/token')).toBe('/nonexistent/token');
-  vi.unstubAllEnvs();
 });
