@@ -241,6 +241,17 @@ test('a range of proxies is replaced by a part of it in one write', async () => 
   expect(await proxiesOf('narrowed')).toEqual(['10.0.10.0/29', '10.0.9.2']);
 });
 
+test('the differences show the changed part of a long list, and a network that stays is not among them', async () => {
+  const proxies = Array.from({ length: 30 }, (_, i) => `10.0.12.${i + 10}`);
+  await manage.networks.put('long', { proxies });
+  expect(await must('network set long --add_proxies 10.0.13.1')).toContain(
+    '….0.12.38, 10.0.12.39 → ….0.12.38, 10.0.12.39, 10.0.13.1\n',
+  );
+  expect(await must('network set long --remove_proxies 10.0.12.25')).toMatch(/ …[^→]*10\.0\.12\.25.* → …/);
+  await manage.networks.put('long', { proxies: ['10.0.13.1'] });
+  expect(await must('network set long --remove_proxies 10.0.13.1')).toMatch(/^- proxies of .*\nDone/);
+});
+
 test('taking a proxy off a network without settings creates none', async () => {
   expect(await must('network set unset --remove_proxies 10.0.9.2')).toContain('Nothing to change');
   expect(await proxiesOf('unset')).toBeNull();

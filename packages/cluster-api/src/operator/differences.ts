@@ -31,6 +31,9 @@ export function differencesIn(
 /** One difference for each member of a record that changes. Null means no record, undefined an unknown one. */
 export function recordDifferences(name: string, before: unknown, after: unknown): Difference[] {
   const [from, to] = [membersOf(name, before), membersOf(name, after)];
+  // The record itself is listed if all its members are defaults. That is news only if it comes or goes.
+  if ([before, after].every((one) => typeof one === 'object' && one !== null))
+    for (const members of [from, to]) members.delete(name);
   return differencesBetween(from, to).map((one) => (after === undefined ? { ...one, to: undefined } : one));
 }
 
@@ -92,9 +95,5 @@ export function networkDifferences(
   before: NetworkSettings | null,
   after: NetworkSettings | null,
 ): Difference[] {
-  const record = `network ${name}`;
-  // The record itself is listed if all its members are defaults. That is news only if it comes or goes.
-  return recordDifferences(record, before, after).filter(
-    ({ place }) => before === null || after === null || place !== record,
-  );
+  return recordDifferences(`network ${name}`, before, after);
 }

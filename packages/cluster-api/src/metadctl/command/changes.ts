@@ -5,6 +5,8 @@ import { formatTable } from './output.ts';
 
 /** Longer values are cut, so that each difference stays on one line. */
 const MAX_VALUE_CHARACTERS = 80;
+/** Shown around a difference that the cut would hide. */
+const CONTEXT_CHARACTERS = 20;
 
 /** Formats differences as lines. If there are more than `max`, one line tells how many are left out, and where. */
 export function formatDifferences(all: readonly Difference[], max = Number.POSITIVE_INFINITY): string {
@@ -25,7 +27,17 @@ const COLOURS: Readonly<Record<string, 'green' | 'red' | 'yellow'>> = {
 
 function describe({ from, to }: Difference): string {
   if (from === null) return to === undefined ? '' : contentText(to);
-  return to === null ? contentText(from) : `${contentText(from)} → ${contentText(to)}`;
+  return to === null ? contentText(from) : withoutEqualStart(from, to).map(contentText).join(' → ');
+}
+
+/** Long texts that differ only late would look the same after the cut. */
+function withoutEqualStart(from: Difference['from'], to: Difference['to']): Difference['from'][] {
+  if (typeof from !== 'string' || typeof to !== 'string') return [from, to];
+  let equal = 0;
+  while (equal < from.length && from[equal] === to[equal]) equal += 1;
+  const isCut = Math.max(from.length, to.length) > MAX_VALUE_CHARACTERS;
+  if (!isCut || equal <= MAX_VALUE_CHARACTERS - CONTEXT_CHARACTERS) return [from, to];
+  return [from, to].map((text) => `…${text.slice(equal - CONTEXT_CHARACTERS).replace(/^\p{Cs}/u, '')}`);
 }
 
 export function contentText(content: Content | undefined): string {
