@@ -28,16 +28,19 @@ export function createClaimants(parts: {
 }): Claimants {
   const { feed, profiles, callers } = parts;
 
-  const profileIn = (view: StateView, host: string): ClientProfile =>
-    profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.deliveredVersion });
+  const atOf = (view: StateView) => ({
+    view,
+    version: view.version(),
+    changesKnownTo: feed.deliveredVersion,
+  });
+  const profileIn = (view: StateView, host: string): ClientProfile => profileAt(profiles, host, atOf(view));
   // Most guests open a connection for each read, and a fleet has more of them than there are cached profiles.
   const ownAccess = new RecordCache({
     feed,
     maxEntries: parts.maxRecords,
     changedBy: ['owner', 'mapping', 'rules'],
     load(view, host) {
-      const at = { version: view.version(), changesKnownTo: feed.deliveredVersion };
-      const ofSelf = profiles.forSelf(view, host, at);
+      const ofSelf = profiles.forSelf(view, host, atOf(view));
       // That profile may lack the boot files.
       const profile = seesAnything(ofSelf) ? ofSelf : profileIn(view, host);
       return seesAnything(profile) && profile.range === undefined;

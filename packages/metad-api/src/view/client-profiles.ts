@@ -53,7 +53,7 @@ interface At {
 const SIZE_PER_CLIENT = 6;
 /** Larger profiles cost too much to compile for one read. */
 const MAX_UNSHARED_WEIGHT = 4;
-/** Enough for the reads that follow a connection or each other. More would outlive V8's young generation. */
+/** Enough for the reads that follow a connection or each other. */
 const MAX_PASSING = 256;
 /** Plain reads fill this part of the cache with different profiles. The rest is for waits and other paths. */
 const SHARE_OF_READERS = 1 / 8;

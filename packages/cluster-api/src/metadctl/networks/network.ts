@@ -71,19 +71,19 @@ function setCommand(options: ProgramOptions): Command {
 async function planSettings(name: string, flags: SetFlags, session: ManageSession): Promise<SingleWrite> {
   const { settings: before, version } = await readNetwork(name, session);
   const { max_lag: lag, session: mode, neutron, reports } = flags;
-  const listed = before?.proxies ?? [];
-  const proxies = editProxies(listed, flags);
-  const after: NetworkSettings = {
+  const proxies = editProxies(before?.proxies ?? [], flags);
+  const others: NetworkSettings = {
     ...before,
-    ...(proxies !== listed && { proxies }),
     ...(lag !== undefined && { maxLag: lag === 'none' ? null : lag }),
     ...(mode && { session: mode === 'default' ? null : mode }),
     ...(neutron && { neutron: neutron === 'true' }),
     ...(reports && { reports: reports === 'true' }),
   };
+  const after = { ...others, proxies };
   const onlyIf = before === null ? 'absent' : { version };
   // Taking a proxy off must not create settings.
-  const isIdle = flags.remove_proxies !== undefined && Object.keys(after).length === 0;
+  const isIdle =
+    flags.remove_proxies !== undefined && proxies.length === 0 && Object.keys(others).length === 0;
   return {
     differences: isIdle ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),

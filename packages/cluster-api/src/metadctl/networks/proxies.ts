@@ -22,7 +22,7 @@ export function proxyOptions(): Option[] {
   ];
 }
 
-/** The list after the flags; `before` itself if they change nothing. Throws if a proxy to take off would stay trusted. */
+/** The list after the flags. Throws if a proxy to take off would stay trusted. */
 export function editProxies(before: readonly string[], flags: ProxyFlags): readonly string[] {
   const { proxies, add_proxies: added = [], remove_proxies: removed = [] } = flags;
   if (proxies !== undefined) return proxies;
@@ -36,9 +36,8 @@ export function editProxies(before: readonly string[], flags: ProxyFlags): reado
         EXIT.conflict,
       );
   }
-  const isShorter = after.length < before.length;
   for (const one of added) if (!isListed(one, after)) after.push(one);
-  return isShorter || after.length > before.length ? after : before;
+  return after;
 }
 
 /** `10.0.9.2` and `10.0.9.2/32` are one proxy, and so are the spellings of an IPv6 address. */
