@@ -1,6 +1,6 @@
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
 import type { WritePreview, WriteResult } from '@metad/metad-api/client';
-import { type Difference, recordDifferences } from '../../operator/differences.ts';
+import { type Difference, networkDifferences } from '../../operator/differences.ts';
 import { grantOf, NO_GRANT } from '../../operator/grant.ts';
 import { planRange } from '../../operator/hosts/range-changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -159,10 +159,7 @@ function planNetworks(
     const [found, wanted] = [present.networks.get(name), networks.get(name)];
     const { name: _, ...before } = found ?? { name };
     const after = { ...before, ...wanted };
-    const place = `network ${name}`;
-    const differences = recordDifferences(place, found ? before : null, wanted ? after : null).filter(
-      (one) => one.place !== place || !found || !wanted,
-    );
+    const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
     if (differences.length === 0) continue;
     if (wanted === undefined) definition.expectRead(`/networks/${name}`, `the settings of ${name}`);
     const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });

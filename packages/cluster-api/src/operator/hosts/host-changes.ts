@@ -213,6 +213,5 @@ function settingDifferences({ before, settings = {} }: HostChange): Difference[]
   const present = new Map(Object.entries({ ...before.record, ...identityMembers(before.record?.identity) }));
   const name = `host ${before.name}`;
   const from = Object.fromEntries(given.map(([member]) => [member, present.get(member)]));
-  // The first member keeps a record from counting as empty.
-  return recordDifferences(name, { name, ...from }, { name, ...Object.fromEntries(given) });
+  return recordDifferences(name, from, Object.fromEntries(given));
 }
