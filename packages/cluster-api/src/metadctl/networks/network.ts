@@ -73,17 +73,16 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   const { max_lag: lag, session: mode, neutron, reports } = flags;
   const proxies = editProxies(before?.proxies ?? [], flags);
   const others: NetworkSettings = {
-    ...before,
     ...(lag !== undefined && { maxLag: lag === 'none' ? null : lag }),
     ...(mode && { session: mode === 'default' ? null : mode }),
     ...(neutron && { neutron: neutron === 'true' }),
     ...(reports && { reports: reports === 'true' }),
   };
-  const after = { ...others, proxies };
+  const after = { ...before, proxies, ...others };
   const onlyIf = before === null ? 'absent' : { version };
   // Taking a proxy off must not create settings.
-  const isIdle =
-    flags.remove_proxies !== undefined && proxies.length === 0 && Object.keys(others).length === 0;
+  const isEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
+  const isIdle = flags.remove_proxies !== undefined && isEmpty;
   return {
     differences: isIdle ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
