@@ -196,8 +196,9 @@ describe('with credentials and no cluster token', () => {
     await cluster.listening(3);
     expect(await ok('member', 'add', '3', addr, ...follower)).toContain('node 3 votes');
     expect(await ok('member', 'remove', '3', ...follower)).toContain('removed node 3');
-    expect((await metadctl('check', 'health', ...follower)).output).toMatch(
-      /^FAILED +leader: .*no cluster token\n +To repair it, set cluster_token_file/m,
-    );
+    // The cluster port closes up to a second after the first credential.
+    await expect
+      .poll(async () => (await metadctl('check', 'health', ...follower)).output)
+      .toMatch(/^FAILED +leader: .*no cluster token\n +To repair it, set cluster_token_file/m);
   });
 });
