@@ -54,11 +54,16 @@ const readWhatIsUsed = {
   },
 };
 
-/** Unused parts of prom-client. They load TLS, zlib and tracing, which takes 40 ms of each start. */
+/**
+ * Unused parts of prom-client, which load TLS, zlib and tracing, and so take 40 ms of each start. Also the list of zod's
+ * translations; zod imports its English messages directly.
+ */
 const leaveOut = {
   name: 'leave-out',
   load: {
-    filter: { id: /prom-client\/lib\/(pushgateway|cluster)\.js$|\/@opentelemetry\/api\// },
+    filter: {
+      id: /prom-client\/lib\/(pushgateway|cluster)\.js$|\/@opentelemetry\/api\/|\/zod\/v4\/locales\/index\.js$/,
+    },
     handler: () => 'module.exports = {};',
   },
 };
@@ -118,7 +123,15 @@ function bundleGroup(group, { dir, sourcemap, plugins }) {
     platform: 'node',
     // This native addon looks for its binary next to its own files.
     external: ['better-sqlite3'],
-    output: { dir, format: 'esm', sourcemap, chunkFileNames: `${group}.[name].js` },
+    output: {
+      dir,
+      format: 'esm',
+      sourcemap,
+      chunkFileNames: `${group}.[name].js`,
+      // V8 keeps the text of a program in memory, with two bytes for each character unless all are Latin-1.
+      comments: { jsdoc: false },
+      minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+    },
   });
 }
 
