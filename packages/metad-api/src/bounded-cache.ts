@@ -2,7 +2,8 @@ import { LRUCache } from 'lru-cache';
 
 /** An LRU cache with a maximum weight, which is cheap enough to clear after every write. */
 export class BoundedCache<V> {
-  #entries: LRUCache<string, { readonly value: V }>;
+  /** lru-cache stores null too, although its types exclude it. */
+  #entries: LRUCache<string, NonNullable<V>>;
 
   constructor({ maxWeight }: { readonly maxWeight: number }) {
     // Settings may be 0 or Infinity; lru-cache accepts only positive integers.
@@ -16,12 +17,12 @@ export class BoundedCache<V> {
   }
 
   get(key: string): V | undefined {
-    return this.#entries.get(key)?.value;
+    return this.#entries.get(key);
   }
 
   /** Stores `value`, unless it weighs more than half of the maximum. */
   set(key: string, value: V, weight = 1): void {
-    this.#entries.set(key, { value }, { size: weight });
+    this.#entries.set(key, value as NonNullable<V>, { size: weight });
   }
 
   delete(key: string): void {

@@ -52,6 +52,17 @@ describe('the winning rule', () => {
     );
   });
 
+  test('is found among any number of neighbours', () => {
+    const all = Array.from({ length: 20 }, (_, n) => ({ path: `/a/${n}`, mode: n % 2 ? 0 : 1 }) as const);
+    for (let count = 0; count <= all.length; count += 1) {
+      const rules = all.slice(0, count);
+      const access = Access.ofRules([...rules, ...rules]);
+      const allowed = rules.filter(({ mode }) => mode === 1).map(({ path }) => path);
+      expect(all.map(({ path }) => path).filter((path) => access.allows(path))).toEqual(allowed);
+      expect(access.searchPaths('/')).toEqual(allowed);
+    }
+  });
+
   test('does not depend on the order of the list', () => {
     fc.assert(
       fc.property(ruleLists, paths, (rules, path) => {

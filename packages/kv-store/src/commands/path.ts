@@ -28,7 +28,16 @@ function isPlain(path: string): boolean {
 
 /** The names in a canonical path; none for the root. */
 export function segmentsOf(path: string): string[] {
-  return path === ROOT ? [] : path.slice(1).split('/');
+  if (path === ROOT) return [];
+  // `split` leaves compiled code, and takes twice as long for a few names.
+  const segments: string[] = [];
+  let start = 1;
+  for (let end = path.indexOf('/', 1); end >= 0; end = path.indexOf('/', start)) {
+    segments.push(path.slice(start, end));
+    start = end + 1;
+  }
+  segments.push(path.slice(start));
+  return segments;
 }
 
 /** Joins two canonical paths: `/a` and `/b/c` make `/a/b/c`. */

@@ -13,11 +13,16 @@ export interface Ruling {
 }
 
 interface RuleNode {
-  /** Null without children: an empty Map takes more memory than the rest of a rule. */
-  exact: Map<string, RuleNode> | null;
+  /** Empty for the root and for a wildcard. */
+  readonly name: string;
+  /** A list while they are few: a Map takes more memory than the rest of a rule, and longer to find a new text. */
+  exact: readonly RuleNode[] | Map<string, RuleNode>;
   wildcard: RuleNode | null;
   ruling: Ruling | null;
 }
+
+const NO_NODES: readonly RuleNode[] = [];
+const MAX_LISTED = 8;
 
 /** With more search paths than this, the requested path itself is searched. */
 const MAX_SEARCH_PATHS = 32;
@@ -114,7 +119,7 @@ export class Access {
         node.wildcard ??= createNode();
         node = node.wildcard;
       } else {
-        node = childOf(node, segment);
+        node = findChild(node, segment) ?? addChild(node, segment);
       }
     }
     node.ruling = ruling;
@@ -142,31 +147,35 @@ export function overruledPart(rules: {
   return path === rules.allowed ? null : path;
 }
 
-function createNode(): RuleNode {
-  return { exact: null, wildcard: null, ruling: null };
+function createNode(name = ''): RuleNode {
+  return { name, exact: NO_NODES, wildcard: null, ruling: null };
 }
 
 function isLast({ exact, wildcard }: RuleNode): boolean {
-  return exact === null && wildcard === null;
+  return exact === NO_NODES && wildcard === null;
 }
 
 /** Adds the node and all below it to `words`. Returns false when these become too many. */
 function describe({ exact, wildcard, ruling }: RuleNode, words: string[]): boolean {
   words.push(ruling === null ? '(' : ruling.allows ? '(+' : '(-');
-  for (const [name, child] of exact ?? []) {
-    if (words.push(JSON.stringify(name)) > MAX_WORDS || !describe(child, words)) return false;
+  for (const child of exact.values()) {
+    if (words.push(JSON.stringify(child.name)) > MAX_WORDS || !describe(child, words)) return false;
   }
   if (wildcard !== null && !describe(wildcard, words)) return false;
   return words.push(')') <= MAX_WORDS;
 }
 
-function childOf(node: RuleNode, name: string): RuleNode {
-  node.exact ??= new Map();
-  let child = node.exact.get(name);
-  if (child === undefined) {
-    child = createNode();
-    node.exact.set(name, child);
-  }
+function findChild({ exact }: RuleNode, name: string): RuleNode | undefined {
+  return exact instanceof Map ? exact.get(name) : exact.find((child) => child.name === name);
+}
+
+function addChild(node: RuleNode, name: string): RuleNode {
+  const child = createNode(name);
+  const { exact } = node;
+  if (exact instanceof Map) exact.set(name, child);
+  // Unlike `push`, this leaves no spare room in the list.
+  else if (exact.length < MAX_LISTED) node.exact = exact.concat(child);
+  else node.exact = new Map([...exact, child].map((one) => [one.name, one]));
   return child;
 }
 
@@ -181,8 +190,8 @@ interface Match {
 /** Matches a child of the path. `name` is null for any name that no rule mentions. */
 function matchBelow({ nodes, ruling }: Match, name: string | null): Match {
   const below: RuleNode[] = [];
-  for (const { exact, wildcard } of nodes) {
-    for (const node of [name === null ? undefined : exact?.get(name), wildcard]) {
+  for (const parent of nodes) {
+    for (const node of [name === null ? undefined : findChild(parent, name), parent.wildcard]) {
       if (node == null) continue;
       below.push(node);
       // This rule beats all weaker nodes, including their children.
@@ -226,6 +235,10 @@ class PathSearch {
 /** The names of children that rules mention. */
 function namesBelow({ nodes }: Match): Iterable<string> {
   const [first] = nodes;
-  if (nodes.length < 2) return first?.exact?.keys() ?? [];
-  return new Set(nodes.flatMap(({ exact }) => [...(exact?.keys() ?? [])]));
+  if (nodes.length < 2) return first === undefined ? [] : namesIn(first);
+  return new Set(nodes.flatMap((node) => [...namesIn(node)]));
+}
+
+function namesIn({ exact }: RuleNode): Iterable<string> {
+  return exact instanceof Map ? exact.keys() : exact.map(({ name }) => name);
 }

@@ -20,12 +20,13 @@ export type Mapping = readonly MappedKey[];
 
 /** Reads a mapping from the leaves of its host; null when there are none. */
 export function readMapping(hostPath: string, leaves: readonly Leaf[]): Mapping | null {
-  const keys: MappedKey[] = [];
-  for (const [path, value] of leaves) {
+  const keys = leaves
     // Writes are checked, so the host itself is never a leaf. If it were, its value would belong to no key.
-    if (path !== hostPath)
-      keys.push({ key: path.slice(hostPath.length), targets: targetsOf(value).map(canonicalPath) });
-  }
+    .filter(([path]) => path !== hostPath)
+    .map(([path, value]) => ({
+      key: path.slice(hostPath.length),
+      targets: targetsOf(value).map(canonicalPath),
+    }));
   return keys.length > 0 ? keys : null;
 }
 

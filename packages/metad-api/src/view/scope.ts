@@ -1,4 +1,5 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import type { Access } from './access.ts';
 import { type ClientProfile, followsRanges } from './client-profiles.ts';
 import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
 import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
@@ -21,25 +22,50 @@ const NOTHING: QueryScope = { interests: [], layered: [], shows: () => false, me
 export function scopeOf(profile: ClientProfile, path: string): QueryScope {
   const { access } = profile;
   if (access === null || bootAt(profile, path) !== null) return NOTHING;
-  // With a mapping, the root shows the resolved mapping at `/self` instead of data with that name.
-  const isMappedRoot = path === ROOT && profile.mapping !== null;
-  const sources = sourcesOf(profile, isMappedRoot ? SELF : path);
-  const layered = sources.filter(({ targets }) => targets.length > 1);
-  const plain = sources.flatMap(({ targets }) => (targets.length > 1 ? [] : targets));
-  // Whole layers: a leaf beside the requested path can turn a branch above it into a list.
-  const layers = layered.flatMap(({ targets }) => targets);
-  const read = isMappedRoot ? [ROOT] : [...plain, ...layers];
-  return {
-    interests: [...new Set(read.flatMap((source) => access.searchPaths(source)))],
-    layered,
-    shows: (leaf) =>
-      access.allows(leaf) && ((isMappedRoot && !isAtOrBelow(leaf, SELF)) || isInAny(leaf, plain)),
-    merges: (leaf) => isInAny(leaf, layers) && access.allows(leaf),
-  };
+  return new DataScope(access, profile, path);
 }
 
-function isInAny(leaf: string, branches: readonly string[]): boolean {
-  return branches.some((branch) => isAtOrBelow(leaf, branch));
+/** A class, because most waiting clients have a scope of their own, and closures would double its size. */
+class DataScope implements QueryScope {
+  readonly interests: readonly string[];
+  readonly #access: Access;
+  readonly #sources: readonly MappedSource[];
+  /** With a mapping, the root shows the resolved mapping at `/self` instead of data with that name. */
+  readonly #isMappedRoot: boolean;
+
+  constructor(access: Access, profile: ClientProfile, path: string) {
+    this.#access = access;
+    this.#isMappedRoot = path === ROOT && profile.mapping !== null;
+    this.#sources = sourcesOf(profile, this.#isMappedRoot ? SELF : path);
+    // Whole layers: a leaf beside the requested path can turn a branch above it into a list.
+    const read = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
+    this.interests = [...new Set(read.flatMap((source) => access.searchPaths(source)))];
+  }
+
+  get layered(): readonly MappedSource[] {
+    return this.#sources.filter(isLayered);
+  }
+
+  shows(leaf: string): boolean {
+    const isRead =
+      (this.#isMappedRoot && !isAtOrBelow(leaf, SELF)) ||
+      this.#sources.some((source) => !isLayered(source) && isIn(leaf, source));
+    return isRead && this.#access.allows(leaf);
+  }
+
+  merges(leaf: string): boolean {
+    return (
+      this.#sources.some((source) => isLayered(source) && isIn(leaf, source)) && this.#access.allows(leaf)
+    );
+  }
+}
+
+function isLayered({ targets }: MappedSource): boolean {
+  return targets.length > 1;
+}
+
+function isIn(leaf: string, { targets }: MappedSource): boolean {
+  return targets.some((target) => isAtOrBelow(leaf, target));
 }
 
 /** Equal keys mean equal scopes at one path, so that clients with different profiles can share a scope. */
