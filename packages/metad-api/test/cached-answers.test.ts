@@ -5,10 +5,11 @@ import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import type { Form } from '../src/http/negotiate.ts';
 import { createMetadApps } from '../src/metad-apps.ts';
-import { recipeKey } from '../src/read/answer-cache.ts';
+import { partHash, recipeKey } from '../src/read/answer-cache.ts';
+import { answerKey } from '../src/read/answer-keys.ts';
 import { renderProblem } from '../src/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../src/settings.ts';
-import { ClientProfiles } from '../src/view/client-profiles.ts';
+import { ClientProfiles, compileProfile } from '../src/view/client-profiles.ts';
 import { bootAt } from '../src/view/cloud-init.ts';
 import { InProcessReplica } from './in-process-replica.ts';
 import { naiveView } from './naive-view.ts';
@@ -233,6 +234,27 @@ test('two clients whose recipes have the same key get their own responses', asyn
     await node.write('PUT', `/v1/mapping/${client}/ip`, `/${client}`);
   }
   for (const client of [...pair, ...pair]) expect(await node.json('/self', client)).toEqual({ ip: client });
+});
+
+test('two values whose keys have the same hash are both cached, and not confused', async () => {
+  const rules = [{ path: '/', mode: 1 }] as const;
+  const profile = compileProfile(1, rules, null);
+  const byHash = new Map<number, string>();
+  const pair: string[] = [];
+  for (let n = 0; pair.length === 0; n += 1) {
+    const path = `/${Math.imul(n, 0x9e37_79b1).toString(36)}`;
+    const hash = partHash(answerKey(profile, { path, form: { format: 'json', pretty: false } }));
+    const other = byHash.get(hash);
+    if (other === undefined) byHash.set(hash, path);
+    else pair.push(other, path);
+  }
+  const { node, takeReads } = await fleet(2);
+  await node.write('PUT', '/v1/rule', { '10.1.0.1': rules, '10.1.0.2': rules });
+  for (const path of pair) await node.write('PUT', `/v1/data${path}`, { path });
+  takeReads();
+  for (const client of ['10.1.0.1', '10.1.0.2', '10.1.0.1'])
+    for (const path of pair) expect(await node.json(path, client)).toEqual({ path });
+  expect(takeReads()).toEqual(pair);
 });
 
 test('a replaced state empties the cache, even at the same version', async () => {

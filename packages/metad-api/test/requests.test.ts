@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { AccessEntry } from '../src/requests/recorder.ts';
+import { RequestLog } from '../src/requests/request-log.ts';
 import { ObservedNode, sentBy } from './observed-nodes.ts';
 import { NEUTRON_SECRET, viaNeutron } from './tenant-node.ts';
 import { NOT_FOUND } from './test-node.ts';
@@ -82,6 +83,18 @@ test('repeated reads count in full, whatever happens to their entry in between',
   await node.write('DELETE', '/v1/hosts/web');
   await repeat('/self/node');
   expect(await newest()).toMatchObject({ host: null, status: 200, count: 4 });
+});
+
+test('a cached read finds its entry without a search, and all formats of a path count together', async () => {
+  const node = new ObservedNode();
+  await node.addWeb('web', WEB);
+  const searches = vi.spyOn(RequestLog.prototype, 'recordFor');
+  for (let n = 0; n < 3; n += 1)
+    for (const accept of ['application/json', 'text/plain'])
+      await node.read(WEB, '/self', { headers: { accept } });
+  expect(searches).toHaveBeenCalledTimes(2);
+  searches.mockRestore();
+  expect((await node.requests()).requests).toMatchObject([{ path: '/self', count: 6 }]);
 });
 
 test('shows open waits and streams, until they end', async () => {

@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { type Few, itemsOf, withItem, withoutItem } from '../few.ts';
 import type { BodySource } from './read-body.ts';
 
 const CASE_BIT = 0x20;
@@ -111,7 +112,7 @@ export function dropRest(incoming: IncomingMessage): void {
   incoming.resume();
 }
 
-const closeListeners = new WeakMap<Socket, Set<() => void>>();
+const closeListeners = new WeakMap<Socket, Few<() => void>>();
 
 /**
  * Calls `listener` when the connection closes, or at once if it is closed. Returns a function that removes the listener.
@@ -128,19 +129,19 @@ export function onSocketClose(socket: Socket, listener: () => void): () => void 
     listener();
     return () => undefined;
   }
-  const listeners = closeListeners.get(socket) ?? watch(socket);
-  listeners.add(listener);
-  return () => listeners.delete(listener);
+  if (!closeListeners.has(socket)) socket.on('end', closeIfWatched).on('close', tellListeners);
+  closeListeners.set(socket, withItem(listenersOf(socket), listener));
+  return () => closeListeners.set(socket, withoutItem(listenersOf(socket), listener));
 }
 
-function watch(socket: Socket): Set<() => void> {
-  const listeners = new Set<() => void>();
-  closeListeners.set(socket, listeners);
-  socket.once('end', () => {
-    if (listeners.size > 0) socket.destroy();
-  });
-  socket.once('close', () => {
-    for (const listener of listeners) listener();
-  });
-  return listeners;
+function listenersOf(socket: Socket): Few<() => void> {
+  return closeListeners.get(socket) ?? null;
+}
+
+function closeIfWatched(this: Socket): void {
+  if (listenersOf(this) !== null) this.destroy();
+}
+
+function tellListeners(this: Socket): void {
+  for (const listener of itemsOf(listenersOf(this))) listener();
 }

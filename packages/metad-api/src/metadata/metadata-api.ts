@@ -188,7 +188,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     }
     const problem = this.#freshness.findProblem();
     return problem === null
-      ? this.#answers.answer({ host, path, form }, request)
+      ? this.#answers.answer({ host, path, form, reply }, request)
       : this.#problem(problem, form);
   }
 

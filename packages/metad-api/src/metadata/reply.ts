@@ -44,6 +44,7 @@ export class Reply implements Visit {
   caller: Caller | null = null;
   path: string | null = null;
   entry: Visit['entry'];
+  bookmark: Visit['bookmark'] = null;
   /** Set when a read is admitted. No data are sent after it has ended. */
   pass: Pass | null = null;
   /** Ends the wait or the stream of this request, when its pass ends. */

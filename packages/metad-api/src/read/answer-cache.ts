@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
+import type { Bookmark } from '../requests/client-record.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Asked } from './answer-keys.ts';
@@ -23,12 +24,14 @@ export class Part implements Entry, Content {
   weight = 0;
   readAt: Version;
   readonly slots: Slots;
+  readonly key: string;
   status = EVICTED;
   contentType = '';
   body: Body = '';
   length = 0;
 
-  constructor(readAt: Version, slots: Slots) {
+  constructor(key: string, readAt: Version, slots: Slots) {
+    this.key = key;
     this.readAt = readAt;
     this.slots = slots;
   }
@@ -38,9 +41,10 @@ export class Part implements Entry, Content {
 const EVICTED = 0;
 
 /** The parts of one client's answer to one question. Its slots are those of the client's profile. */
-export class Recipe implements Entry {
+export class Recipe implements Entry, Bookmark {
   isUsed = false;
   weight = 0;
+  entry: Bookmark['entry'] = null;
   readonly readAt: Version;
   readonly slots: Slots;
   /** A list: the members of a document. */
@@ -81,7 +85,12 @@ const SEED = randomInt(2 ** 30);
 
 /** Equal keys only replace each other. A Map would take 2 µs for a new string, a tenth of a read. */
 export function recipeKey(host: string, asked: Asked): number {
-  return hashOf(asked.path, hashOf(host, SEED + formOf(asked))) >> 1;
+  return hashOf(asked.path, hashOf(host, SEED + formOf(asked))) >>> 1;
+}
+
+/** Negative, so it is never the key of a recipe. */
+export function partHash(key: string): number {
+  return ~(hashOf(key, SEED) >>> 1);
 }
 
 /** The memory of an entry besides its key and its body, measured on Node.js 26. */
@@ -116,6 +125,7 @@ export class AnswerCache {
     const recipe = this.#entries.get(recipeKey(host, asked));
     if (!(recipe instanceof Recipe) || !recipe.isFor(host, asked) || !this.#use(recipe, version))
       return undefined;
+    if (asked.reply !== undefined) asked.reply.bookmark = recipe;
     const { parts } = recipe;
     if (parts instanceof Part) return this.#usePart(parts, version) ? parts : undefined;
     for (const part of parts) if (!this.#usePart(part, version)) return undefined;
@@ -124,14 +134,15 @@ export class AnswerCache {
 
   /** The part, if it shows `version`. Its content can change in the next turn. */
   part(key: string, version: Version): Part | undefined {
-    const part = this.#entries.get(key);
+    const part = this.#entries.get(this.#placeOf(key));
     return part instanceof Part && this.#usePart(part, version) ? part : undefined;
   }
 
   /** `content` was read at `version`, and only changes at or below `interests` can change it. */
   setPart(key: string, content: Content, version: Version, interests: readonly string[]): Part {
-    const known = this.#entries.get(key);
-    const part = known instanceof Part ? known : new Part(version, slotsOfPaths(interests));
+    const place = this.#placeOf(key);
+    const known = this.#entries.get(place);
+    const part = known instanceof Part ? known : new Part(key, version, slotsOfPaths(interests));
     // A long read may end after a newer one.
     if (part.readAt > version) return part;
     part.readAt = version;
@@ -139,7 +150,7 @@ export class AnswerCache {
     const { body, length } = content;
     // V8 takes two bytes for each character of a text that is not Latin-1.
     const bodyBytes = typeof body === 'string' && body.length !== length ? 2 * body.length : length;
-    this.#entries.set(key, part, OVERHEAD_BYTES + key.length + bodyBytes + bytesOf(part.slots));
+    this.#entries.set(place, part, OVERHEAD_BYTES + key.length + bodyBytes + bytesOf(part.slots));
     return part;
   }
 
@@ -152,11 +163,16 @@ export class AnswerCache {
     const own = slotOf('client', host);
     const slots = followsRanges(profile) ? [own, slotOf('network', networkNameOf(host))] : own;
     const bytes = OVERHEAD_BYTES + host.length + 2 * asked.path.length + bytesOf(parts) + bytesOf(slots);
-    this.#entries.set(
-      recipeKey(host, asked),
-      new Recipe(host, asked, { readAt: version, slots, parts }),
-      bytes,
-    );
+    const recipe = new Recipe(host, asked, { readAt: version, slots, parts });
+    this.#entries.set(recipeKey(host, asked), recipe, bytes);
+    if (asked.reply !== undefined) asked.reply.bookmark = recipe;
+  }
+
+  /** The hash of the key, unless another part has it. Replacing that one could cost a whole fleet its cached answers. */
+  #placeOf(key: string): string | number {
+    const hash = partHash(key);
+    const holder = this.#entries.get(hash);
+    return holder instanceof Part && holder.key !== key ? key : hash;
   }
 
   #usePart(part: Part, version: Version): boolean {

@@ -1,6 +1,7 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { Form } from '../http/negotiate.ts';
 import { nameOf } from '../render/render.ts';
+import type { Bookmark } from '../requests/client-record.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Access } from '../view/access.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
@@ -16,6 +17,8 @@ export interface Question {
   readonly form: Form;
   /** Whether the answer becomes an event of a stream. It is JSON then, even for a boot file. */
   readonly isEvent?: boolean;
+  /** Is given the bookmark of the cached answer. */
+  readonly reply?: { bookmark: Bookmark | null };
 }
 
 export type Asked = Omit<Question, 'host'>;

@@ -49,16 +49,6 @@ export interface CacheUse {
   readonly misses: number;
 }
 
-/** A question within one read transaction. */
-interface Look {
-  readonly question: Question;
-  readonly view: StateView;
-  readonly version: Version;
-  readonly profile: ClientProfile;
-  /** The cache at the start. If the whole state is replaced meanwhile, the results go into a cache that nobody reads. */
-  readonly cache: AnswerCache;
-}
-
 /** Answers reads of the metadata API with the newest state of this node, from a cache where possible. */
 export class Answers {
   readonly #feed: ChangeFeed;
@@ -130,37 +120,61 @@ export class Answers {
   }
 
   #ask(question: Question, view: StateView, version: Version): TreeQuestion {
-    const { host, path, form } = question;
+    const { host, path } = question;
     const at = { view, version, changesKnownTo: this.#feed.deliveredVersion };
     const profile =
       host !== null && isAtOrBelow(path, SELF)
         ? this.#profiles.forSelf(view, host, at)
         : profileAt(this.#profiles, host, at);
-    const look: Look = { question, view, version, profile, cache: this.#cache };
-    const key = answerKey(profile, question);
-    const known = look.cache.part(key, version);
-    if (known !== undefined) noteRecipe(look, known);
-    const assembly = this.#assembly;
-    let joined: Answer | null = null;
-    return {
-      key,
-      form,
-      version,
-      known: known && assembly.whole(known, form, version),
-      *read() {
-        const members = membersOf(profile, question);
-        const contents = members && (yield* readMembers(look, members));
-        if (contents === null) return yield* readWhole(look);
-        joined = assembly.joined(contents, form, version);
-        return { type: 'made', answer: joined };
-      },
-      keep(made) {
-        if (made === joined) return made;
-        const content = { ...made, body: shareable(made) };
-        noteRecipe(look, look.cache.setPart(key, content, version, scopeOf(profile, path).interests));
-        return assembly.whole(content, form, version);
-      },
-    };
+    return new Look(question, { view, version, profile, cache: this.#cache, assembly: this.#assembly });
+  }
+}
+
+/** A question within one read transaction. A class, because V8 makes a prototype for each literal with a generator. */
+class Look implements TreeQuestion {
+  readonly key: string;
+  readonly form: Form;
+  readonly known: Answer | undefined;
+  readonly question: Question;
+  readonly view: StateView;
+  readonly version: Version;
+  readonly profile: ClientProfile;
+  /** The cache at the start. If the whole state is replaced meanwhile, the results go into a cache that nobody reads. */
+  readonly cache: AnswerCache;
+  readonly #assembly: Assembly;
+  #joined: Answer | null = null;
+
+  constructor(
+    question: Question,
+    parts: Pick<Look, 'view' | 'version' | 'profile' | 'cache'> & { assembly: Assembly },
+  ) {
+    this.question = question;
+    this.form = question.form;
+    this.view = parts.view;
+    this.version = parts.version;
+    this.profile = parts.profile;
+    this.cache = parts.cache;
+    this.#assembly = parts.assembly;
+    this.key = answerKey(this.profile, question);
+    const part = this.cache.part(this.key, this.version);
+    if (part !== undefined) noteRecipe(this, part);
+    this.known = part && this.#assembly.whole(part, this.form, this.version);
+  }
+
+  *read(): Steps<Reading> {
+    const members = membersOf(this.profile, this.question);
+    const contents = members && (yield* readMembers(this, members));
+    if (contents === null) return yield* readWhole(this);
+    this.#joined = this.#assembly.joined(contents, this.form, this.version);
+    return { type: 'made', answer: this.#joined };
+  }
+
+  keep(made: Answer): Answer {
+    if (made === this.#joined) return made;
+    const { key, version, profile, question } = this;
+    const content = { ...made, body: shareable(made) };
+    noteRecipe(this, this.cache.setPart(key, content, version, scopeOf(profile, question.path).interests));
+    return this.#assembly.whole(content, this.form, version);
   }
 }
 
@@ -179,16 +193,21 @@ function* readMembers(look: Look, members: readonly Member[]): Steps<Content[] |
     const known = cache.part(key, version);
     if (known !== undefined) {
       parts[i] = known;
-      contents.push({ ...known });
+      contents.push({
+        status: known.status,
+        contentType: known.contentType,
+        body: known.body,
+        length: known.length,
+      });
       continue;
     }
     const reader = new LeafReader(view, MEMBER_LIMITS);
     const tree = yield* readGroup(reader, profile, { keys, as: '' });
     if (reader.isOver) return null;
     const content = yield* contentOf(renderMembers(tree, question.form), question.form);
-    const interests = keys.flatMap(({ targets }) =>
-      targets.flatMap((to) => profile.access?.searchPaths(to) ?? []),
-    );
+    const interests: string[] = [];
+    for (const { targets } of keys)
+      for (const target of targets) interests.push(...(profile.access?.searchPaths(target) ?? []));
     parts[i] = cache.setPart(key, content, version, interests);
     contents.push(content);
     // Each reader measures only its own member.

@@ -1,3 +1,4 @@
+import type { Few } from '../few.ts';
 import { isSourcePath } from '../view/cloud-init.ts';
 
 /** Begins the name of a sender whose request names no client. So its requests never count for the host with its address. */
@@ -16,26 +17,27 @@ export interface OpenRequest {
 
 /** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */
 export class PathEntry {
+  // A repeat uses only the first five fields, which share a cache line.
+  /** Whether it is in the log, and its last request was a successful plain read. Then `repeat` can note the next one. */
+  mayRepeat = false;
+  /** Of the last response, or of this node if that had none. */
+  version = 0;
+  /** See `OpenRequest`. */
+  sentVersion = 0;
+  /** In milliseconds of the clock. */
+  time = 0;
+  count = 0;
   readonly method: string;
   readonly path: string;
   kind: RequestKind = 'read';
   /** 0 before the first response. */
   status = 0;
-  /** Of the last response, or of this node if that had none. */
-  version = 0;
-  /** See `OpenRequest`. */
-  sentVersion = 0;
   reason: string | null = null;
   /** `ClientRecord.placings` when the reason of a 404 was found; 0 for any other reason. */
   explainedAt = 0;
-  /** In milliseconds of the clock. */
-  time = 0;
-  count = 0;
   /** Whether the address had a host, a mapping or rules of its own at that time. */
   wasRegistered = false;
-  open: Set<OpenRequest> | null = null;
-  /** Its place in `Repeats`; -1 for none. */
-  slot = -1;
+  open: Few<OpenRequest> = null;
   /** The next older entry. A list takes less memory than an array, and most clients repeat their last request. */
   next: PathEntry | null = null;
 
@@ -43,6 +45,21 @@ export class PathEntry {
     this.method = method;
     this.path = path;
   }
+
+  repeat(version: number, time: number): void {
+    this.version = version;
+    if (version > this.sentVersion) this.sentVersion = version;
+    this.time = time;
+    this.count += 1;
+  }
+}
+
+/**
+ * Leads from a client's cached answer to the entry of its reads. In a large fleet, the way through the log has about seven cache
+ * misses, which is a seventh of a cached read.
+ */
+export interface Bookmark {
+  entry: PathEntry | null;
 }
 
 /** The last read that a client's record has lost. */
@@ -102,22 +119,30 @@ export class ClientRecord {
     this.size += 1;
   }
 
-  /** Newest first, if they are settled. */
+  /** Newest first. */
   entries(): PathEntry[] {
     const entries: PathEntry[] = [];
     for (let entry = this.newest; entry !== null; entry = entry.next) entries.push(entry);
     return entries.sort((a, b) => b.time - a.time);
   }
 
-  /** Drops and returns the oldest entry without an open request, unless it is from `before` or later. */
-  dropOldest(before = Number.POSITIVE_INFINITY): PathEntry | null {
+  /** Drops the oldest entry without an open request, unless it is from `before` or later. */
+  maybeDropOldest(before = Number.POSITIVE_INFINITY): boolean {
     const oldest = this.entries().findLast(({ open }) => open === null);
-    if (oldest === undefined || oldest.time >= before) return null;
+    if (oldest === undefined || oldest.time >= before) return false;
     this.touch(oldest.method, oldest.path);
     this.newest = oldest.next;
     this.size -= 1;
     this.forget(oldest);
-    return oldest;
+    // A bookmark may keep it in memory.
+    oldest.mayRepeat = false;
+    oldest.next = null;
+    return true;
+  }
+
+  /** Makes the next request for each path take the way through the log. */
+  endRepeats(): void {
+    for (let entry = this.newest; entry !== null; entry = entry.next) entry.mayRepeat = false;
   }
 
   /** Notes that a request is not kept. */

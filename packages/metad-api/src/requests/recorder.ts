@@ -1,3 +1,4 @@
+import { withItem, withoutItem } from '../few.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
@@ -8,6 +9,7 @@ import { type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import {
+  type Bookmark,
   type ClientRecord,
   type OpenRequest,
   type PathEntry,
@@ -30,6 +32,8 @@ export interface Visit extends OpenRequest {
   readonly path: string | null;
   /** Set by the recorder if the request stays open. Null: there was no room for it. */
   entry: PathEntry | null | undefined;
+  /** That of the cached answer for this client and path. */
+  readonly bookmark: Bookmark | null;
 }
 
 /** One line of the access log. */
@@ -72,17 +76,18 @@ export class Recorder {
    * the path of every read.
    */
   noteAnswer(visit: Visit, answer: Answer, isWithdrawn: boolean): void {
-    const { caller, path, request } = visit;
+    const { bookmark, request } = visit;
     const { status, version } = answer;
     const isPlain = status === 200 && request.method === 'GET' && visit.entry === undefined && !isWithdrawn;
-    const client = isPlain ? caller?.client : null;
-    if (client == null || path === null || version === null) this.#note(visit, answer, isWithdrawn);
-    else if (!this.#log.repeats.maybeCount(client, path, version, this.#log.now())) {
-      const entry = this.#note(visit, answer, isWithdrawn);
-      // The many paths of a boot are asked for once, and would fill the table. A cut path would never find its slot.
-      if (entry !== null && entry.count > 1 && entry.path === path) this.#log.repeats.open(client, entry);
-    } else if (this.#parts.onAccess !== undefined)
-      this.#tell(visit, { kind: 'read', status, version, reason: null });
+    if (!isPlain || bookmark === null || version === null) this.#note(visit, answer, isWithdrawn);
+    else if (bookmark.entry?.mayRepeat) {
+      bookmark.entry.repeat(version, this.#log.now());
+      if (this.#parts.onAccess !== undefined)
+        this.#tell(visit, { kind: 'read', status, version, reason: null });
+    } else {
+      bookmark.entry = this.#note(visit, answer, isWithdrawn);
+      if (bookmark.entry !== null) bookmark.entry.mayRepeat = true;
+    }
   }
 
   #note(visit: Visit, answer: Answer, isWithdrawn: boolean): PathEntry | null {
@@ -119,8 +124,7 @@ export class Recorder {
     visit.entry = entry;
     if (kind === 'stream') this.#tell(visit, { kind, status: 200, version, reason: null });
     if (entry === null) return;
-    entry.open ??= new Set();
-    entry.open.add(visit);
+    entry.open = withItem<OpenRequest>(entry.open, visit);
     entry.kind = kind;
     if (kind === 'wait' && entry.status !== 0) return;
     entry.version = version;
@@ -133,12 +137,11 @@ export class Recorder {
   release(visit: Visit): PathEntry | null {
     const { entry } = visit;
     if (entry == null) return null;
-    this.#log.repeats.close(entry);
+    entry.mayRepeat = false;
     entry.sentVersion = Math.max(entry.sentVersion, visit.sentVersion);
     entry.version = Math.max(entry.version, entry.sentVersion);
     entry.time = this.#log.now();
-    entry.open?.delete(visit);
-    if (entry.open?.size === 0) entry.open = null;
+    entry.open = withoutItem<OpenRequest>(entry.open, visit);
     return entry;
   }
 
@@ -153,6 +156,7 @@ export class Recorder {
   #enter(record: ClientRecord | null, { request }: Visit, path: string): PathEntry | null {
     const entry = record && this.#log.entryFor(record, request.method, path);
     if (record === null || entry === null) return null;
+    entry.mayRepeat = false;
     entry.count += 1;
     entry.time = this.#log.now();
     entry.wasRegistered = record.place.type === 'registered';

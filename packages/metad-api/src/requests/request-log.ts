@@ -5,7 +5,6 @@ import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { ClientRecord, PathEntry, type Place, UNIDENTIFIED } from './client-record.ts';
-import { Repeats } from './repeats.ts';
 import { REQUEST_LIMITS, type RequestLimits, Room } from './room.ts';
 
 /** Requests up to this version and this time may be missing from a log. */
@@ -31,7 +30,6 @@ const REGISTERED: Place = { type: 'registered', group: '' };
 export class RequestLog {
   /** The last loss, if there was one. */
   loss: Loss | null = null;
-  readonly repeats = new Repeats();
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
   readonly #clock: Clock;
@@ -103,16 +101,13 @@ export class RequestLog {
   /** The entry for a new request. A new path takes free room, or replaces one of the same client. Null if all are open. */
   entryFor(record: ClientRecord, method: string, path: string): PathEntry | null {
     const known = record.touch(method, path);
-    if (known !== null) {
-      this.repeats.close(known);
-      return known;
-    }
+    if (known !== null) return known;
     const { ownPaths, maxPaths, sharedPaths } = this.#limits;
     if (record.size >= ownPaths) {
       const mayGrow =
         record.place.type === 'registered' && record.size < maxPaths && this.#sharedPaths < sharedPaths;
       if (mayGrow) this.#sharedPaths += 1;
-      else if (!this.#maybeDropOldest(record)) {
+      else if (!record.maybeDropOldest()) {
         record.forget({ method, path, version: this.#feed.version, time: this.now() });
         return null;
       }
@@ -135,11 +130,7 @@ export class RequestLog {
   /** The record in its present place, unless it has expired. May open a read transaction. */
   find(client: string): ClientRecord | null {
     const record = this.#records.get(client);
-    if (record === undefined || (record.epoch !== this.#epoch && !this.#maybeKeep(record))) return null;
-    this.#settle(record);
-    if (record.place.type === 'registered' || !record.isSilentSince(this.#oldest)) return record;
-    this.#delete(record);
-    return null;
+    return record !== undefined && this.#maybeRenew(record) ? record : null;
   }
 
   /** In the order of their serials. Pass a record's name to `find` before you rely on its place. */
@@ -151,6 +142,14 @@ export class RequestLog {
     return this.now() - KEPT_MS;
   }
 
+  /** Returns false if the record has ended or expired, and deletes it then. */
+  #maybeRenew(record: ClientRecord): boolean {
+    if (record.epoch !== this.#epoch && !this.#maybeKeep(record)) return false;
+    if (record.place.type === 'registered' || !record.isSilentSince(this.#oldest)) return true;
+    this.#delete(record);
+    return false;
+  }
+
   #follow(change: Change): void {
     if (change.type === 'reset' || change.type === 'network') this.#epoch += 1;
     else if (change.type !== 'data') {
@@ -159,7 +158,7 @@ export class RequestLog {
         if (record === undefined) continue;
         record.epoch = -1;
         // Its next request must find its new place.
-        this.#closeRepeats(record);
+        record.endRepeats();
       }
     }
   }
@@ -204,23 +203,8 @@ export class RequestLog {
     return false;
   }
 
-  #settle(record: ClientRecord): void {
-    for (let entry = record.newest; entry !== null; entry = entry.next) this.repeats.settle(entry);
-  }
-
-  #closeRepeats(record: ClientRecord): void {
-    for (let entry = record.newest; entry !== null; entry = entry.next) this.repeats.close(entry);
-  }
-
-  #maybeDropOldest(record: ClientRecord, before?: number): boolean {
-    this.#settle(record);
-    const dropped = record.dropOldest(before);
-    if (dropped !== null) this.repeats.close(dropped);
-    return dropped !== null;
-  }
-
   #delete(record: ClientRecord): void {
-    this.#closeRepeats(record);
+    record.endRepeats();
     this.#records.delete(record.client);
     this.#room.giveBack(record.client, record.place);
     this.#sharedPaths -= Math.max(0, record.size - this.#limits.ownPaths);
@@ -230,12 +214,12 @@ export class RequestLog {
   #tidy(): void {
     const { ownPaths, sharedPaths } = this.#limits;
     for (let count = 0; count < 2; count += 1) {
-      const { done, value } = this.#sweep.next();
+      const { done, value: record } = this.#sweep.next();
       if (done) this.#sweep = this.#records.values();
-      const record = done ? null : this.find(value.client);
+      if (done || !this.#maybeRenew(record)) continue;
       // Otherwise the paths of earlier boots would keep the shared room for good.
-      while (record !== null && record.size > ownPaths && this.#sharedPaths > sharedPaths / 2) {
-        if (!this.#maybeDropOldest(record, this.#oldest)) break;
+      while (record.size > ownPaths && this.#sharedPaths > sharedPaths / 2) {
+        if (!record.maybeDropOldest(this.#oldest)) break;
         this.#sharedPaths -= 1;
       }
     }

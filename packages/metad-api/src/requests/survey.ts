@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { itemsOf } from '../few.ts';
 import { StepMeter, type Steps } from '../steps.ts';
 import { type ClientRecord, type PathEntry, REQUEST_KINDS } from './client-record.ts';
 import { MAX_TEXT_CHARACTERS } from './recorder.ts';
@@ -170,11 +171,12 @@ class Page {
 }
 
 function requestOf(entry: PathEntry, log: RequestLog): z.output<typeof REQUEST> {
-  const { method, path, kind, status, version, reason, time, count, open, wasRegistered } = entry;
+  const { method, path, kind, status, version, reason, time, count, wasRegistered } = entry;
+  const open = [...itemsOf(entry.open)];
   let sent = entry.sentVersion;
   // Read first: a request that is current afterwards is so at this version too.
-  const settled = open === null ? 0 : log.settledVersion;
-  for (const one of open ?? []) sent = Math.max(sent, one.sentVersion, one.isCurrent ? settled : 0);
+  const settled = open.length === 0 ? 0 : log.settledVersion;
+  for (const one of open) sent = Math.max(sent, one.sentVersion, one.isCurrent ? settled : 0);
   const newest = Math.max(version, sent);
   return [
     method,
@@ -186,7 +188,7 @@ function requestOf(entry: PathEntry, log: RequestLog): z.output<typeof REQUEST> 
     reason,
     log.now() - time,
     count,
-    open?.size ?? 0,
+    open.length,
     wasRegistered,
   ];
 }

@@ -1,20 +1,16 @@
 import type { Change } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
+import { Groups } from '../few.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { SessionPolicy } from './policy.ts';
-import type { Pass, PassEnd, Sessions } from './sessions.ts';
+import type { Pass, PassHolder, Sessions } from './sessions.ts';
 
 /** Tokens expire by the cluster's time, which can jump. So expiry is polled, not scheduled. */
 const SWEEP_EVERY_MS = 100;
 
 /** Each check may verify a signature and write a response. */
 const MAX_CHECKS_PER_TURN = 64;
-
-interface PassHolder {
-  /** Called once, when the pass has ended. Must not throw. */
-  withdraw(end: PassEnd): void;
-}
 
 interface PassParts {
   readonly sessions: Sessions;
@@ -26,11 +22,11 @@ interface PassParts {
 export class OpenPasses {
   readonly #parts: PassParts;
   /** By client, so that a change of one client costs the others nothing. */
-  readonly #holders = new Map<string | null, Map<Pass, PassHolder>>();
+  readonly #passes = new Groups<string | null, Pass>();
   /** Those that an instance id has named. Any host may get or lose that id, and no change says so. */
-  readonly #ofInstances = new Map<Pass, PassHolder>();
+  readonly #ofInstances = new Set<Pass>();
   /** These may wait some turns for their check. Nothing leaks meanwhile, because each holder checks its pass before it sends. */
-  readonly #doubted = new Map<Pass, PassHolder>();
+  readonly #doubted = new Set<Pass>();
   /** The last policy for which all passes were doubted. */
   #policy: SessionPolicy | null = null;
   /** The next sweep is due at this time, in ms since 1970. */
@@ -41,22 +37,19 @@ export class OpenPasses {
   constructor(parts: PassParts) {
     this.#parts = parts;
     parts.feed.listen((changes) => {
-      if (this.#holders.size > 0) this.#deliver(changes);
+      if (!this.#passes.isEmpty) this.#deliver(changes);
     });
   }
 
   add(pass: Pass, holder: PassHolder): void {
-    const { client } = pass.caller;
-    this.#holders.set(client, (this.#holders.get(client) ?? new Map()).set(pass, holder));
-    if (pass.caller.namedBy === 'instance') this.#ofInstances.set(pass, holder);
+    pass.holder = holder;
+    this.#passes.add(pass.caller.client, pass);
+    if (pass.caller.namedBy === 'instance') this.#ofInstances.add(pass);
     this.#expect(pass);
   }
 
   delete(pass: Pass): void {
-    const { client } = pass.caller;
-    const holders = this.#holders.get(client);
-    holders?.delete(pass);
-    if (holders?.size === 0) this.#holders.delete(client);
+    this.#passes.delete(pass.caller.client, pass);
     this.#ofInstances.delete(pass);
     this.#doubted.delete(pass);
   }
@@ -64,12 +57,12 @@ export class OpenPasses {
   /** Judges all passes again, after a change of trust that is not in the state. */
   doubtAll(): void {
     this.#parts.sessions.forgetJudgements();
-    for (const client of this.#holders.keys()) this.#doubt(client);
+    for (const client of this.#passes.keys()) this.#doubt(client);
     if (!this.#isChecking) this.#check();
   }
 
   stop(): void {
-    this.#holders.clear();
+    this.#passes.clear();
     this.#ofInstances.clear();
     this.#doubted.clear();
     this.#forgetExpiry();
@@ -82,18 +75,18 @@ export class OpenPasses {
     const concernsAll = policy !== this.#policy || changes.some(({ type }) => type === 'reset');
     this.#policy = policy;
     const networks = new Set(changes.flatMap((change) => (change.type === 'network' ? change.hosts : [])));
-    for (const client of concernsAll || networks.size > 0 ? this.#holders.keys() : [])
+    for (const client of concernsAll || networks.size > 0 ? this.#passes.keys() : [])
       if (concernsAll || client === null || networks.has(networkNameOf(client))) this.#doubt(client);
     for (const change of changes)
       if ('hosts' in change && change.type !== 'network')
         for (const client of change.hosts) this.#doubt(client);
     if (changes.some(({ type }) => type === 'owner'))
-      for (const [pass, holder] of this.#ofInstances) this.#doubted.set(pass, holder);
+      for (const pass of this.#ofInstances) this.#doubted.add(pass);
     if (!this.#isChecking) this.#check();
   }
 
   #doubt(client: string | null): void {
-    for (const [pass, holder] of this.#holders.get(client) ?? []) this.#doubted.set(pass, holder);
+    for (const pass of this.#passes.get(client)) this.#doubted.add(pass);
   }
 
   #expect({ expiresAt }: Pass): void {
@@ -110,11 +103,11 @@ export class OpenPasses {
 
   #sweepIfDue(): void {
     const now = this.#parts.sessions.now();
-    if (this.#holders.size > 0 && now < this.#nextExpiry) return;
+    if (!this.#passes.isEmpty && now < this.#nextExpiry) return;
     this.#forgetExpiry();
-    for (const holders of this.#holders.values()) {
-      for (const [pass, holder] of holders) {
-        if (pass.expiresAt <= now) this.#doubted.set(pass, holder);
+    for (const client of this.#passes.keys()) {
+      for (const pass of this.#passes.get(client)) {
+        if (pass.expiresAt <= now) this.#doubted.add(pass);
         else this.#expect(pass);
       }
     }
@@ -123,7 +116,7 @@ export class OpenPasses {
 
   #check(): void {
     let checks = 0;
-    for (const [pass, holder] of this.#doubted) {
+    for (const pass of this.#doubted) {
       checks += 1;
       if (checks > MAX_CHECKS_PER_TURN) break;
       this.#doubted.delete(pass);
@@ -131,7 +124,7 @@ export class OpenPasses {
       if (end === null) this.#expect(pass);
       else {
         this.delete(pass);
-        holder.withdraw(end);
+        pass.holder?.withdraw(end);
       }
     }
     this.#isChecking = this.#doubted.size > 0;

@@ -67,6 +67,13 @@ export interface Pass {
   /** The last version at which the pass is known to have been valid. Its end came later. */
   validAt: Version;
   end: PassEnd | null;
+  /** Set by `OpenPasses`, for a request that stays open. */
+  holder: PassHolder | null;
+}
+
+export interface PassHolder {
+  /** Called once, when the pass has ended. Must not throw. */
+  withdraw(end: PassEnd): void;
 }
 
 interface SessionParts {
@@ -147,6 +154,7 @@ export class Sessions {
       judgedAt,
       validAt,
       end: null,
+      holder: null,
     };
     const mode = this.#modeOf(caller);
     if (mode === 'off') return pass;

@@ -1,9 +1,10 @@
 import { parentOf } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
+import { type Few, Groups, itemsOf, withItem, withoutItem } from '../few.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
 
-export interface Indexed<W> {
+export interface Indexed<W extends object> {
   /** Null for a client that can't be identified. */
   readonly host: string | null;
   readonly path: string;
@@ -13,12 +14,12 @@ export interface Indexed<W> {
 }
 
 /** Waiters that see the same data, so that a change concerns all of them or none. */
-export interface WaiterGroup<W> {
+export interface WaiterGroup<W extends object> {
   readonly path: string;
   /** See `scopeKey`. */
   readonly key: object | string;
   readonly scope: QueryScope;
-  readonly waiters: Set<W>;
+  waiters: Few<W>;
 }
 
 /**
@@ -28,32 +29,31 @@ export interface WaiterGroup<W> {
 export class WaiterIndex<W extends Indexed<W>> {
   /** By path, then by scope key. */
   readonly #groups = new Map<string, Map<object | string, WaiterGroup<W>>>();
-  readonly #byInterest = new Map<string, Set<WaiterGroup<W>>>();
-  /** A set only for a client with several waiters. Most have one. */
-  readonly #byHost = new Map<string, W | Set<W>>();
+  readonly #byInterest = new Groups<string, WaiterGroup<W>>();
+  readonly #byHost = new Groups<string, W>();
   /** Only the waiters to which a range may apply. */
-  readonly #byNetwork = new Map<string, Set<W>>();
+  readonly #byNetwork = new Groups<string, W>();
 
   add(waiter: W): void {
     const { host, path, profile } = waiter;
     const key = scopeKey(profile, path);
     const group = this.#groups.get(path)?.get(key) ?? this.#createGroup(key, waiter);
-    group.waiters.add(waiter);
+    group.waiters = withItem(group.waiters, waiter);
     waiter.group = group;
     if (host === null) return;
-    this.#addToHost(host, waiter);
-    if (followsRanges(profile)) addTo(this.#byNetwork, networkNameOf(host), waiter);
+    this.#byHost.add(host, waiter);
+    if (followsRanges(profile)) this.#byNetwork.add(networkNameOf(host), waiter);
   }
 
   delete(waiter: W): void {
     const { host, group } = waiter;
     if (group === null) return;
     waiter.group = null;
-    group.waiters.delete(waiter);
-    if (group.waiters.size === 0) this.#deleteGroup(group);
+    group.waiters = withoutItem(group.waiters, waiter);
+    if (group.waiters === null) this.#deleteGroup(group);
     if (host === null) return;
-    this.#deleteFromHost(host, waiter);
-    if (followsRanges(waiter.profile)) deleteFrom(this.#byNetwork, networkNameOf(host), waiter);
+    this.#byHost.delete(host, waiter);
+    if (followsRanges(waiter.profile)) this.#byNetwork.delete(networkNameOf(host), waiter);
   }
 
   /**
@@ -61,11 +61,11 @@ export class WaiterIndex<W extends Indexed<W>> {
    * the waiter.
    */
   eachShown(path: string, visit: (waiter: W, mayBeShadowed: boolean) => void): void {
-    if (this.#byInterest.size === 0) return;
+    if (this.#byInterest.isEmpty) return;
     for (let ancestor: string | null = path; ancestor !== null; ancestor = parentOf(ancestor)) {
-      for (const { scope, waiters } of this.#byInterest.get(ancestor) ?? []) {
+      for (const { scope, waiters } of this.#byInterest.get(ancestor)) {
         const isShown = scope.shows(path);
-        if (isShown || scope.merges(path)) for (const waiter of waiters) visit(waiter, !isShown);
+        if (isShown || scope.merges(path)) for (const waiter of itemsOf(waiters)) visit(waiter, !isShown);
       }
     }
   }
@@ -73,41 +73,26 @@ export class WaiterIndex<W extends Indexed<W>> {
   /** Returns a copy, so that the caller may change the index meanwhile. */
   all(): readonly W[] {
     return [...this.#groups.values()].flatMap((atPath) =>
-      [...atPath.values()].flatMap(({ waiters }) => [...waiters]),
+      [...atPath.values()].flatMap(({ waiters }) => [...itemsOf(waiters)]),
     );
   }
 
   /** Returns a copy, like `all`. */
   ofHost(host: string): readonly W[] {
-    const found = this.#byHost.get(host);
-    if (found === undefined) return [];
-    return found instanceof Set ? [...found] : [found];
+    return [...this.#byHost.get(host)];
   }
 
   /** The waiters that a change of the network's ranges may concern. Returns a copy. */
   ofNetwork(network: string): readonly W[] {
-    return [...(this.#byNetwork.get(network) ?? [])];
-  }
-
-  #addToHost(host: string, waiter: W): void {
-    const found = this.#byHost.get(host);
-    if (found === undefined) this.#byHost.set(host, waiter);
-    else if (found instanceof Set) found.add(waiter);
-    else if (found !== waiter) this.#byHost.set(host, new Set([found, waiter]));
-  }
-
-  #deleteFromHost(host: string, waiter: W): void {
-    const found = this.#byHost.get(host);
-    if (found === waiter) this.#byHost.delete(host);
-    else if (found instanceof Set && found.delete(waiter) && found.size === 0) this.#byHost.delete(host);
+    return [...this.#byNetwork.get(network)];
   }
 
   #createGroup(key: object | string, { profile, path }: W): WaiterGroup<W> {
-    const group: WaiterGroup<W> = { path, key, scope: scopeOf(profile, path), waiters: new Set() };
+    const group: WaiterGroup<W> = { path, key, scope: scopeOf(profile, path), waiters: null };
     const atPath = this.#groups.get(path);
     if (atPath === undefined) this.#groups.set(path, new Map([[key, group]]));
     else atPath.set(key, group);
-    for (const interest of group.scope.interests) addTo(this.#byInterest, interest, group);
+    for (const interest of group.scope.interests) this.#byInterest.add(interest, group);
     return group;
   }
 
@@ -116,18 +101,6 @@ export class WaiterIndex<W extends Indexed<W>> {
     const atPath = this.#groups.get(path);
     atPath?.delete(key);
     if (atPath?.size === 0) this.#groups.delete(path);
-    for (const interest of scope.interests) deleteFrom(this.#byInterest, interest, group);
+    for (const interest of scope.interests) this.#byInterest.delete(interest, group);
   }
-}
-
-function addTo<T>(sets: Map<string, Set<T>>, key: string, item: T): void {
-  const set = sets.get(key);
-  if (set === undefined) sets.set(key, new Set([item]));
-  else set.add(item);
-}
-
-function deleteFrom<T>(sets: Map<string, Set<T>>, key: string, item: T): void {
-  const set = sets.get(key);
-  set?.delete(item);
-  if (set?.size === 0) sets.delete(key);
 }

@@ -94,7 +94,7 @@ export class Connections {
     if (share.type === 'problem' && this.#sweep()) share = this.budget.take(claimant);
     if (share.type === 'ok') this.#counted.set(socket, { share: share.value, since: performance.now() });
     else this.refuse(socket, share.problem);
-    socket.once('close', () => this.#remove(socket));
+    socket.on('close', () => this.#remove(socket));
   }
 
   /** Moves a connection to the socket that decrypts it. */
@@ -106,7 +106,7 @@ export class Connections {
     this.#counted.delete(socket);
     this.#refused.delete(socket);
     secure.setTimeout(0);
-    secure.once('close', () => this.#remove(secure));
+    secure.on('close', () => this.#remove(secure));
   }
 
   /** Returns the problem that answers the requests of a refused connection, else null. */
