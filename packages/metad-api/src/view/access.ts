@@ -174,7 +174,7 @@ function addChild(node: RuleNode, name: string): RuleNode {
   const { exact } = node;
   if (exact instanceof Map) exact.set(name, child);
   // Unlike `push`, this leaves no spare room in the list.
-  else if (exact.length < MAX_LISTED) node.exact = exact.concat(child);
+  else if (exact.length < MAX_LISTED) node.exact = exact.toSpliced(exact.length, 0, child);
   else node.exact = new Map([...exact, child].map((one) => [one.name, one]));
   return child;
 }
