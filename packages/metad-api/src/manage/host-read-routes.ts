@@ -7,8 +7,9 @@ import { findLack } from '../credentials/permission.ts';
 import type { Answer } from '../http/answer.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../http/client-name.ts';
 import { tagHeaders } from '../http/headers.ts';
+import type { Form } from '../http/negotiate.ts';
 import { type Checked, ok } from '../http/problem.ts';
-import type { TreeQuestion } from '../read/tree-answers.ts';
+import type { Reading, TreeQuestion } from '../read/tree-answers.ts';
 import { type Document, record } from '../render/document.ts';
 import { nameOf } from '../render/render.ts';
 import { addRoute } from '../routes/add-route.ts';
@@ -157,20 +158,24 @@ export function showHost(
       form,
       version,
       known: unchanged ?? undefined,
-      *read() {
-        const registry = view.registry();
-        const hasWarnings = isWarned && registry.files(name).length > 0;
-        const warnings = hasWarnings ? yield* bootWarnings((file) => registry.file(name, file)) : [];
-        const host = yield* new HostReader(view).host(name, warnings);
-        if (host.type === 'problem') return host;
-        return {
-          type: 'made',
-          answer: documentAnswer(host.value, form, { version, headers: tagHeaders(version, format) }),
-        };
-      },
+      read: () => readHost(view, { name, isWarned, form, version }),
     };
   };
   return trees.answer(ask, form, http);
+}
+
+function* readHost(
+  view: StateView,
+  { name, isWarned, form, version }: { name: string; isWarned: boolean; form: Form; version: Version },
+): Steps<Reading> {
+  const registry = view.registry();
+  const files = registry.files(name);
+  const warnings =
+    isWarned && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file)) : [];
+  const host = yield* new HostReader(view).host(name, { files, warnings });
+  if (host.type === 'problem') return host;
+  const headers = tagHeaders(version, documentForm(form).format);
+  return { type: 'made', answer: documentAnswer(host.value, form, { version, headers }) };
 }
 
 function readFile(view: StateView, { identity, path }: RequestVariables): Result {

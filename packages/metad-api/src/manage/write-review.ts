@@ -46,28 +46,34 @@ export async function reviewWrite(
   };
 }
 
+interface Written {
+  readonly version: Version;
+  readonly author: string;
+  readonly operations: Operations;
+}
+
 /** The changes of access in a version. A write that changed nothing ends at a version of somebody else, and has none. */
 export async function readAccessChanges(
-  write: { readonly version: Version; readonly author: string; readonly operations: Operations },
+  write: Written,
   { feed, replica }: ManageParts,
 ): Promise<readonly AccessChange[]> {
-  const { version, author, operations } = write;
-  function* collect(view: StateView): Steps<AccessChange[]> {
-    const [effects, meter] = [view.effects(), new StepMeter()];
-    const changes: AccessChange[] = [];
-    if (effects.author(version) !== author) return changes;
-    for (const change of effects.accessChanges(version, isUndo(operations) ? operations[0].version : null)) {
-      if (change !== undefined) changes.push(change);
-      if (meter.isFullWith(CHANGE_LEAVES, 0)) yield;
-    }
-    return changes;
-  }
-  const few = feed.read((view) => finishWithin(collect(view), MAX_STEPS_AT_ONCE));
+  const few = feed.read((view) => finishWithin(collect(view, write), MAX_STEPS_AT_ONCE));
   if (few !== null) return few;
   const cursor = replica.state.openCursor();
   try {
-    return await inTurns(collect(cursor.view));
+    return await inTurns(collect(cursor.view, write));
   } finally {
     cursor.close();
   }
+}
+
+function* collect(view: StateView, { version, author, operations }: Written): Steps<AccessChange[]> {
+  const [effects, meter] = [view.effects(), new StepMeter()];
+  const changes: AccessChange[] = [];
+  if (effects.author(version) !== author) return changes;
+  for (const change of effects.accessChanges(version, isUndo(operations) ? operations[0].version : null)) {
+    if (change !== undefined) changes.push(change);
+    if (meter.isFullWith(CHANGE_LEAVES, 0)) yield;
+  }
+  return changes;
 }

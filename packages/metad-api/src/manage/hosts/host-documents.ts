@@ -57,7 +57,11 @@ export class HostReader {
     return this.#characters > PAGE_CHARACTERS;
   }
 
-  *host(name: string, warnings: readonly string[] = []): Steps<Checked<Document>> {
+  /** `boot`: for a caller that has listed the files to check them. */
+  *host(
+    name: string,
+    boot?: { readonly files: readonly { readonly name: string }[]; readonly warnings: readonly string[] },
+  ): Steps<Checked<Document>> {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
@@ -74,6 +78,7 @@ export class HostReader {
     yield* this.#count(host.parked);
     for (const [, grant] of host.next ?? []) yield* this.#count(grant);
     const session = registry.session(name);
+    const { files, warnings } = boot ?? { files: registry.files(name), warnings: [] };
     return ok(
       record({
         name,
@@ -86,7 +91,7 @@ export class HostReader {
         networks,
         ...grantDocument(first ?? NO_GRANT),
         ...nextDocument(host, differs.size === 0 ? first : null),
-        files: registry.files(name).map((file) => file.name),
+        files: files.map((file) => file.name),
         ...(warnings.length > 0 && { warnings }),
         differs,
       }),
