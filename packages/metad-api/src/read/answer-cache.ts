@@ -24,7 +24,8 @@ export class Part implements Entry, Content {
   weight = 0;
   readAt: Version;
   readonly slots: Slots;
-  readonly key: string;
+  /** Empty once it is evicted. */
+  key: string;
   status = EVICTED;
   contentType = '';
   body: Body = '';
@@ -111,8 +112,10 @@ export class AnswerCache {
     this.#feed = feed;
     this.#stamps = stamps;
     this.#entries = new SecondChanceCache(maxBytes, (entry) => {
+      if (!(entry instanceof Part)) return;
       // Recipes may still refer to it.
-      if (entry instanceof Part) fill(entry, NO_CONTENT);
+      entry.key = '';
+      fill(entry, NO_CONTENT);
     });
   }
 

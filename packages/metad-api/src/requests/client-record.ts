@@ -17,7 +17,7 @@ export interface OpenRequest {
 
 /** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */
 export class PathEntry {
-  // A repeat uses only the first five fields, which share a cache line.
+  // A repeat uses only the first five fields, which lie side by side.
   /** Whether it is in the log, and its last request was a successful plain read. Then `repeat` can note the next one. */
   mayRepeat = false;
   /** Of the last response, or of this node if that had none. */
