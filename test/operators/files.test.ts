@@ -123,6 +123,35 @@ test('a table prunes only hosts of its network, alone and in a folder, and undo 
   expect(await site.run(`apply ${table} --prune default --skip-invalid`)).toMatchObject({ code: 2 });
 });
 
+test("a table's network also gets its hosts without an address", async () => {
+  const site = await Site.open();
+  const apply = `apply ${tableOf(site, 'VM,IP\napp,10.2.0.5\noff,\n')} --network red --yes`;
+  await site.must(apply);
+  expect(await site.manage('/v1/hosts/off')).toMatchObject({ networks: ['red'] });
+  await site.must(`apply ${tableOf(site, 'VM,IP\nown,10.2.0.5\n')} --prune default --yes`);
+  await site.must('host bind off 10.2.0.6@red', 'host add off 10.3.0.6@storage');
+  const { version } = site;
+  await site.must(apply);
+  expect(site.version).toBe(version);
+});
+
+test.for(['10.2.0.5', 'DHCP'])("a table does not take another network's host by its name: %s", async (ip) => {
+  const site = await Site.open();
+  const apply = (network: string) =>
+    `apply ${tableOf(site, `VM,IP,Owner\ndb,${ip},${network}\n`)} --network ${network} --yes`;
+  await site.must(apply('red'));
+  const { version } = site;
+  expect(await site.run(apply('blue'))).toEqual({
+    code: 4,
+    output: expect.stringMatching(/hosts.csv:2: db exists in the network red; .*--take-over/),
+  });
+  expect(site.version).toBe(version);
+  expect(warningsIn(await site.must(`${apply('blue')} --take-over`))).toContainEqual(
+    expect.stringContaining('lets the network blue read its data'),
+  );
+  expect(await site.manage('/v1/hosts/db')).toMatchObject({ networks: ['blue'] });
+});
+
 test('two tenants load inventories with the same addresses', async () => {
   const site = await Site.open();
   for (const network of ['red', 'blue'])

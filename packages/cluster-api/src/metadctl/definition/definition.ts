@@ -12,6 +12,8 @@ export type PartialGrant = { readonly [Part in keyof Grant]?: Grant[Part] | unde
 
 export interface HostDefinition extends PartialGrant {
   readonly addresses?: readonly string[] | undefined;
+  /** The network for which its table was read. */
+  readonly network?: string | undefined;
   readonly settings?: HostSettings | undefined;
   readonly cloudInit?: ReadonlyMap<BootFile, Buffer> | undefined;
 }

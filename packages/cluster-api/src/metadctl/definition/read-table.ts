@@ -17,7 +17,7 @@ import {
 import { parseTables } from '../tables/parse-tables.ts';
 
 export interface TableFlags extends ColumnFlags {
-  /** For the addresses without `@NETWORK`. */
+  /** For the addresses without `@NETWORK`, and the hosts without addresses. */
   readonly network?: string;
   readonly skip_invalid?: true;
 }
@@ -184,7 +184,7 @@ class RowReader {
     const { hosts, warnings, origins } = this.#definition;
     const file = this.#file;
     for (const [name, { line, addresses }] of this.#hosts) {
-      hosts.set(name, addresses.length > 0 ? { addresses } : {});
+      hosts.set(name, { network: this.#flags.network, ...(addresses.length > 0 && { addresses }) });
       origins.note(`hosts/${name}`, placeOf(file, line));
       if (addresses.length > 0) continue;
       if (/^(?:totals?|sum|count)$/i.test(name))

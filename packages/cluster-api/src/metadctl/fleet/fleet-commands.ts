@@ -69,7 +69,11 @@ export function applyCommand(options: ProgramOptions): Command {
       'Store only this column of a table as data, or "none" (repeatable)',
       collect(String),
     )
-    .option('--network <network>', 'Network for the addresses of a table that name none', parseNetwork)
+    .option(
+      '--network <network>',
+      'Network of the hosts in a table, unless an address names another',
+      parseNetwork,
+    )
     .addOption(
       new Option('--skip_invalid', 'Leave out the invalid rows of a table, with warnings').conflicts('prune'),
     )

@@ -166,7 +166,10 @@ export class HostPlanner {
     });
     const { owners, releases } = this.#takeAddresses(name, addresses);
     const boot = this.#planBoot(name, wanted, record);
-    const { instanceId, ...settings } = changedSettings(wanted.settings ?? {}, { record, addresses });
+    const { instanceId, ...settings } = changedSettings(
+      { ...wanted.settings, ...this.#enterNetwork(wanted, record) },
+      { record, addresses },
+    );
     // The API refuses an instance id beside a meta-data file with another one, but a host that was edited can have both.
     const isLate = instanceId !== undefined && boot !== null && record === null;
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
@@ -191,6 +194,19 @@ export class HostPlanner {
       operations: [...releases, ...plan.batch.do, ...late],
       ...(isFresh && { creates: name }),
     };
+  }
+
+  /** Puts a host into the network of its table. Tenants use the same names, so one of another network may be another machine. */
+  #enterNetwork({ network, addresses }: HostDefinition, record: ManagedHost | null): HostSettings {
+    if (network === undefined) return {};
+    const named = new Set([network, ...(addresses ?? []).map(networkNameOf)]);
+    if (record?.networks.some((one) => named.has(one))) return {};
+    if (record !== null && !this.#options.takesOver)
+      this.#refuse(
+        record.name,
+        `${record.name} exists in the network ${record.networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}`,
+      );
+    return addresses === undefined ? { networks: [network] } : {};
   }
 
   /** Until a new host is written, a range serves its addresses, without the host's rules. */
