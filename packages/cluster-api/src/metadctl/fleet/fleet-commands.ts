@@ -3,7 +3,6 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
-import { TAKE_OVER } from '../hosts/host-flags.ts';
 import type { ApplyFlags, SourceFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 
@@ -54,7 +53,10 @@ export function applyCommand(options: ProgramOptions): Command {
       collect(parseScope),
     )
     .option('--exit_code', `With --dry-run: exit with ${EXIT.differs} if the plan has changes`)
-    .option(...TAKE_OVER)
+    .option(
+      '--take_over',
+      'Take an address from its present owner, or with --network a host from another network',
+    )
     .addOption(
       new Option('--format <format>', 'Format of the file, if its name does not tell').choices([
         'json',
