@@ -161,14 +161,15 @@ function prepareStatements(db: Database.Database) {
     row: db.prepare<[kind: string, name: string], RecordRow>(
       'SELECT value, version, touched FROM registry WHERE kind = ? AND name = ?',
     ),
+    // Without the plus and the cast, SQLite looks at these parameters, and so compiles the statement again for each run.
     names: db
       .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(
-        'SELECT name FROM registry WHERE kind = ? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
+        'SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
       )
       .pluck(),
     span: db.prepare<[kind: string, prefix: string, from: string, to: string, limit: number], Span>(
       `SELECT count(*) AS count, max(name) AS last FROM
-         (SELECT name FROM registry WHERE kind = ? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER))`,
+         (SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER))`,
     ),
     // Addresses are stored in lower case. The look at the whole record spares most rows the parsing.
     hostsWith: db

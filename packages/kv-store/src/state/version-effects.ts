@@ -219,7 +219,7 @@ function prepareStatements(db: Database.Database) {
       .raw(),
     lastKept: db
       .prepare<[after: number, limit: number], number | null>(
-        'SELECT max(version) FROM (SELECT version FROM undo WHERE version > ? ORDER BY version LIMIT ?)',
+        'SELECT max(version) FROM (SELECT version FROM undo WHERE version > ? ORDER BY version LIMIT CAST(? AS INTEGER))',
       )
       .pluck(),
     // The keys of a registered host's addresses go together with a change of its record.
