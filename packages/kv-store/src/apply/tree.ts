@@ -140,14 +140,16 @@ export class Tree {
 
   /** Needs no look-up for each row, as there are none but the new ones. This is in the path of every registration. */
   #addBranch({ cleared, leaves }: Outcome, { version, prior }: Recording): ChangedLeaves {
+    const [branch] = cleared;
     const parents = new Set<string>();
     for (const [path] of leaves)
-      for (let at = parentOf(path); at !== null && !parents.has(at); at = parentOf(at)) parents.add(at);
+      for (let at = parentOf(path); at !== null && at !== branch && !parents.has(at); at = parentOf(at))
+        parents.add(at);
     const appeared: string[] = [];
     for (const [path, value] of leaves) {
       prior?.note([this.#name, path, null]);
       this.#statements.set.run(path, value, version);
-      if (parents.has(path)) this.#statements.setHidden.run(1, version, path);
+      if (parents.size > 0 && parents.has(path)) this.#statements.setHidden.run(1, version, path);
       else appeared.push(path);
     }
     const covered = this.#refreshHidden(this.#nearestAbove(cleared), version).map(([path]) => path);

@@ -62,9 +62,13 @@ function outcomeOf(command: TreeCommand): Outcome {
   }
 }
 
+/** Up to here, comparing all pairs is cheaper than a Map, for which V8 interns each path in the old generation. */
+const MAX_COMPARED = 16;
+
 /** Keeps the last value of each path. */
 function eachOnce(leaves: readonly Leaf[]): readonly Leaf[] {
-  if (leaves.length < 2) return leaves;
+  const isFirst = (leaf: Leaf, at: number) => leaves.findIndex((other) => other[0] === leaf[0]) === at;
+  if (leaves.length <= MAX_COMPARED && leaves.every(isFirst)) return leaves;
   const last = new Map(leaves);
   return last.size === leaves.length ? leaves : [...last];
 }

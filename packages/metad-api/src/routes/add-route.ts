@@ -10,6 +10,9 @@ import { namesIn } from './schemas.ts';
 /** Checks one part of a request, and gives it to `c.req.valid`. */
 type Check = (c: PortContext) => Problem | null;
 
+/** Most requests have no query, and none of a route's headers. They share one frozen result. */
+const NOTHING: Readonly<Record<string, string>> = Object.freeze({});
+
 const added = new WeakSet<RouteConfig>();
 
 /**
@@ -43,10 +46,11 @@ export function isAdded(declared: RouteConfig | undefined): boolean {
 function checksOf({ request: { query, params, headers, body } = {} }: RouteConfig): Check[] {
   const names = namesIn(headers);
   const headersIn = (c: PortContext) => {
-    const [http, found]: [PortEnv['Variables']['http'], Record<string, string>] = [c.get('http'), {}];
+    const http = c.get('http');
+    let found = NOTHING;
     for (const name of names) {
       const value = http.header(name);
-      if (value !== undefined) found[name] = value;
+      if (value !== undefined) found = { ...found, [name]: value };
     }
     return found;
   };
@@ -64,9 +68,15 @@ function checkOf(
   read: (c: PortContext) => Record<string, unknown>,
 ): Check | null {
   if (!(schema instanceof z.ZodType)) return null;
+  let ofNothing: z.ZodSafeParseResult<unknown> | undefined;
+  const parse = (given: unknown) => {
+    if (given !== NOTHING) return schema.safeParse(given);
+    ofNothing ??= schema.readonly().safeParse(given);
+    return ofNothing;
+  };
   return (c) => {
     const given = read(c);
-    const { success, data, error } = schema.safeParse(given);
+    const { success, data, error } = parse(given);
     if (!success) return target === 'json' ? invalidDocument(error) : invalidParameter(error, given);
     c.req.addValidatedData(target, data as object);
     return null;
@@ -75,7 +85,7 @@ function checkOf(
 
 /** A repeated parameter is a list. */
 function queryIn(c: PortContext): Record<string, unknown> {
-  if (c.get('search') === null) return {};
+  if (c.get('search') === null) return NOTHING;
   const entries = Object.entries(c.req.queries());
   return Object.fromEntries(entries.map(([name, all]) => [name, all?.length === 1 ? all[0] : all]));
 }

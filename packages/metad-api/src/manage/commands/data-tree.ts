@@ -26,12 +26,15 @@ export function dataTree(limits: LeafLimits): TreeKind {
   return {
     tree: 'data',
     locate: (path) => path,
-    *leavesOf(path, document, size) {
-      const leaves = yield* flatten(path, document, limits, size);
-      return leaves.type === 'ok' ? ok({ path, leaves: leaves.value }) : leaves;
-    },
+    leavesOf: (path, document, size) => leavesAt(path, flatten(path, document, limits, size)),
     childName: (_path, name) => (name.trim() === '' ? null : name),
   };
+}
+
+/** Not a method: each registration makes a `dataTree`, and V8 would make a prototype for each of their generators. */
+function* leavesAt(path: string, reading: Steps<Checked<Leaf[]>>): ReturnType<TreeKind['leavesOf']> {
+  const leaves = yield* reading;
+  return leaves.type === 'ok' ? ok({ path, leaves: leaves.value }) : leaves;
 }
 
 /**
