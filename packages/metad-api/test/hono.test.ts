@@ -180,3 +180,25 @@ test('middleware before a route of addRoute keeps its headers, and their names g
   expect(response.split('\r\n')).toEqual(expect.arrayContaining(['X-Site: north', 'X-Metad-Version: 7']));
   expect(response.match(/^X-Metad-RequestID: /gim)).toHaveLength(1);
 });
+
+test('a request without a query or headers gets the defaults, and nothing of an earlier request', async () => {
+  const { app, raw } = await serve();
+  const site = z.object({ site: z.string().default('none') });
+  const request = { query: site, headers: site };
+  addRoute(
+    app,
+    { method: 'get', path: '/site', request, responses: { 200: { description: 'Text' } } },
+    (c) => {
+      const parts = [c.req.valid('query'), c.req.valid('header')];
+      const body = parts.map((part) => part.site).join();
+      for (const part of parts) Reflect.set(part, 'site', 'changed');
+      return respond(c, answerOf({ form: c.var.form, body, version: version(7) }));
+    },
+  );
+  const plain = 'GET /site HTTP/1.1\r\nHost: localhost';
+  expect(await raw(plain)).toMatch(/none,none$/);
+  expect(await raw('GET /site?site=north HTTP/1.1\r\nHost: localhost\r\nSite: south')).toMatch(
+    /north,south$/,
+  );
+  expect(await raw(plain)).toMatch(/none,none$/);
+});
