@@ -28,8 +28,8 @@ export interface Replica {
 
 export type SurveyOutcome =
   | { readonly type: 'answered'; readonly text: string }
-  /** `reason` completes "the node has not answered: …". */
-  | { readonly type: 'silent'; readonly reason: string };
+  /** `reason` completes "the node has not answered: …". `awayMs`: it has had no link with this node for at least so long. */
+  | { readonly type: 'silent'; readonly reason: string; readonly awayMs?: number };
 
 export function clusterTimeOf(replica: Replica): number {
   return replica.clusterTime?.() ?? Date.now();

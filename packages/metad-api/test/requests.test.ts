@@ -9,6 +9,7 @@ import { TestStream } from './test-stream.ts';
 const WEB = '10.0.0.1';
 const DAY_MS = 86_400_000;
 const SMALL = {
+  maxFormer: 2,
   maxClients: { registered: 3, range: 8, nobody: 8 },
   ownPaths: 2,
   maxPaths: 4,

@@ -134,6 +134,7 @@ export class Daemon {
       router,
       previews: this.#parts.previews,
       transport,
+      awayMs: (member) => transport.awayMs(member) ?? this.#parts.learners.awayMs(member),
       now: () => clocks.now(),
       trace: metrics.writeTrace,
       metrics: async () => {

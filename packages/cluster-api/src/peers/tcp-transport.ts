@@ -58,6 +58,8 @@ export interface TcpTransport extends PeerTransport {
   signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome>;
   /** Asks a member about its request log. */
   survey(to: NodeId, question: string, timeoutMs: number): Promise<SurveyOutcome>;
+  /** How long this node has had no link with a member. Null if it has one, and for an invited learner. */
+  awayMs(node: NodeId): number | null;
 }
 
 /** Creates a transport whose connections are opened by an HTTP Upgrade. */
@@ -187,6 +189,11 @@ class Transport extends LinkRouting implements TcpTransport {
     }
   }
 
+  awayMs(node: NodeId): number | null {
+    const peer = this.#peers.get(node);
+    return peer === undefined || linkTo(peer) !== null ? null : performance.now() - peer.seenAt;
+  }
+
   protected linkTo(node: NodeId): PeerLink | null {
     const peer = this.#peers.get(node);
     return peer ? linkTo(peer) : (this.#learners?.linkTo(node) ?? null);
@@ -221,6 +228,7 @@ class Transport extends LinkRouting implements TcpTransport {
       linger: null,
       announced: null,
       lostRun: null,
+      seenAt: performance.now(),
     };
     this.#peers.set(node, peer);
     return peer;
@@ -388,6 +396,7 @@ class Transport extends LinkRouting implements TcpTransport {
 
   #closed(peer: Peer, link: PeerLink, reason: string): void {
     this.#links.delete(link);
+    peer.seenAt = performance.now();
     this.#onEvent({ type: 'linkClosed', node: peer.node, direction: link.direction, reason });
     // A detached link was closed on purpose, not lost.
     if (peer.links[link.direction] === link) {
@@ -414,6 +423,8 @@ interface Peer {
   announced: LinkProof | null;
   /** The process at the other end of the last dialled link that was closed. */
   lostRun: string | null;
+  /** When its last link was closed, or when this node first knew of it. */
+  seenAt: number;
   /** Runs while links to a removed member stay open. */
   linger: NodeJS.Timeout | null;
 }

@@ -98,6 +98,11 @@ export class Reply implements Visit {
     if (!this.#hasBegun) this.#context.recorder.hold(this, kind);
   }
 
+  /** Tells the request log what a stream has sent so far. */
+  noteProgress(): void {
+    this.#context.recorder.noteProgress(this);
+  }
+
   /** Names the receiver, and the format that it accepts. */
   addressTo(caller: Caller, form: Form): void {
     const { client, via } = caller;

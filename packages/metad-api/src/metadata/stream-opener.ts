@@ -79,7 +79,10 @@ export class StreamOpener {
         since,
         jitterMs: jitterMs.value,
         fields,
-        read: () => answers.answer({ host, path, form: EVENT_FORM, isEvent: true }, request),
+        read: () => {
+          reply.noteProgress();
+          return answers.answer({ host, path, form: EVENT_FORM, isEvent: true }, request);
+        },
         admit: (answer) => {
           let release = (): void => undefined;
           const onDone = (listener: () => void): void => {

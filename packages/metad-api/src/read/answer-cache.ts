@@ -63,6 +63,12 @@ export class Recipe implements Entry, Bookmark {
     this.#text = [host, asked.path].join('');
   }
 
+  get sameSince(): number {
+    const { parts, readAt } = this;
+    if (parts instanceof Part) return Math.max(readAt, parts.readAt);
+    return parts.reduce<number>((newest, part) => Math.max(newest, part.readAt), readAt);
+  }
+
   /** A path starts with a slash, and a client has none. */
   isFor(host: string, asked: Asked): boolean {
     const text = this.#text;
@@ -126,13 +132,20 @@ export class AnswerCache {
   /** The parts of an answer, if all of them show `version`. This is in the path of every read. */
   partsOf(host: string, asked: Asked, version: Version): Recipe['parts'] | undefined {
     const recipe = this.#entries.get(recipeKey(host, asked));
-    if (!(recipe instanceof Recipe) || !recipe.isFor(host, asked) || !this.#use(recipe, version))
-      return undefined;
-    if (asked.reply !== undefined) asked.reply.bookmark = recipe;
+    const found =
+      recipe instanceof Recipe && recipe.isFor(host, asked) && this.#useRecipe(recipe, version)
+        ? recipe
+        : null;
+    if (asked.reply !== undefined) asked.reply.bookmark = found;
+    return found?.parts;
+  }
+
+  #useRecipe(recipe: Recipe, version: Version): boolean {
+    if (!this.#use(recipe, version)) return false;
     const { parts } = recipe;
-    if (parts instanceof Part) return this.#usePart(parts, version) ? parts : undefined;
-    for (const part of parts) if (!this.#usePart(part, version)) return undefined;
-    return parts;
+    if (parts instanceof Part) return this.#usePart(parts, version);
+    for (const part of parts) if (!this.#usePart(part, version)) return false;
+    return true;
   }
 
   /** The part, if it shows `version`. Its content can change in the next turn. */

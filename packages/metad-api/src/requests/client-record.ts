@@ -1,4 +1,4 @@
-import type { Few } from '../few.ts';
+import { type Few, itemsOf } from '../few.ts';
 import { isSourcePath } from '../view/cloud-init.ts';
 
 /** Begins the name of a sender whose request names no client. So its requests never count for the host with its address. */
@@ -15,9 +15,24 @@ export interface OpenRequest {
   readonly isCurrent: boolean;
 }
 
+/** The `proxy` of a request that came through Neutron's. */
+export const NEUTRON = 'neutron';
+
+/** How a guest asks. The settings of sessions and networks decide by this whether it is served. */
+export interface Manner {
+  /** Whether the request has a session token, valid or not. */
+  readonly hasToken: boolean;
+  /** The peer address of a network's proxy, or `NEUTRON`. Null for a direct request, and for `trusted_proxies`. */
+  readonly proxy: string | null;
+}
+
+/** With this many earlier versions, an entry may have lost older ones. */
+export const MAX_EARLIER_VERSIONS = 8;
+const NO_VERSIONS: readonly number[] = [];
+
 /** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */
-export class PathEntry {
-  // A repeat uses only the first five fields, which lie side by side.
+export class PathEntry implements Manner {
+  // A repeat uses only the first seven fields, which lie side by side.
   /** Whether it is in the log, and its last request was a successful plain read. Then `repeat` can note the next one. */
   mayRepeat = false;
   /** Of the last response, or of this node if that had none. */
@@ -27,6 +42,12 @@ export class PathEntry {
   /** In milliseconds of the clock. */
   time = 0;
   count = 0;
+  hasToken = false;
+  proxy: string | null = null;
+  /** The answer was the same from this version up to `sentVersion`. */
+  sameSince = 0;
+  /** One version for each of the last answers before that one, oldest first. */
+  earlierVersions = NO_VERSIONS;
   readonly method: string;
   readonly path: string;
   kind: RequestKind = 'read';
@@ -46,11 +67,23 @@ export class PathEntry {
     this.path = path;
   }
 
-  repeat(version: number, time: number): void {
+  repeat(version: number, time: number, cached: Bookmark): void {
     this.version = version;
-    if (version > this.sentVersion) this.sentVersion = version;
+    this.noteSent(version, cached);
     this.time = time;
     this.count += 1;
+  }
+
+  /** `cached` is the answer, if it came from the cache. */
+  noteSent(version: number, cached: Bookmark | null): void {
+    const { sentVersion } = this;
+    if (version <= sentVersion) return;
+    this.sentVersion = version;
+    if (cached !== null && cached.sameSince <= sentVersion) return;
+    this.sameSince = version;
+    // Unlike a spread, this leaves no spare room in the list.
+    if (sentVersion > 0)
+      this.earlierVersions = this.earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(sentVersion);
   }
 }
 
@@ -60,6 +93,8 @@ export class PathEntry {
  */
 export interface Bookmark {
   entry: PathEntry | null;
+  /** The cached answer has not changed since this version. */
+  readonly sameSince: number;
 }
 
 /** The last read that a client's record has lost. */
@@ -90,6 +125,10 @@ export class ClientRecord {
   newest: PathEntry | null = null;
   size = 0;
   forgotten: Forgotten | null = null;
+  /** The version at which a registered host last lost the address. Older entries are those of that host. */
+  since = 0;
+  /** Whether its reads were copied to a `FormerRecord`, and it has not found its place since. */
+  isCopied = false;
 
   constructor(client: string, { serial, place, epoch }: Pick<ClientRecord, 'serial' | 'place' | 'epoch'>) {
     this.client = client;
@@ -147,13 +186,40 @@ export class ClientRecord {
 
   /** Notes that a request is not kept. */
   forget({ method, path, version, time }: Pick<PathEntry, 'method' | 'path' | 'version' | 'time'>): void {
-    if (method !== 'GET') return;
-    const before = this.forgotten ?? { version, time, isOnlyBoot: true };
+    if (method === 'GET') this.#noteForgotten({ version, time, isOnlyBoot: isSourcePath(path) });
+  }
+
+  #noteForgotten({ version, time, isOnlyBoot }: Forgotten): void {
+    const before = this.forgotten ?? { version, time, isOnlyBoot };
     this.forgotten = {
       version: Math.max(version, before.version),
       time: Math.max(time, before.time),
-      isOnlyBoot: before.isOnlyBoot && isSourcePath(path),
+      isOnlyBoot: before.isOnlyBoot && isOnlyBoot,
     };
+  }
+
+  /** The reads of the present owner, none of them open. Those of cloud-init are the first to be left out. */
+  copyOfReads(maxPaths: number): ClientRecord {
+    const copy = new ClientRecord(this.client, this);
+    copy.since = this.since;
+    copy.forgotten = this.forgotten !== null && this.forgotten.version >= this.since ? this.forgotten : null;
+    const reads = this.entries()
+      .filter(({ method, version, open }) => method === 'GET' && (version >= this.since || open !== null))
+      .sort((a, b) => Number(isSourcePath(a.path)) - Number(isSourcePath(b.path)));
+    for (const entry of reads.slice(maxPaths)) copy.forget(entry);
+    for (const entry of reads.slice(0, maxPaths)) {
+      const closed = Object.assign(new PathEntry(entry.method, entry.path), entry, { open: null });
+      for (const { sentVersion } of itemsOf(entry.open)) closed.noteSent(sentVersion, null);
+      copy.add(closed);
+    }
+    return copy;
+  }
+
+  /** Notes the loss of an older record of the same machine, as far as neither this one nor the `others` have its paths. */
+  inherit(lost: ClientRecord, others: readonly ClientRecord[]): void {
+    const paths = new Set([this, ...others].flatMap((one) => one.entries().map(({ path }) => path)));
+    for (const entry of lost.entries()) if (!paths.has(entry.path)) this.forget(entry);
+    if (lost.forgotten !== null) this.#noteForgotten(lost.forgotten);
   }
 
   isSilentSince(time: number): boolean {

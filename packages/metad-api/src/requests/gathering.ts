@@ -1,5 +1,6 @@
 import type { Replica, SurveyOutcome } from '../replica.ts';
-import type { RequestKind } from './client-record.ts';
+import type { Manner, RequestKind } from './client-record.ts';
+import type { Untracked } from './former-records.ts';
 import { ANY_GROUP } from './request-log.ts';
 import { MAX_SURVEYED_CLIENTS, type Question, readAnswer, type SurveyAnswer } from './survey.ts';
 
@@ -16,9 +17,17 @@ export interface SeenRequest {
   readonly reason: string | null;
   /** In ms since 1970, by the clock of the node that gathers. */
   readonly time: number;
+  /** The true time may be earlier by this much, which is how long the survey took. */
+  readonly doubtMs: number;
   readonly count: number;
   readonly open: number;
   readonly wasRegistered: boolean;
+  /** See `ClientRecord`. */
+  readonly since: number;
+  /** This and the next two are null if the node runs release 0.4.0. */
+  readonly manner: Manner | null;
+  readonly sameSince: number | null;
+  readonly earlierVersions: readonly number[] | null;
 }
 
 /** What all nodes know of one client. */
@@ -33,6 +42,9 @@ export interface SurveyedNode {
   readonly id: number;
   /** Why it has not answered; null if it has. */
   silence: string | null;
+  /** A silent node has had no link with this one since this time. Null if it has one, or if that is not known. */
+  awaySince: number | null;
+  untracked: Untracked | null;
   version: number;
   loss: { readonly cause: string; readonly version: number; readonly time: number } | null;
   overflows: ReadonlyMap<string, number>;
@@ -52,6 +64,16 @@ const PATIENCE_MS = 10_000;
 /** The id of a node whose replica has none. */
 const ALONE = 0;
 
+const NOT_ASKED: Omit<SurveyedNode, 'id'> = {
+  silence: null,
+  awaySince: null,
+  untracked: null,
+  version: 0,
+  loss: null,
+  overflows: new Map(),
+};
+const NEVER_TRACKED: Untracked = { after: 0, version: Number.MAX_SAFE_INTEGER };
+
 /** Asks all members about their request logs, for one request of an operator. A member that fails is not asked again. */
 export class Gathering {
   readonly nodes: readonly SurveyedNode[];
@@ -64,9 +86,7 @@ export class Gathering {
     const { id = ALONE, members: ids = [] } = members.replica.status();
     this.#members = members;
     this.#self = id;
-    this.nodes = [...new Set([id, ...ids])]
-      .sort((a, b) => a - b)
-      .map((one) => ({ id: one, silence: null, version: 0, loss: null, overflows: new Map() }));
+    this.nodes = [...new Set([id, ...ids])].sort((a, b) => a - b).map((one) => ({ id: one, ...NOT_ASKED }));
   }
 
   /** At most `MAX_SURVEYED_CLIENTS` at a time are sent. A client without requests is missing from the result. */
@@ -82,6 +102,11 @@ export class Gathering {
   /** Each node lists its own addresses. Asking for them by name would tell a learner what other nodes have seen. */
   ofUnregistered(): Promise<Map<string, SeenClient>> {
     return this.#askAll({ type: 'unregistered', from: 0 }, new Map());
+  }
+
+  /** The reads from addresses that their machines have lost, by machine. See `FormerRecord`. */
+  ofFormer(): Promise<Map<string, SeenClient>> {
+    return this.#askAll({ type: 'clients', clients: [], former: true, from: 0 }, new Map());
   }
 
   latest(options: { readonly limit: number; readonly ofNobody: boolean }): Promise<Map<string, SeenClient>> {
@@ -113,11 +138,15 @@ export class Gathering {
   ): Promise<string | null> {
     const deadline = performance.now() + PATIENCE_MS;
     for (let question = first, pages = 0; pages < MAX_PAGES && performance.now() < deadline; pages += 1) {
-      const outcome = await this.#ask(node.id, JSON.stringify(question));
-      if (outcome.type === 'silent') return outcome.reason;
+      const askedAt = Date.now();
+      const outcome = await this.#ask(node.id, JSON.stringify({ ...question, detailed: true }));
+      if (outcome.type === 'silent') {
+        node.awaySince = outcome.awayMs === undefined ? null : Date.now() - outcome.awayMs;
+        return outcome.reason;
+      }
       const answer = readAnswer(outcome.text);
       if (answer === null) return 'its answer is malformed';
-      take(answer, node, seen);
+      take(answer, node, { seen, askedAt });
       if (answer.next === null) return null;
       if (question.type === 'latest') {
         this.hasMore = true;
@@ -135,22 +164,45 @@ export class Gathering {
   }
 }
 
-function take(answer: SurveyAnswer, from: SurveyedNode, seen: Map<string, SeenClient>): void {
-  const [now, node, { loss }] = [Date.now(), from.id, answer];
+function take(
+  answer: SurveyAnswer,
+  from: SurveyedNode,
+  { seen, askedAt }: { readonly seen: Map<string, SeenClient>; readonly askedAt: number },
+): void {
+  const [now, node, { loss, untracked = NEVER_TRACKED }] = [Date.now(), from.id, answer];
+  from.untracked = untracked;
   const timeOf = (ageMs: number): number => Math.max(0, now - ageMs);
   from.version = answer.version;
   from.loss = loss && { cause: loss.cause, version: loss.version, time: timeOf(loss.ageMs) };
   from.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
-  for (const { client, requests, forgotten } of answer.records) {
-    const known = seen.get(client) ?? { requests: [], forgotten: [] };
-    seen.set(client, known);
+  for (const { client, machine = client, since = 0, requests, forgotten } of answer.records) {
+    const known = seen.get(machine) ?? { requests: [], forgotten: [] };
+    seen.set(machine, known);
     if (forgotten !== undefined) known.forgotten.push({ ...forgotten, node, time: timeOf(forgotten.ageMs) });
     for (const request of requests) {
       const [method, path, kind, status, version, sentVersion, reason, ageMs, count, open, wasRegistered] =
         request;
-      const time = timeOf(ageMs);
-      const what = { method, path, kind, status, version, sentVersion, reason };
-      known.requests.push({ node, client, time, count, open, wasRegistered, ...what });
+      const details = request[11];
+      known.requests.push({
+        node,
+        client,
+        method,
+        path,
+        kind,
+        status,
+        version,
+        sentVersion,
+        reason,
+        time: timeOf(ageMs),
+        doubtMs: now - askedAt,
+        count,
+        open,
+        wasRegistered,
+        since,
+        manner: details ? { hasToken: details[0], proxy: details[1] } : null,
+        sameSince: details?.[2] ?? null,
+        earlierVersions: details?.[3] ?? null,
+      });
     }
   }
 }

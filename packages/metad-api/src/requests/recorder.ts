@@ -5,12 +5,14 @@ import type { ApiRequest } from '../http/api-request.ts';
 import { readEtags } from '../http/etag.ts';
 import { STATUS_OF } from '../http/problem.ts';
 import { splitTarget } from '../http/target.ts';
+import { hasToken } from '../sessions/sessions.ts';
 import { type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import {
   type Bookmark,
   type ClientRecord,
+  NEUTRON,
   type OpenRequest,
   type PathEntry,
   type RequestKind,
@@ -81,7 +83,8 @@ export class Recorder {
     const isPlain = status === 200 && request.method === 'GET' && visit.entry === undefined && !isWithdrawn;
     if (!isPlain || bookmark === null || version === null) this.#note(visit, answer, isWithdrawn);
     else if (bookmark.entry?.mayRepeat) {
-      bookmark.entry.repeat(version, this.#log.now());
+      bookmark.entry.repeat(version, this.#log.now(), bookmark);
+      noteManner(bookmark.entry, visit);
       if (this.#parts.onAccess !== undefined)
         this.#tell(visit, { kind: 'read', status, version, reason: null });
     } else {
@@ -110,8 +113,7 @@ export class Recorder {
       entry.version = version;
       entry.reason = reason;
       if (status !== STATUS_OF.notFound) entry.explainedAt = 0;
-      if (version > entry.sentVersion && !isWithdrawn && showsState(visit, answer))
-        entry.sentVersion = version;
+      if (!isWithdrawn && showsState(visit, answer)) entry.noteSent(version, visit.bookmark);
     }
     if (this.#parts.onAccess !== undefined) this.#tell(visit, { kind, status, version, reason });
     return entry;
@@ -133,12 +135,17 @@ export class Recorder {
     entry.explainedAt = 0;
   }
 
+  /** Notes what a stream has sent so far, before its next event. */
+  noteProgress({ entry, sentVersion }: Visit): void {
+    entry?.noteSent(sentVersion, null);
+  }
+
   /** Ends what `hold` has begun. */
   release(visit: Visit): PathEntry | null {
     const { entry } = visit;
     if (entry == null) return null;
     entry.mayRepeat = false;
-    entry.sentVersion = Math.max(entry.sentVersion, visit.sentVersion);
+    this.noteProgress(visit);
     entry.version = Math.max(entry.version, entry.sentVersion);
     entry.time = this.#log.now();
     entry.open = withoutItem<OpenRequest>(entry.open, visit);
@@ -153,9 +160,10 @@ export class Recorder {
     return this.#parts.callers.peer(peerAddress, network);
   }
 
-  #enter(record: ClientRecord | null, { request }: Visit, path: string): PathEntry | null {
-    const entry = record && this.#log.entryFor(record, request.method, path);
+  #enter(record: ClientRecord | null, visit: Visit, path: string): PathEntry | null {
+    const entry = record && this.#log.entryFor(record, visit.request.method, path);
     if (record === null || entry === null) return null;
+    noteManner(entry, visit);
     entry.mayRepeat = false;
     entry.count += 1;
     entry.time = this.#log.now();
@@ -215,6 +223,14 @@ interface Refusal {
   readonly isWithdrawn: boolean;
   readonly record: ClientRecord | null;
   readonly entry: PathEntry | null;
+}
+
+function noteManner(entry: PathEntry, { request, caller }: Visit): void {
+  const via = caller?.via;
+  const proxy = via === 'proxy' ? (request.peerAddress ?? null) : via === 'neutron' ? NEUTRON : null;
+  // Each connection has its own copy of the address. Keeping the old one makes no garbage in the old generation.
+  if (entry.proxy !== proxy) entry.proxy = proxy;
+  entry.hasToken = hasToken(request);
 }
 
 /** Whether the client now has the state of its path at the version of the answer. A 404 shows a deletion. */

@@ -1,10 +1,11 @@
-import type { Change, StateView } from '@metad/kv-store';
+import type { Change, StateView, Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { type ClientProfiles, followsRanges } from '../view/client-profiles.ts';
 import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { ClientRecord, PathEntry, type Place, UNIDENTIFIED } from './client-record.ts';
+import { FormerRecords, machinesBefore } from './former-records.ts';
 import { REQUEST_LIMITS, type RequestLimits, Room } from './room.ts';
 
 /** Requests up to this version and this time may be missing from a log. */
@@ -30,6 +31,7 @@ const REGISTERED: Place = { type: 'registered', group: '' };
 export class RequestLog {
   /** The last loss, if there was one. */
   loss: Loss | null = null;
+  readonly former: FormerRecords;
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
   readonly #clock: Clock;
@@ -56,8 +58,15 @@ export class RequestLog {
     this.#clock = parts.clock;
     this.#limits = parts.limits ?? REQUEST_LIMITS;
     this.#room = new Room(this.#limits);
+    this.former = new FormerRecords(this.#limits.maxFormer);
+    let after: number = parts.feed.deliveredVersion;
     parts.feed.listenFirst((changes) => {
-      for (const change of changes) this.#follow(change);
+      for (const change of changes) {
+        if (change.type === 'reset' && this.#records.size > 0)
+          this.former.noteUntracked({ after, version: change.version });
+        this.#follow(change);
+        after = change.version;
+      }
     });
   }
 
@@ -153,14 +162,39 @@ export class RequestLog {
   #follow(change: Change): void {
     if (change.type === 'reset' || change.type === 'network') this.#epoch += 1;
     else if (change.type !== 'data') {
-      for (const client of change.hosts) {
-        const record = this.#records.get(client);
-        if (record === undefined) continue;
+      const records = change.hosts.flatMap((client) => this.#records.get(client) ?? []);
+      for (const record of records) {
         record.epoch = -1;
         // Its next request must find its new place.
         record.endRepeats();
       }
+      if (change.type === 'owner' && records.length > 0)
+        this.#feed.read((view) => this.#followOwners(view, records, change.version));
     }
+  }
+
+  /** Keeps the reads of the machines that have lost these addresses. */
+  #followOwners(view: StateView, records: readonly ClientRecord[], version: Version): void {
+    const moved = records.filter(
+      ({ client }) => (view.registry().binding(client)?.since ?? version) >= version,
+    );
+    if (moved.length === 0) return;
+    const machines = machinesBefore(view, version);
+    if (machines === null) this.former.noteUntracked({ after: version - 1, version });
+    for (const record of moved) {
+      const before = machines?.get(record.client);
+      if (before === undefined) continue;
+      this.#keepFormer(view, before.machine, record);
+      // Under the Metad API an address is the same machine, whatever its key `node`.
+      if (before.isRegistered) record.since = version;
+    }
+  }
+
+  #keepFormer(view: StateView, machine: string, record: ClientRecord): void {
+    record.isCopied = true;
+    this.former.tidy(view, this.#oldest);
+    if (!this.former.maybeAdd(machine, record))
+      this.former.noteUntracked({ after: 0, version: view.version() });
   }
 
   #placeOf(client: string): Place {
@@ -182,6 +216,9 @@ export class RequestLog {
     const isSame = place.type === before.type && place.group === before.group;
     const hasEnded =
       !isSame && before.type === 'registered' && record.isSilentSince(Number.POSITIVE_INFINITY);
+    // Only the delivered change tells whose reads these were.
+    if (hasEnded && this.#feed.settledVersion === null) return true;
+    if (hasEnded && !record.isCopied) this.#feed.read((view) => this.#keepFormer(view, client, record));
     if (hasEnded || (!isSame && !this.#maybeAdmit(client, place))) {
       this.#delete(record);
       return false;
@@ -190,6 +227,7 @@ export class RequestLog {
     record.place = place;
     record.epoch = this.#epoch;
     record.placings += 1;
+    record.isCopied = false;
     return true;
   }
 

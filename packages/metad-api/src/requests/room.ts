@@ -10,6 +10,8 @@ export interface RequestLimits {
   /** A registered address keeps up to this many, while the shared ones last. */
   readonly maxPaths: number;
   readonly sharedPaths: number;
+  /** Maximum number of lost addresses whose reads are kept for their machines. */
+  readonly maxFormer: number;
 }
 
 export const REQUEST_LIMITS: RequestLimits = {
@@ -17,6 +19,7 @@ export const REQUEST_LIMITS: RequestLimits = {
   ownPaths: 4,
   maxPaths: 64,
   sharedPaths: 200_000,
+  maxFormer: 50_000,
 };
 
 /** One machine can use any address of its IPv6 subnet. */

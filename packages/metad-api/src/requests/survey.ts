@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { itemsOf } from '../few.ts';
 import { StepMeter, type Steps } from '../steps.ts';
-import { type ClientRecord, type PathEntry, REQUEST_KINDS } from './client-record.ts';
+import { type ClientRecord, MAX_EARLIER_VERSIONS, type PathEntry, REQUEST_KINDS } from './client-record.ts';
 import { MAX_TEXT_CHARACTERS } from './recorder.ts';
 import type { RequestLog } from './request-log.ts';
 import { REQUEST_LIMITS } from './room.ts';
@@ -17,15 +17,31 @@ const COUNT = z.int().min(0);
 const NAME = z.string().max(128);
 const TEXT = z.string().max(MAX_TEXT_CHARACTERS);
 
+/** Release 0.4.0 neither asks for the `DETAILS` of requests, nor can it read them. */
+const ASKING = z.object({ detailed: z.boolean().optional() });
+
 const QUESTION = z.discriminatedUnion('type', [
   /** The records of these clients, from the index `from` on. */
-  z.object({ type: z.literal('clients'), clients: z.array(NAME).max(MAX_SURVEYED_CLIENTS), from: COUNT }),
+  ASKING.extend({
+    type: z.literal('clients'),
+    clients: z.array(NAME).max(MAX_SURVEYED_CLIENTS),
+    from: COUNT,
+    /** All `FormerRecord`s instead, from the serial `from` on. Release 0.4.0 would not answer a question of a new type. */
+    former: z.boolean().optional(),
+  }),
   /** The records of addresses without a host, a mapping or rules, from the serial `from` on. */
-  z.object({ type: z.literal('unregistered'), from: COUNT }),
+  ASKING.extend({ type: z.literal('unregistered'), from: COUNT }),
   /** The newest requests. With `ofNobody`, the last one of each address that is not in a range either. */
-  z.object({ type: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
+  ASKING.extend({ type: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
 ]);
 export type Question = z.output<typeof QUESTION>;
+
+const DETAILS = z.tuple([
+  z.boolean(), // has a token
+  NAME.nullable(), // proxy
+  COUNT, // same since
+  z.array(COUNT).max(MAX_EARLIER_VERSIONS),
+]);
 
 /** A `PathEntry`. It is a tuple because a rollout reads one for each host, from each node. */
 const REQUEST = z.tuple([
@@ -40,10 +56,14 @@ const REQUEST = z.tuple([
   COUNT, // count
   COUNT, // open requests
   z.boolean(), // was registered
+  DETAILS.optional(),
 ]);
 
 const RECORD = z.object({
   client: NAME,
+  /** Only for a `FormerRecord`. */
+  machine: z.string().max(512).optional(),
+  since: COUNT.optional(),
   requests: z.array(REQUEST).max(REQUEST_LIMITS.maxPaths),
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
 });
@@ -54,6 +74,8 @@ const ANSWER = z.object({
   version: COUNT,
   loss: z.object({ cause: z.enum(['restart', 'removal', 'limit']), version: COUNT, ageMs: COUNT }).nullable(),
   overflows: z.array(z.object({ group: NAME, ageMs: COUNT })),
+  /** Absent from a node that keeps no former records. */
+  untracked: z.object({ after: COUNT, version: COUNT }).nullable().optional(),
   /** The `from` of the next question; null if the answer is complete. */
   next: COUNT.nullable(),
   records: z.array(RECORD),
@@ -80,13 +102,14 @@ export function* answerSurvey(
 ): Steps<{ readonly text: string }> {
   const question = parsed(QUESTION, text);
   if (question === null) return { text: '' };
-  const page = new Page(log);
+  const page = new Page(log, question.detailed === true);
   const next = yield* fill(page, question, log);
   const { loss } = log;
   const head: Omit<SurveyAnswer, 'records'> = {
     version,
     loss: loss && { cause: loss.cause, version: loss.version, ageMs: log.now() - loss.time },
     overflows: log.overflows().map(([group, time]) => ({ group, ageMs: log.now() - time })),
+    untracked: log.former.untracked,
     next,
   };
   return { text: `${JSON.stringify(head).slice(0, -1)},"records":[${page.texts.join()}]}` };
@@ -99,6 +122,13 @@ function* fill(page: Page, question: Question, log: RequestLog): Steps<number | 
   if (question.type === 'latest') return yield* fillLatest(page, question, log);
   const meter = new StepMeter();
   const { from } = question;
+  if (question.type === 'clients' && question.former) {
+    for (const { machine, serial, record } of log.former.all()) {
+      if (serial >= from && !page.maybeAdd(record, { machine })) return serial;
+      if (meter.isFullWith(serial < from ? 0.1 : RECORD_LEAVES, 0)) yield;
+    }
+    return null;
+  }
   if (question.type === 'clients') {
     for (const [at, client] of question.clients.entries()) {
       const record = at < from ? null : log.find(client);
@@ -137,7 +167,9 @@ function* fillLatest(
     if (found.length > 2 * MAX_LATEST) trim();
   }
   trim();
-  const at = found.findIndex(({ record, entry }, i) => i === limit || !page.maybeAdd(record, [entry]));
+  const at = found.findIndex(
+    ({ record, entry }, i) => i === limit || !page.maybeAdd(record, { entries: [entry] }),
+  );
   return at < 0 ? null : at;
 }
 
@@ -145,19 +177,26 @@ function* fillLatest(
 class Page {
   readonly texts: string[] = [];
   readonly #log: RequestLog;
+  readonly #isDetailed: boolean;
   #bytes = 0;
 
-  constructor(log: RequestLog) {
+  constructor(log: RequestLog, isDetailed: boolean) {
     this.#log = log;
+    this.#isDetailed = isDetailed;
   }
 
   /** Returns whether it had room. */
-  maybeAdd(from: ClientRecord, entries = from.entries()): boolean {
+  maybeAdd(
+    from: ClientRecord,
+    { entries = from.entries(), machine }: { readonly entries?: PathEntry[]; readonly machine?: string } = {},
+  ): boolean {
     const now = this.#log.now();
     const record: SurveyedRecord = {
       client: from.client,
-      requests: entries.map((one) => requestOf(one, this.#log)),
+      requests: entries.map((one) => requestOf(one, this.#log, this.#isDetailed)),
     };
+    if (machine !== undefined) record.machine = machine;
+    if (from.since > 0) record.since = from.since;
     if (from.forgotten !== null) {
       const { time, ...forgotten } = from.forgotten;
       record.forgotten = { ...forgotten, ageMs: now - time };
@@ -170,15 +209,20 @@ class Page {
   }
 }
 
-function requestOf(entry: PathEntry, log: RequestLog): z.output<typeof REQUEST> {
+function requestOf(entry: PathEntry, log: RequestLog, isDetailed: boolean): z.output<typeof REQUEST> {
   const { method, path, kind, status, version, reason, time, count, wasRegistered } = entry;
   const open = [...itemsOf(entry.open)];
-  let sent = entry.sentVersion;
+  let { sentVersion: sent, sameSince, earlierVersions: earlier } = entry;
   // Read first: a request that is current afterwards is so at this version too.
   const settled = open.length === 0 ? 0 : log.settledVersion;
-  for (const one of open) sent = Math.max(sent, one.sentVersion, one.isCurrent ? settled : 0);
+  for (const one of open) {
+    const current = Math.max(one.sentVersion, one.isCurrent ? settled : 0);
+    if (current <= sent) continue;
+    if (sent > 0 && one.sentVersion !== sent) earlier = [...earlier, sent].slice(-MAX_EARLIER_VERSIONS);
+    [sent, sameSince] = [current, one.sentVersion || current];
+  }
   const newest = Math.max(version, sent);
-  return [
+  const request: z.output<typeof REQUEST> = [
     method,
     path,
     kind,
@@ -191,4 +235,6 @@ function requestOf(entry: PathEntry, log: RequestLog): z.output<typeof REQUEST> 
     open.length,
     wasRegistered,
   ];
+  if (isDetailed) request.push([entry.hasToken, entry.proxy, sameSince, [...earlier]]);
+  return request;
 }

@@ -17,7 +17,8 @@ export const TOKEN_PATH = '/latest/api/token';
 
 /** Each header also has the name that clients of Amazon EC2 send. */
 export const EC2_TOKEN_HEADER = 'x-aws-ec2-metadata-token';
-const TOKEN_HEADERS = ['x-metad-token', EC2_TOKEN_HEADER];
+const TOKEN_HEADER = 'x-metad-token';
+const TOKEN_HEADERS = [TOKEN_HEADER, EC2_TOKEN_HEADER];
 const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER];
 const MAX_TTL_SECONDS = 6 * 60 * 60;
@@ -291,7 +292,7 @@ export class Sessions {
 
 /** Whether the request has a session token, valid or not. */
 export function hasToken(request: Sender): boolean {
-  return TOKEN_HEADERS.some((name) => request.header(name) !== undefined);
+  return (request.header(TOKEN_HEADER) ?? request.header(EC2_TOKEN_HEADER)) !== undefined;
 }
 
 /** Without a tenure, it is the text that release 0.2.0 signs. So its tokens stay valid during an upgrade. */

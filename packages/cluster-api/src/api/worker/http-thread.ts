@@ -2,7 +2,7 @@ import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threa
 import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
 import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
 import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
-import { assert, isVoter, nodeId, unreachable } from '@metad/raft-core';
+import { assert, isVoter, type NodeId, nodeId, unreachable } from '@metad/raft-core';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { HTTP_THREAD_HEAP } from '../../base/process/heap.ts';
 import { startLogThread } from '../../base/process/log-output.ts';
@@ -51,6 +51,8 @@ export interface ServedNode {
   readonly router: CallRouter;
   readonly previews: Pick<Previews, 'run'>;
   readonly transport: Pick<TcpTransport, 'signToken' | 'survey'>;
+  /** How long a member has had no link with this node; null or 0 if it has one. */
+  readonly awayMs: (member: NodeId) => number | null;
   /** The cluster's time; null if it is not known yet. */
   readonly now: () => number | null;
   readonly metrics: () => Promise<string>;
@@ -121,7 +123,11 @@ export class HttpThread {
     const { node, stateFile } = served;
     this.#served = served;
     this.#appliedVersion.set(node.version);
-    this.#surveys.answer = (to, question) => served.transport.survey(nodeId(to), question, SURVEY_TIMEOUT_MS);
+    this.#surveys.answer = async (to, question) => {
+      const outcome = await served.transport.survey(nodeId(to), question, SURVEY_TIMEOUT_MS);
+      const awayMs = served.awayMs(nodeId(to));
+      return outcome.type === 'silent' && awayMs ? { ...outcome, awayMs } : outcome;
+    };
     const serve: Serve = {
       type: 'serve',
       stateFile,

@@ -92,9 +92,14 @@ export class InvitedLearners {
     this.#absences.tick();
   }
 
+  /** See `Absences.lengthMs`. 0 for any other member. */
+  awayMs(member: NodeId): number | null {
+    return this.#absences.lengthMs(member);
+  }
+
   /** Whether this is an invited learner that nobody should wait for. */
   isAbsent(member: NodeId): boolean {
-    return (this.#absences.lengthMs(member) ?? 0) > RECONNECT_MS;
+    return (this.awayMs(member) ?? 0) > RECONNECT_MS;
   }
 
   /** For the status. */

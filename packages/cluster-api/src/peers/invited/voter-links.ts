@@ -91,6 +91,11 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       if (!hasKey(trust.roster, link.peer.instance)) link.destroy('the node is no longer a voter');
   }
 
+  /** An invited learner surveys nobody. */
+  awayMs(): null {
+    return null;
+  }
+
   protected linkTo(node: NodeId): PeerLink | null {
     return this.#links.get(node) ?? null;
   }
