@@ -153,3 +153,32 @@ test('below feature level 3 only requests are listed', async () => {
     { address: '10.1.0.1', reason: 'there is nothing at /a' },
   ]);
 });
+
+test('a host without an address is a reader, also of its boot files, and page by page', async () => {
+  const node = await shop();
+  await node.write('PUT', '/v1/hosts/web-2/addresses/10.0.0.2');
+  await node.write('DELETE', '/v1/hosts/web-1/addresses/10.0.0.1');
+  await node.write('DELETE', '/v1/hosts/web-2/addresses/10.0.0.1@red');
+  const unbound = { address: null, range: null, value: '/roles/web/port', keys: ['/role'] };
+  const readers = await node.readers('/roles/web');
+  expect(readers).toMatchObject([
+    { host: 'web-2', address: '10.0.0.2' },
+    { ...unbound, host: 'web-1' },
+    { ...unbound, host: 'web-2' },
+    { address: '10.0.0.3' },
+    { range: '10.0.8.0/24' },
+  ]);
+  const paged = [];
+  for (let cursor = ''; cursor !== 'cursor=null'; ) {
+    const page = await node.get<{ readers: Reader[]; cursor: string | null }>(
+      `/v1/readers/roles/web?limit=1&${cursor}`,
+    );
+    paged.push(...page.readers);
+    cursor = `cursor=${page.cursor}`;
+  }
+  expect(paged).toEqual(readers);
+  expect(await node.readers('/nodes/web-1/cloud-init')).toMatchObject([
+    { host: 'web-1', value: null, bootFiles: ['user-data'] },
+  ]);
+  expect(await node.readers('/other')).toEqual([]);
+});

@@ -23,6 +23,17 @@ export class GrantTexts {
     return this.#statements.page.all(kind, after, limit);
   }
 
+  /**
+   * Of the next `limit` hosts after `after`, those that have no address, or have released one. `last` is null after the last host.
+   */
+  unbound(page: { readonly after: string; readonly limit: number }): {
+    readonly names: string[];
+    readonly last: string | null;
+  } {
+    const last = this.#statements.lastHost.get(page.after, page.limit - 1) ?? null;
+    return { names: this.#statements.unbound.all(page.after, last ?? '\u{10ffff}'), last };
+  }
+
   /** Whether the client has a mapping or rules. */
   has(client: string): boolean {
     return this.#statements.has.get({ client }) === 1;
@@ -47,6 +58,18 @@ function prepareStatements(db: Database.Database) {
          FROM registry WHERE kind = ? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER)`,
       )
       .raw(),
+    lastHost: db
+      .prepare<[after: string, offset: number], string>(
+        "SELECT name FROM registry WHERE kind = 'host' AND name > ? ORDER BY name LIMIT 1 OFFSET CAST(? AS INTEGER)",
+      )
+      .pluck(),
+    // Inside a string, these quotes would be escaped.
+    unbound: db
+      .prepare<[after: string, last: string], string>(
+        `SELECT name FROM registry WHERE kind = 'host' AND name > ? AND name <= ?
+           AND (instr(value, '"addresses":[]') OR instr(value, '"next":[')) ORDER BY name`,
+      )
+      .pluck(),
     has: db
       .prepare<{ client: string }, 0 | 1>(
         `SELECT EXISTS (SELECT 1 FROM ${mappingOf(':client')}) OR EXISTS (SELECT 1 FROM rules WHERE host = :client)`,

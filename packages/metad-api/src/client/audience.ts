@@ -8,7 +8,7 @@ import { MetadError } from './metad-error.ts';
 /** An address or a range that can see something at or below a path. */
 export interface Reader {
   readonly host: string | null;
-  /** Null for a range. */
+  /** Null for a range, and for a host that will see this when it gets an address. */
   readonly address: string | null;
   readonly range: string | null;
   /** The path of one value that it sees. Null if it sees only boot files. */
@@ -145,7 +145,7 @@ export class Audience {
     this.#calls = calls;
   }
 
-  /** The addresses of hosts come first, then other addresses, then ranges. */
+  /** The addresses of hosts come first, then hosts that lack an address, then other addresses, then ranges. */
   async readersPage(path: string, options: PageOptions = {}): Promise<Page<Reader>> {
     const { pageSize: limit = MAX_PAGE_READERS, cursor } = options;
     const { document, version } = await this.#read('readers', path, { limit, cursor }, options);

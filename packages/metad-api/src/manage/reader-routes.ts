@@ -30,7 +30,7 @@ const QUERY = z.object({
 const READER = z
   .object({
     host: z.string().nullable(),
-    address: z.string().nullable().describe('Null for a range'),
+    address: z.string().nullable().describe('Null for a range, and for the next address of a host'),
     range: z.string().nullable(),
     value: z
       .string()
@@ -61,7 +61,7 @@ export function readerRoutes(app: PortApp, parts: ManageParts): void {
       request: { query: queryOf(QUERY) },
       responses: {
         200: response(
-          'A page: the addresses of hosts, then other addresses, then ranges',
+          'A page: the addresses of hosts, then hosts that lack an address, then other addresses, then ranges',
           documentContent(READER_PAGE),
         ),
       },

@@ -37,7 +37,7 @@ export function Readers({ path }: { readonly path: string }) {
                 heads={['Reader', 'Address', 'Keys in /self', 'Allowed by', 'Sees, for example']}
               >
                 {items.map((reader) => (
-                  <ReaderRow key={reader.address ?? reader.range} reader={reader} />
+                  <ReaderRow key={reader.address ?? reader.range ?? reader.host} reader={reader} />
                 ))}
               </Table>
             </div>
@@ -50,13 +50,19 @@ export function Readers({ path }: { readonly path: string }) {
 }
 
 function ReaderRow({ reader }: { readonly reader: Reader }) {
-  const { address, keys, rule, value, bootFiles } = reader;
+  const { address, range, keys, rule, value, bootFiles } = reader;
   return (
     <tr>
       <th scope="row">
         <MachineLink of={reader} />
       </th>
-      <td>{address === null ? <span class="muted">a range</span> : <Text of={address} />}</td>
+      <td>
+        {address === null ? (
+          <span class="muted">{range === null ? 'none now' : 'a range'}</span>
+        ) : (
+          <Text of={address} />
+        )}
+      </td>
       <td>
         <bdi>{shortened(keys.map((key) => key.slice(1)).join(', ')) || '–'}</bdi>
       </td>

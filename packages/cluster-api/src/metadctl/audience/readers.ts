@@ -44,5 +44,5 @@ function entryOf(reader: Reader): Entry {
     rule !== null ? `allow ${rule}` : value === null ? '-' : '(its mapping)',
     [...(value === null ? [] : [value]), ...files].join(', '),
   ];
-  return { document: reader, cells: cells.map(printable), value: address ?? range };
+  return { document: reader, cells: cells.map(printable), value: address ?? range ?? host };
 }

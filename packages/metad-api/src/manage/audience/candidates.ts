@@ -1,5 +1,5 @@
 import { type AccessMode, canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
-import { type ClientKind, type Grant, targetsOf } from '@metad/kv-store/internal';
+import { type ClientKind, type Grant, type HostRecord, targetsOf } from '@metad/kv-store/internal';
 import { BoundedCache } from '../../bounded-cache.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
@@ -32,6 +32,7 @@ export function soughtAt(path: string): Sought {
 
 /** Fills about one step. */
 const PAGE_CLIENTS = 128;
+const PAGE_HOSTS = 1024;
 /** The work of reading a client's text, and of compiling one path, in leaves. */
 const TEXT_LEAVES = 4;
 const PATH_LEAVES = 2;
@@ -72,6 +73,32 @@ export class Candidates {
     }
   }
 
+  /**
+   * Calls `visit` for each host after `after` that has no address in some network, until it returns false. `profiles` are
+   * those of its next addresses there, as far as they are candidates.
+   */
+  *eachUnbound(
+    after: string,
+    visit: (host: string, profiles: readonly ClientProfile[]) => Decision,
+  ): Steps<void> {
+    const { view, meter } = this.#scan;
+    for (let last: string | null = after; last !== null; ) {
+      const page = view.grants().unbound({ after: last, limit: PAGE_HOSTS });
+      for (const name of page.names) {
+        const profiles: ClientProfile[] = [];
+        for (const grant of unboundGrants(view.registry().host(name))) {
+          const profile = profileOfGrant(grant);
+          if (profile.access && (yield* decided(this.#sought.mayBeAllowed(profile.access))))
+            profiles.push(profile);
+        }
+        if (!(yield* decided(visit(name, profiles)))) return;
+        if (meter.isFullWith(8 * LOOK_LEAVES, 0)) yield;
+      }
+      last = page.last;
+      if (meter.isFullWith(PAGE_HOSTS, 0)) yield;
+    }
+  }
+
   /** Calls `visit` for each range after `after` that is a candidate, until it returns false. */
   *eachRange(after: string, visit: (range: string, profile: ClientProfile) => Decision): Steps<void> {
     const { view, meter } = this.#scan;
@@ -108,6 +135,12 @@ export class Candidates {
     this.#known.set(text, isAllowed, text.length);
     return isAllowed;
   }
+}
+
+/** The grants that wait for an address of this host. */
+export function unboundGrants(host: HostRecord | null | undefined): Grant[] {
+  const next = host?.next?.map(([, grant]) => grant) ?? [];
+  return host?.parked ? [host.parked, ...next] : next;
 }
 
 export function overlaps(one: string, other: string): boolean {

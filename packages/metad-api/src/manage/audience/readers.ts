@@ -1,7 +1,9 @@
 import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
+import type { RegistryView } from '@metad/kv-store/internal';
 import type { Reader } from '../../client/audience.ts';
 import { LOOK_LEAVES, MAX_STEP_LEAVES, type Steps } from '../../steps.ts';
-import type { ClientProfile } from '../../view/client-profiles.ts';
+import { bootOf } from '../../view/boot-files.ts';
+import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
 import { Layers } from '../../view/layers.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
 import { type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
@@ -11,7 +13,7 @@ import { Candidates, overlaps, soughtAt } from './candidates.ts';
 import { PROFILE_LEAVES, type Scan } from './scans.ts';
 
 /** The order of a list of readers. */
-export const READER_KINDS = ['address', 'unnamed', 'range'] as const;
+export const READER_KINDS = ['address', 'unbound', 'unnamed', 'range'] as const;
 
 export interface ReaderCursor {
   readonly kind: (typeof READER_KINDS)[number];
@@ -43,24 +45,43 @@ export function* findReaders(
   const mayHaveFiles = fileFilter(scan, path);
   const readers: Reader[] = [];
   let last: ReaderCursor | null = null;
-  function* add(at: ReaderCursor, profile: ClientProfile): Steps<boolean> {
-    const sight = yield* findSight(scan, profile, path);
-    if (sight === null) return true;
-    const host = at.kind === 'address' ? (registry.binding(at.name)?.host ?? null) : null;
-    const [address, range] = at.kind === 'range' ? [null, at.name] : [at.name, null];
-    if (readers.push({ host, address, range, ...sight }) === limit) last = at;
+  function* add(at: ReaderCursor, profiles: readonly ClientProfile[]): Steps<boolean> {
+    let sight: Sight | null = null;
+    for (const profile of profiles) sight ??= yield* findSight(scan, profile, path);
+    if (sight !== null && readers.push({ ...whoIs(at, registry), ...sight }) === limit) last = at;
     return last === null;
   }
   for (const kind of READER_KINDS.slice(after === null ? 0 : READER_KINDS.indexOf(after.kind))) {
     const from = kind === after?.kind ? after.name : '';
-    if (kind === 'range') yield* candidates.eachRange(from, (name, profile) => add({ kind, name }, profile));
+    if (kind === 'range')
+      yield* candidates.eachRange(from, (name, profile) => add({ kind, name }, [profile]));
+    else if (kind === 'unbound')
+      yield* candidates.eachUnbound(from, (name, profiles) =>
+        add({ kind, name }, withFiles(profiles, { registry, name, path })),
+      );
     else
       yield* candidates.eachClient(kind, from, (name, isCandidate) =>
-        isCandidate || mayHaveFiles(name) ? add({ kind, name }, scan.profileOf(name)) : true,
+        isCandidate || mayHaveFiles(name) ? add({ kind, name }, [scan.profileOf(name)]) : true,
       );
     if (last !== null) break;
   }
   return { readers, last };
+}
+
+function whoIs({ kind, name }: ReaderCursor, registry: RegistryView): Omit<Reader, keyof Sight> {
+  if (kind === 'range') return { host: null, address: null, range: name };
+  if (kind === 'unbound') return { host: name, address: null, range: null };
+  return { host: registry.binding(name)?.host ?? null, address: name, range: null };
+}
+
+/** Adds the boot files of a host without any address, if they may be at or below the path. */
+function withFiles(
+  profiles: readonly ClientProfile[],
+  { registry, name, path }: { readonly registry: RegistryView; readonly name: string; readonly path: string },
+): readonly ClientProfile[] {
+  const mayShow = overlaps(path, bootPathOf(name)) && registry.host(name)?.addresses.length === 0;
+  const boot = mayShow ? bootOf(registry, name, '') : null;
+  return boot === null ? profiles : [...profiles, NO_PROFILE].map((profile) => ({ ...profile, boot }));
 }
 
 /** Whether a client may have boot files at or below a path. No rule applies to those. */
