@@ -9,10 +9,9 @@ import {
   createProxyCheck,
   readAddress,
 } from '../http/ip-address.ts';
-import { isAmong } from '../http/prefix-set.ts';
 import { NOT_FOUND, type Problem } from '../http/problem.ts';
 import type { MetadSettings } from '../settings.ts';
-import type { Networks } from './networks.ts';
+import { isProxyOf, type Networks } from './networks.ts';
 import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
 import { type Owner, readOwner } from './owners.ts';
 import type { Feed } from './record-cache.ts';
@@ -132,7 +131,7 @@ export class Callers {
   }
 
   #isProxyOf(network: string, peerAddress: string): boolean {
-    return isAmong(peerAddress, this.#parts.networks.get(network)?.proxies ?? []);
+    return isProxyOf(this.#parts.networks.get(network), peerAddress);
   }
 
   #behindProxy(peerAddress: string, network: string, forwardedFor = ''): Caller {

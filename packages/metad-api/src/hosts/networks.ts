@@ -2,7 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import { networkNameOf, SESSION_MODES, type SessionMode } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { isAddressRange } from '../http/ip-address.ts';
-import { PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
+import { isAmong, PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
 import type { Problem } from '../http/problem.ts';
 import { type Feed, RecordCache } from './record-cache.ts';
 
@@ -53,7 +53,17 @@ const UNSET: Network = { proxies: [], maxLag: null, session: null, neutron: fals
 
 export function readNetwork(view: StateView, name: string): Network | undefined {
   const row = view.registry().row('network', name);
-  return row && { ...UNSET, ...JSON.parse(row.value) };
+  return row && parseNetwork(row.value);
+}
+
+/** Reads a stored record. A network without one has the defaults. */
+export function parseNetwork(text: string | null): Network {
+  return text === null ? UNSET : { ...UNSET, ...JSON.parse(text) };
+}
+
+/** Whether this peer may name the network in a request. */
+export function isProxyOf(network: Network | undefined, peerAddress: string): boolean {
+  return isAmong(peerAddress, network?.proxies ?? []);
 }
 
 /** Refuses to require session tokens from clients that can't send them. */

@@ -1,7 +1,12 @@
 import type { KeyObject } from 'node:crypto';
 import { randomUUID } from 'node:crypto';
 import type { ContentCommand, Setting, StateView } from '@metad/kv-store';
-import { CLIENT_MODE_SETTING, SESSION_MODES, SESSION_STAMP_SETTING } from '@metad/kv-store/internal';
+import {
+  CLIENT_MODE_SETTING,
+  networkNameOf,
+  SESSION_MODES,
+  SESSION_STAMP_SETTING,
+} from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { keyOf, newKey } from './token.ts';
 
@@ -23,6 +28,27 @@ export interface SessionPolicy {
 }
 
 export const NO_POLICY: SessionPolicy = { key: null, standard: 'off', clients: new Map() };
+
+/** The modes that are stored in records. Undefined or null: the record has none. */
+export interface RecordModes<Guest> {
+  ofHost(guest: Guest): Mode | null | undefined;
+  ofNetwork(name: string): Mode | null | undefined;
+}
+
+/** The mode of a client: its own, its host's, its network's, or the default. This is in the path of every read. */
+export function findMode<Guest>(
+  { standard, clients }: SessionPolicy,
+  records: RecordModes<Guest>,
+  client: string,
+  guest: Guest,
+): Mode {
+  return (
+    (clients.size === 0 ? undefined : clients.get(client)) ??
+    records.ofHost(guest) ??
+    records.ofNetwork(networkNameOf(client)) ??
+    standard
+  );
+}
 
 const ALL = 'session/';
 const KEY = `${ALL}key`;

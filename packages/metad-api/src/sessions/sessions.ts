@@ -1,6 +1,5 @@
 import type { KeyObject } from 'node:crypto';
 import { type Version, version } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
 import { isSameMachine, type Owner, type Owners, readOwner } from '../hosts/owners.ts';
@@ -9,7 +8,15 @@ import type { Sender } from '../http/api-request.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import { type Mode, NO_POLICY, readPolicy, type SessionPolicy, stampOf } from './policy.ts';
+import {
+  findMode,
+  type Mode,
+  NO_POLICY,
+  type RecordModes,
+  readPolicy,
+  type SessionPolicy,
+  stampOf,
+} from './policy.ts';
 import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
 
 /** `PUT` makes a token here. `GET` reads data, like everywhere. */
@@ -100,6 +107,10 @@ export class Sessions {
   readonly #feed: ChangeFeed;
   readonly #parts: SessionParts;
   readonly #counts = { reported: 0, required: 0 };
+  readonly #recordModes: RecordModes<string> = {
+    ofHost: (client) => (this.#hasHostModes ? this.#parts.owners.get(client)?.session : undefined),
+    ofNetwork: (name) => this.#parts.networks.get(name)?.session,
+  };
   #policy = NO_POLICY;
   #stamp = '';
   /** While no host has a mode, a plain read needs no look-up of its host. */
@@ -263,16 +274,9 @@ export class Sessions {
   }
 
   #modeOf({ client, via }: Pick<Caller, 'client'> & Partial<Caller>): Mode {
-    const { standard, clients } = this.#policy;
     // An unknown instance sees nothing, and can't send a token.
-    if (client === null) return via === 'neutron' ? 'off' : standard;
-    const { owners, networks } = this.#parts;
-    return (
-      (clients.size === 0 ? undefined : clients.get(client)) ??
-      (this.#hasHostModes ? owners.get(client)?.session : undefined) ??
-      networks.get(networkNameOf(client))?.session ??
-      standard
-    );
+    if (client === null) return via === 'neutron' ? 'off' : this.#policy.standard;
+    return findMode(this.#policy, this.#recordModes, client, client);
   }
 
   /** This is in the path of every read, so it reads the state only once per version. */
