@@ -122,7 +122,11 @@ describe.for(WORLDS)('$name', (world) => {
           expect(listed?.state, `${client} at ${paths[i]}: ${before[i]} became ${after[i]}`).toBe('behind');
           behind += 1;
         }
-        expect((await node.rollout(version)).counts).toMatchObject({ behind: 0, unknown: 0 });
+        const lacking = (await node.rollout(version)).hosts.filter(
+          ({ state, reason }) =>
+            (state === 'behind' || state === 'unknown') && reason !== 'it has no address',
+        );
+        expect(lacking).toEqual([]);
         before = after;
       }
     });

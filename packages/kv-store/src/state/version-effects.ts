@@ -83,7 +83,7 @@ export class VersionEffects {
     for (const kind of ['file', 'data']) yield* this.#statements.keptOf.iterate(version, kind);
   }
 
-  /** A page of the old values of one kind, as `kept` has them, but without those of the data. Null: they are not all kept. */
+  /** A page of the old values of one kind, as `kept` has them, but those of the data are empty. Null: they are not all kept. */
   keptPage(version: Version, kind: ChangeKind, page: { readonly after: string; readonly limit: number }) {
     if (this.#statements.isWhole.get(version) !== 1 || this.hasTables(version)) return null;
     return this.#statements.keptPage.all(version, kind, page.after, page.limit);
@@ -213,7 +213,7 @@ function prepareStatements(db: Database.Database) {
       .pluck(),
     keptPage: db
       .prepare<[version: number, kind: string, after: string, limit: number], AccessPrior>(
-        `SELECT kind, name, iif(kind = 'data', NULL, before) FROM main.kept
+        `SELECT kind, name, iif(kind = 'data' AND before IS NOT NULL, '', before) FROM main.kept
          WHERE version = ? AND kind = ? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER)`,
       )
       .raw(),

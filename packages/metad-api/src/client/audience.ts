@@ -34,6 +34,8 @@ export interface Reach {
 export interface SilentNode {
   readonly node: number;
   readonly reason: string;
+  /** ISO 8601: since when it has had no link with the node that was asked, if that is known. */
+  readonly awaySince?: string;
 }
 
 /** The latest request of one address for one path, at one node. */
@@ -85,7 +87,7 @@ export interface RequestOptions extends ManageReadOptions {
 
 /**
  * - `delivered`: it was sent the changed values that it asks for.
- * - `behind`: it asks for a changed value, and was not sent it.
+ * - `behind`: it asks for a changed value, and was not sent it. A later value does not count.
  * - `idle`: it has never asked for one.
  * - `unknown`: a restart, a limit or a silent node hides what it asks for.
  */
@@ -106,14 +108,20 @@ export interface RolloutHost {
   readonly waiting: boolean;
   /** Why it is unknown, or why its last request was refused. */
   readonly reason: string | null;
+  /** The later version that has replaced a change that it lacks. Absent from a node of release 0.4.0. */
+  readonly supersededBy?: number | null;
 }
 
 export interface Rollout {
   readonly version: number;
   /** Whether no host is behind or unknown. */
   readonly complete: boolean;
-  /** False: the changes of the version are not known, so it concerns every host. */
+  /** False: the changes of the version are not known, so it concerns every host; or those of a later one are not. */
   readonly exact: boolean;
+  /** That version. Absent from release 0.4.0. */
+  readonly unkept?: number | null;
+  /** A later version that has replaced a change before a host got it. Then waiting can't help. Absent from release 0.4.0. */
+  readonly supersededBy?: number | null;
   readonly counts: Readonly<Record<RolloutState, number>>;
   readonly hosts: readonly RolloutHost[];
   readonly truncated: boolean;

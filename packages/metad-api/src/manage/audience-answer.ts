@@ -11,11 +11,14 @@ import { documentAnswer } from './common.ts';
 // What the answers about readers, requests and rollouts share.
 
 export const SILENT = z
-  .array(z.object({ node: z.int(), reason: z.string() }))
+  .array(z.object({ node: z.int(), reason: z.string(), awaySince: z.iso.datetime().optional() }))
   .describe('The members that have not answered');
 
 export function silentNodes({ nodes }: Gathering): SilentNode[] {
-  return nodes.flatMap(({ id, silence }) => (silence === null ? [] : { node: id, reason: silence }));
+  return nodes.flatMap(({ id, silence, awaySince }) => {
+    const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
+    return silence === null ? [] : { node: id, reason: silence, ...away };
+  });
 }
 
 /** A document, and the version of the state from which it was made. */

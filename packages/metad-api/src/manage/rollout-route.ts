@@ -6,9 +6,7 @@ import { addRoute } from '../routes/add-route.ts';
 import type { PortApp } from '../routes/context.ts';
 import { respond } from '../routes/respond.ts';
 import { needs, queryOf, response, wholeNumber } from '../routes/schemas.ts';
-import { Rollout } from './audience/rollout.ts';
 import type { Scan } from './audience/scans.ts';
-import { VersionChange } from './audience/version-change.ts';
 import { respondWith, SILENT, silentNodes } from './audience-answer.ts';
 import {
   documentContent,
@@ -19,6 +17,8 @@ import {
   READ_QUERY,
   VERSION,
 } from './common.ts';
+import { Rollout } from './rollout/rollout.ts';
+import { readVersionChange } from './rollout/version-change.ts';
 
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
 
@@ -36,7 +36,7 @@ const QUERY = z.object({
   active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
-      'Only open requests and those of this many last seconds count. So an earlier restart leaves nothing unknown',
+      'Only open requests and those of this many last seconds count. So an earlier restart, or a member that has been away for longer, leaves nothing unknown',
     ),
   limit: LIMIT.optional(),
   ...READ_QUERY,
@@ -46,7 +46,10 @@ const HOST = z
   .object({
     state: STATE,
     host: z.string().nullable(),
-    address: z.string().nullable().describe('Null for a whole range'),
+    address: z
+      .string()
+      .nullable()
+      .describe('Null for a whole range, and for a host that has none and has not asked'),
     range: z.string().nullable(),
     node: z.int().nullable().describe('This and the next four describe the request that decides'),
     path: z.string().nullable(),
@@ -54,13 +57,19 @@ const HOST = z
     time: z.iso.datetime().nullable(),
     waiting: z.boolean(),
     reason: z.string().nullable().describe('Why it is unknown, or why its last request was refused'),
+    supersededBy: z.int().nullable().describe('The later version that has replaced a change that it lacks'),
   })
   .meta({ id: 'RolloutHost' });
 const ROLLOUT = z
   .object({
     version: z.int(),
     complete: z.boolean().describe('Whether no host is behind or unknown'),
-    exact: z.boolean().describe('False: the changes of the version are not known, so it concerns every host'),
+    exact: z.boolean().describe('False: the changes of the version, or of a later one, are not known'),
+    unkept: z.int().nullable().describe('That version'),
+    supersededBy: z
+      .int()
+      .nullable()
+      .describe("A later version that has replaced a change before a host got it. Then waiting can't help"),
     counts: z.object({ delivered: z.int(), behind: z.int(), idle: z.int(), unknown: z.int() }),
     hosts: z.array(HOST),
     truncated: z.boolean(),
@@ -91,14 +100,25 @@ export function rolloutRoute(app: PortApp, parts: ManageParts): void {
     const made = await parts.scans.run(c.var.http, function* (scan) {
       const missing = findMissing(scan, version);
       if (missing !== null) return refuse(missing);
-      const change = yield* VersionChange.read(scan, version);
-      const rollout = new Rollout(scan, change, gathering, options);
+      const change = yield* readVersionChange(scan, version);
+      const rollout = new Rollout(change, gathering, options);
       yield* rollout.run();
-      const { counts, hosts } = rollout;
+      const { counts, hosts, supersededBy } = rollout;
       const complete = counts.behind + counts.unknown === 0;
       const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
       const silent = silentNodes(gathering);
-      const body = { version, complete, exact: !change.isOpaque, counts, hosts, truncated, silent };
+      const { unkept } = change.past.timeline;
+      const body = {
+        version,
+        complete,
+        exact: unkept === null,
+        unkept,
+        supersededBy,
+        counts,
+        hosts,
+        truncated,
+        silent,
+      };
       return ok({ body, version: scan.version });
     });
     return respondWith(c, made);

@@ -50,6 +50,11 @@ export class Layers {
     return yield* sorted(merge.leaves, ([a], [b]) => compareUtf8(a, b));
   }
 
+  /** Whether a later layer hides what `layer` has at `path`. */
+  *shadows({ layer, path }: { readonly layer: number; readonly path: string }): Steps<boolean> {
+    return (yield* this.overlaysTo(path)).some(({ first }) => first > layer);
+  }
+
   /** One overlay for the key, and one for each name in `path`. */
   *overlaysTo(path: string): Steps<readonly Overlay[]> {
     const overlays: Overlay[] = [];

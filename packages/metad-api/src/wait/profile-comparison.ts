@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { StateView, Version } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
 import { type Found, sameFound } from '../render/read-result.ts';
 import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { withEarlierLeaves } from '../view/earlier-data.ts';
-import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
+import { type LeafPages, LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
 import { mappingPart, type QueryScope, scopeOf } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -28,20 +28,44 @@ type Existed = ReadonlyMap<string, boolean>;
 /** With more changed leaves in its layers, a client is taken to see a change. */
 const MAX_LAYER_CHANGES = 1000;
 
+/** The changes that have led to the data in a view. */
+export interface DataChanges {
+  /** Whether the view has further changes, which are not known yet. */
+  readonly isAhead: boolean;
+  /** Whether `isSeen` is true for a leaf that changed after `since`. Leaves outside `interests` may be left out. */
+  someLeaf(
+    interests: readonly string[],
+    since: Version,
+    isSeen: (leaf: string, hasAppeared: boolean) => boolean,
+  ): boolean;
+}
+
+/** The delivered changes, for a view at `version`. The feed must cover each `since`. */
+export function deliveredChanges(feed: ChangeFeed, version: Version): DataChanges {
+  return {
+    isAhead: version > feed.deliveredVersion,
+    someLeaf: (interests, since, isSeen) =>
+      feed.latest.concernsPaths(interests, since) &&
+      feed.someChangeAfter(
+        since,
+        (change) =>
+          change.type === 'data' && change.paths.some((leaf, i) => isSeen(leaf, i < change.appeared)),
+      ),
+  };
+}
+
 /** Compares what clients saw with what they see now, in one read transaction, and measures the cost. */
 export class ProfileComparison {
-  readonly #view: StateView;
-  readonly #feed: ChangeFeed;
+  readonly #view: LeafPages;
+  readonly #changes: DataChanges;
   /** Results by profiles, version and path. Many clients may wait for one path and get the same new rules. */
   readonly #known = new Map<string, Verdict>();
-  readonly #isAhead: boolean;
   #steps = 0;
 
-  /** The view must not be newer than the delivered changes, unless both profiles of each look are the same. */
-  constructor({ view, version }: { readonly view: StateView; readonly version: Version }, feed: ChangeFeed) {
-    this.#isAhead = version > feed.deliveredVersion;
+  /** The view must not be ahead of the changes, unless both profiles of each look are the same. */
+  constructor(view: LeafPages, changes: DataChanges) {
     this.#view = view;
-    this.#feed = feed;
+    this.#changes = changes;
   }
 
   /** Whether the work so far fills one step. See `Steps`. */
@@ -54,7 +78,7 @@ export class ProfileComparison {
     this.#steps += leaves / MAX_STEP_LEAVES;
   }
 
-  /** `same` only when the client certainly sees what it saw. The feed must cover `look.since`. */
+  /** `same` only when the client certainly sees what it saw. */
   judge(look: Look): Verdict {
     const key = `${look.before.id} ${look.after.id} ${look.since} ${look.path}`;
     const verdict = this.#known.get(key) ?? this.#judge(look);
@@ -72,7 +96,7 @@ export class ProfileComparison {
     if (existed === null) return 'changed';
     if (before.id !== after.id) return this.#compare(look, existed);
     if (existed.size === 0) return 'same';
-    if (this.#isAhead) return 'undecided';
+    if (this.#changes.isAhead) return 'undecided';
     return this.#judgeLayers(look, scope, existed) ?? this.#compare(look, existed);
   }
 
@@ -82,20 +106,15 @@ export class ProfileComparison {
    */
   #changedLeaves({ path, since, before, after }: Look, scope: QueryScope): Existed | null {
     const existed = new Map<string, boolean>();
-    if (!this.#feed.latest.concernsPaths(scope.interests, since)) return existed;
     const scopeNow = before === after ? scope : scopeOf(after, path);
     const isSeen = (leaf: string, hasAppeared: boolean): boolean => {
+      this.count(1);
       const isShown = scope.shows(leaf);
       if (!isShown && !scope.merges(leaf)) return false;
       if (!existed.has(leaf)) existed.set(leaf, !hasAppeared);
       return isShown ? existed.get(leaf) || scopeNow.shows(leaf) : existed.size > MAX_LAYER_CHANGES;
     };
-    const wasSeen = this.#feed.someChangeAfter(since, (change) => {
-      if (change.type !== 'data') return false;
-      this.count(change.paths.length);
-      return change.paths.some((leaf, i) => isSeen(leaf, i < change.appeared));
-    });
-    return wasSeen ? null : existed;
+    return this.#changes.someLeaf(scope.interests, since, isSeen) ? null : existed;
   }
 
   /** Null if the answers must be compared. */

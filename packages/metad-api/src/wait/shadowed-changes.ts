@@ -43,7 +43,7 @@ export function* judgeLayerChanges(
 }
 
 /** One layer may contain another, so a leaf can have several places. */
-function placesOf(leaves: readonly string[], targets: readonly string[]) {
+export function placesOf(leaves: readonly string[], targets: readonly string[]) {
   return targets.flatMap((target, layer) =>
     leaves
       .filter((leaf) => isAtOrBelow(leaf, target))

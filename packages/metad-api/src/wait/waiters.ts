@@ -7,7 +7,7 @@ import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
 import { mayFollowHandover } from './handover.ts';
-import { ProfileComparison, type Verdict } from './profile-comparison.ts';
+import { deliveredChanges, ProfileComparison, type Verdict } from './profile-comparison.ts';
 import { type WaitEnd, Waiter, type WaitListener, type WaitOptions, type WaitQuery } from './waiter.ts';
 import { WaiterIndex } from './waiter-index.ts';
 
@@ -154,7 +154,8 @@ export class Waiters {
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
     const before = this.#hasOwnChange(query, since) ? this.#profileBefore(query) : profile;
     if (before === null) return 'changed';
-    const verdict = new ProfileComparison(query, this.#feed).judge({ path, since, before, after: profile });
+    const comparison = new ProfileComparison(view, deliveredChanges(this.#feed, version));
+    const verdict = comparison.judge({ path, since, before, after: profile });
     // A change that has renamed the sender need not name it, so its delivery would not find the waiter.
     const mayBeRenamed =
       query.namedBy !== undefined && version > Math.max(since, this.#feed.deliveredVersion);
@@ -250,7 +251,7 @@ export class Waiters {
     this.#feed.read((view, version) => {
       // A change that is not delivered yet can't be told from a difference between the profiles.
       if (version > this.#feed.deliveredVersion) return this.#giveUpIfLate();
-      const comparison = new ProfileComparison({ view, version }, this.#feed);
+      const comparison = new ProfileComparison(view, deliveredChanges(this.#feed, version));
       this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
         const profile = profileAt(this.#profiles, waiter.host, { view, version, changesKnownTo: version });

@@ -37,8 +37,17 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
             <Failure error={read.error} />
             <Bar rollout={found} />
             <Silence of={found.silent} />
+            {found.supersededBy && (
+              <p class="warn">
+                Version {found.supersededBy} has replaced this one before every host was sent it.
+              </p>
+            )}
             {!found.exact && (
-              <p class="muted">The changes of this version are not kept, so it concerns every host.</p>
+              <p class="muted">
+                {(found.unkept ?? version) === version
+                  ? 'The changes of this version are not kept, so it concerns every host.'
+                  : `The changes of the later version ${found.unkept} are not kept, and may have replaced these.`}
+              </p>
             )}
             {(isRecent || !found.complete) && (
               <Check

@@ -15,6 +15,7 @@ import { formatTable } from '../command/output.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { parseVersion } from '../data/history.ts';
 import { limitUpTo, warnOfSilence } from './requests.ts';
+import { adviceOn } from './rollout-advice.ts';
 
 interface RolloutFlags {
   readonly wait?: true;
@@ -28,6 +29,8 @@ const STATES: readonly RolloutState[] = ['delivered', 'behind', 'idle', 'unknown
 const LIMITS = { standard: 100, max: 1000 };
 const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
+/** A look that passes is repeated if the start of its window may have moved by more than this. */
+const MAX_DELAY_MS = 1000;
 const MIN_PAUSE_MS = 250;
 /** The last look may outlast the time limit by this much, if a node is slow. */
 const LAST_READ_MS = 20_000;
@@ -38,10 +41,8 @@ them and was not sent them, and idle if it has never asked for them. It is
 unknown if a restart, a limit or a silent node hides its requests.
 
 With --wait, the exit code is 0 when no host is behind or unknown, and 1 if
-some still are after the time limit.`;
-
-const UNKNOWN_ADVICE =
-  'A host that never asks stays unknown. --active TIME counts only recent requests and restarts.';
+some still are after the time limit. It is 1 at once if a later version has
+replaced a change before a host was sent it.`;
 
 /** `rollout`: who has been sent a version. */
 export function rolloutCommand(options: ProgramOptions): Command {
@@ -59,7 +60,7 @@ export function rolloutCommand(options: ProgramOptions): Command {
     )
     .option(
       '--active <time>',
-      'Count only open requests, and those of this last time',
+      'Count only open requests, and those since this time before the command began',
       flagOf(duration(ACTIVE_MS)),
     )
     .option('--state <states>', 'List the hosts in these states instead of behind,unknown', parseStates)
@@ -70,14 +71,18 @@ export function rolloutCommand(options: ProgramOptions): Command {
         const rollout = await follow(version, flags, session).finally(hideProgress);
         warnOfSilence(rollout.silent, session);
         session.show(rollout, {
-          table: () => formatRollout(rollout),
+          table: () => formatRollout(rollout, flags),
           value: () => rollout.hosts.map(nameOf).join('\n'),
         });
         if (!flags.wait || rollout.complete) return;
+        if (session.output !== 'table') for (const line of adviceOn(rollout, flags)) session.warn(line);
         const { behind, unknown } = rollout.counts;
         const left = `${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
+        const later = rollout.supersededBy;
         throw new CommandError(
-          `version ${version} is not delivered after ${formatMs(flags.timeout)}: ${left}`,
+          later
+            ? `version ${version} can't be delivered any more: version ${later} has replaced it before every host was sent it`
+            : `version ${version} is not delivered after ${formatMs(flags.timeout)}: ${left}`,
         );
       }),
     );
@@ -95,15 +100,24 @@ async function follow(
   { client, signal }: ManageSession,
 ): Promise<Rollout> {
   const { state: states, limit, active, wait, timeout } = flags;
-  const query = { states, limit, signal, activeSeconds: active && Math.ceil(active / 1000) };
-  const endsAt = performance.now() + (wait ? timeout : 0);
-  for (;;) {
-    const begunAt = performance.now();
+  const startedAt = performance.now();
+  const endsAt = startedAt + (wait ? timeout : 0);
+  for (let [begunAt, marginMs] = [startedAt, 0]; ; begunAt = performance.now()) {
+    // The window keeps its start. Otherwise a host that the change has killed would become idle.
+    const activeMs = active && Math.min(active + begunAt - startedAt + marginMs, ACTIVE_MS.max);
+    const query = { states, limit, signal, activeSeconds: activeMs && Math.ceil(activeMs / 1000) };
     // One look may take as long as the whole wait, so that the command outlasts a lost quorum.
     const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);
     const rollout = await client.audience.rollout(version, { ...query, timeoutMs });
     const now = performance.now();
-    if (rollout.complete || now >= endsAt) return rollout;
+    // The node counts from the arrival of the request, which an election may have delayed.
+    const isLate =
+      wait && active !== undefined && rollout.complete && now - begunAt > marginMs + MAX_DELAY_MS;
+    if (isLate) {
+      marginMs = now - begunAt;
+      continue;
+    }
+    if (rollout.complete || rollout.supersededBy || now >= endsAt) return rollout;
     showProgress(summaryOf(rollout));
     // A look at a large fleet takes a while. The node is left alone for as long again.
     await setTimeout(Math.min(Math.max(MIN_PAUSE_MS, now - begunAt), endsAt - now), undefined, { signal });
@@ -122,8 +136,8 @@ function nameOf({ host, address, range }: RolloutHost): string {
   return host ?? address ?? range ?? '';
 }
 
-function formatRollout(rollout: Rollout): string {
-  const { hosts, truncated, exact, counts } = rollout;
+function formatRollout(rollout: Rollout, flags: RolloutFlags): string {
+  const { hosts, truncated, counts } = rollout;
   const rows = hosts.map((one) => [
     one.state,
     one.host ?? '-',
@@ -139,8 +153,7 @@ function formatRollout(rollout: Rollout): string {
   return [
     ...(rows.length > 0 ? [table] : []),
     ...(truncated ? ['  … and more'] : []),
-    ...(counts.unknown > 0 && rollout.silent.length === 0 ? [UNKNOWN_ADVICE] : []),
-    ...(exact ? [] : ['The changes of this version are not kept, so it counts as a change of everything.']),
+    ...adviceOn(rollout, flags),
     STATES.some((state) => counts[state] > 0)
       ? summaryOf(rollout)
       : `Version ${rollout.version} concerns no host.`,

@@ -18,7 +18,7 @@ export interface Sought {
 /** Most are quick, and a generator for each client would double the time of a scan. */
 type Decision = Steps<boolean> | boolean;
 
-function* decided(decision: Decision): Steps<boolean> {
+export function* decided(decision: Decision): Steps<boolean> {
   return typeof decision === 'boolean' ? decision : yield* decision;
 }
 

@@ -7,9 +7,6 @@ import type { Sought } from './candidates.ts';
 /** A change with more names than this counts as a change of everything. */
 export const MAX_CHANGED_NAMES = 200_000;
 
-/** Decides about a leaf that the rules allow. A path skips everything at and below it. */
-type Judge = (leaf: string) => boolean | string;
-
 /** The paths of the values that a write has set or removed. */
 export class ChangedLeaves implements Sought {
   /** Sorted, each with a slash at its end. So a branch is one interval, which includes its own path. */
@@ -30,8 +27,15 @@ export class ChangedLeaves implements Sought {
     return this.#keys.length === 0;
   }
 
-  paths(): string[] {
-    return this.#keys.map((key) => key.slice(0, -1));
+  has(leaf: string): boolean {
+    return this.#keys[this.#firstFrom(`${leaf}/`)] === `${leaf}/`;
+  }
+
+  /** Those at or below `branch`. */
+  *within(branch: string): Generator<string> {
+    const start = startOf(branch);
+    for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); at += 1)
+      yield this.#keys[at]?.slice(0, -1) ?? ROOT;
   }
 
   mayBeIn(branch: string): boolean {
@@ -44,15 +48,11 @@ export class ChangedLeaves implements Sought {
   }
 
   /** Whether the rules allow a leaf at or below `branch` for which `judge` returns true. */
-  *some(access: Access, branch: string, judge?: Judge): Steps<boolean> {
+  *some(access: Access, branch: string, judge?: (leaf: string) => boolean): Steps<boolean> {
     if (!this.mayBeIn(branch)) return false;
-    for (const start of access.searchPaths(branch).map(startOf)) {
-      for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); ) {
-        const leaf = this.#keys[at]?.slice(0, -1) ?? ROOT;
-        const verdict = access.allows(leaf) && (judge?.(leaf) ?? true);
-        if (verdict === true) return true;
-        // `0` is the character after the slash.
-        at = verdict === false ? at + 1 : this.#firstFrom(`${startOf(verdict).slice(0, -1)}0`);
+    for (const searched of access.searchPaths(branch)) {
+      for (const leaf of this.within(searched)) {
+        if (access.allows(leaf) && (judge?.(leaf) ?? true)) return true;
         if (this.#meter.isFullWith(judge === undefined ? 1 : 2 * LOOK_LEAVES, 0)) yield;
       }
     }

@@ -151,19 +151,10 @@ function* firstShownBy(
       as: branch === ROOT ? '' : branch,
     });
     const layers = new Layers(new LeafReader(scan.view, METADATA_LIMITS), profile.access, targets);
-    for (const [leaf] of leaves)
-      if (reader.isOver || !(yield* isShadowed(scan, layers, { layer, path: relativeTo(leaf, target) })))
-        return leaf;
+    for (const [leaf] of leaves) {
+      if (scan.meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
+      if (reader.isOver || !(yield* layers.shadows({ layer, path: relativeTo(leaf, target) }))) return leaf;
+    }
   }
   return null;
-}
-
-/** Whether a later layer hides what `layer` has at `path`, which is relative to the key. */
-function* isShadowed(
-  { meter }: Scan,
-  layers: Layers,
-  { layer, path }: { readonly layer: number; readonly path: string },
-): Steps<boolean> {
-  if (meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
-  return (yield* layers.overlaysTo(path)).some(({ first }) => first > layer);
 }

@@ -1,0 +1,314 @@
+import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { MAX_EARLIER_VERSIONS } from '../../requests/client-record.ts';
+import type { SeenRequest } from '../../requests/gathering.ts';
+import type { Steps } from '../../steps.ts';
+import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
+import { SELF } from '../../view/mapping.ts';
+import { scopeOf } from '../../view/scope.ts';
+import { overlaps } from '../audience/candidates.ts';
+import { PROFILE_LEAVES } from '../audience/scans.ts';
+import { isDocument, type Past, type Sight } from './past.ts';
+import type { Machine } from './past-profiles.ts';
+import { at, findEnd, type Moment } from './timeline.ts';
+import type { Difference, Look, Transition } from './transition.ts';
+import type { VersionChange } from './version-change.ts';
+
+/** What the known reads of a machine prove. */
+export type Delivery =
+  /** The answer to this read has changed, and the change was not sent. */
+  | { readonly type: 'behind'; readonly read: SeenRequest; readonly reason?: string }
+  /** The same, and a later version has replaced the change. Finding that one is costly. */
+  | { readonly type: 'superseded'; readonly read: SeenRequest; findLater(): Steps<number> }
+  | {
+      readonly type: 'unknown';
+      readonly read: SeenRequest;
+      readonly reason: string;
+      findLater?(): Steps<number>;
+    }
+  | { readonly type: 'sent'; readonly read: SeenRequest }
+  | { readonly type: 'none' };
+
+/** One response. */
+interface Send extends Sight {
+  readonly read: SeenRequest;
+  readonly version: number;
+}
+
+/** A request, with the transition by which it is judged. */
+interface Case {
+  readonly client: string;
+  readonly look: Look;
+  readonly transition: Transition;
+}
+
+/** A difference that was not sent. Null: the request is certainly behind, and nothing has replaced the change. */
+type Miss = Case & { readonly difference: Difference | null };
+
+/** Each data source has the same bytes under a path of its own. */
+const USER_DATA = /\/user[-_]data$/;
+/** Together they have all that the boot files give to any data source. */
+const BOOT_PATHS = [
+  '/nocloud/user-data',
+  '/nocloud/vendor-data',
+  '/nocloud/meta-data',
+  '/nocloud/network-config',
+  '/openstack/latest/meta_data.json',
+  '/openstack/latest/network_data.json',
+  '/latest/meta-data/local-ipv4',
+  '/latest/meta-data/ipv6',
+];
+
+/**
+ * Judges one machine. The code that ends long polls decides whether the version concerns a request. Each difference in its
+ * answer must then be in some response: for any path, to any address of the machine, from any node.
+ */
+export class DeliveryCheck {
+  readonly #change: VersionChange;
+  readonly #past: Past;
+  readonly #machine: Machine;
+  /** Newest first. */
+  readonly #reads: readonly SeenRequest[];
+  readonly #steady = new Map<string, ClientProfile>();
+  #sends: readonly Send[] | null = null;
+  /** A read that was sent a difference. */
+  #proof: SeenRequest | null = null;
+
+  constructor(change: VersionChange, machine: Machine, reads: readonly SeenRequest[]) {
+    this.#change = change;
+    this.#past = change.past;
+    this.#machine = machine;
+    this.#reads = reads.toSorted((a, b) => b.time - a.time);
+  }
+
+  /** Only an active read can put the machine behind. */
+  *judge(isActive: (read: SeenRequest) => boolean): Steps<Delivery> {
+    const judged = new Set<string>();
+    for (const read of this.#reads) {
+      const client = this.#successorOf(read.client);
+      const counts = isActive(read);
+      const key = `${counts} ${client}${read.path}`;
+      if (judged.has(key)) continue;
+      judged.add(key);
+      const miss = yield* this.#findMiss(client, read.path, this.#sendsAfterLapse(read));
+      if (miss !== null && counts) return yield* this.#explain(miss, read);
+    }
+    return this.#proof === null ? { type: 'none' } : { type: 'sent', read: this.#proof };
+  }
+
+  /** Whether the machine was sent every change that it can see. Then no lost request can put it behind. */
+  *hasAll(): Steps<boolean> {
+    const { isOpaque } = this.#past.timeline;
+    for (const client of this.#clients()) {
+      const hasBoot = this.#casesOf(client, ROOT).some(({ look }) => look.before.boot ?? look.after.boot);
+      // Of an unknown change, the usual request is all that one can ask for.
+      for (const path of isOpaque ? [SELF] : hasBoot ? [ROOT, ...BOOT_PATHS] : [ROOT])
+        if ((yield* this.#findMiss(client, path, this.#allSends())) !== null) return false;
+    }
+    return true;
+  }
+
+  /** Whether the machine can see a change. A value that its layers shadow concerns it only if it asks for that path. */
+  *isConcerned(): Steps<boolean> {
+    for (const { look, transition } of this.#clients().flatMap((client) => this.#casesOf(client, SELF))) {
+      const { before, after } = look;
+      if (before === after) {
+        const scope = scopeOf(after, SELF);
+        const isUnmapped = (leaf: string): boolean => !scope.merges(leaf);
+        if (after.access && (yield* transition.leaves.some(after.access, ROOT, isUnmapped))) return true;
+        if (yield* transition.wakes(look)) return true;
+        continue;
+      }
+      if (yield* transition.wakes({ ...look, path: '/nocloud' })) return true;
+      if ((yield* transition.compare({ ...look, path: ROOT })).length > 0) return true;
+    }
+    return false;
+  }
+
+  *#findMiss(client: string, path: string, sends: readonly Send[]): Steps<Miss | null> {
+    if (this.#past.scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+    for (const { look: whole, transition } of this.#casesOf(client, path)) {
+      if (!(yield* transition.wakes(whole))) continue;
+      const isSent = transition.isCertain(whole) && this.#findWhole(whole, transition, sends) !== undefined;
+      for (const look of isSent ? [whole] : yield* transition.partsOf(whole)) {
+        const miss = yield* this.#findMissIn({ client, look, transition }, sends);
+        if (miss !== null) return miss;
+      }
+    }
+    return null;
+  }
+
+  *#findMissIn(part: Case, sends: readonly Send[]): Steps<Miss | null> {
+    const { client, look, transition } = part;
+    const whole = this.#findWhole(look, transition, sends);
+    if (transition.isCertain(look)) {
+      this.#proof ??= whole?.read ?? null;
+      if (whole !== undefined) return null;
+      const isPlain = sends.length === 0 && this.#steady.has(client) && transition.stands(look);
+      if (isPlain) return { ...part, difference: null };
+    }
+    let miss: Miss | null = null;
+    const check = this;
+    yield* transition.someDifference(look, function* (difference) {
+      const send = whole ?? (yield* check.#findSend(difference, part, sends));
+      if (send === undefined) miss = { ...part, difference };
+      else check.#proof ??= send.read;
+      return send === undefined;
+    });
+    return miss;
+  }
+
+  /** A response that has the whole answer as the version has left it. */
+  #findWhole(look: Look, transition: Transition, sends: readonly Send[]): Send | undefined {
+    const { path, after } = look;
+    const covers = (send: Send): boolean =>
+      send.path === path ||
+      (isAtOrBelow(path, send.path) && !isDocument(after, path) && !isDocument(after, send.path));
+    const whole = sends.filter((send) => send.profile === after && covers(send));
+    if (whole.length === 0 || transition.stands(look)) return whole[0];
+    const isOfVersion = ({ version }: Send): boolean => version === this.#past.timeline.version;
+    return transition === this.#change.atFirst ? whole.find(isOfVersion) : undefined;
+  }
+
+  *#findSend(difference: Difference, part: Case, sends: readonly Send[]): Steps<Send | undefined> {
+    for (const send of sends) if (yield* this.#shows(send, difference, part)) return send;
+    return undefined;
+  }
+
+  *#shows(sight: Sight, difference: Difference, { look, transition }: Case): Steps<boolean> {
+    if (difference.type !== 'value')
+      return difference.type === 'frame' && overlaps(sight.path, difference.path);
+    const past = this.#past;
+    const { path, value, leaf } = difference;
+    const isKept = (one: string): boolean =>
+      !past.data.later.has(one) ||
+      past.data.valueAt(one, sight.moment) === past.data.valueAt(one, transition.after);
+    if (leaf !== null && isKept(leaf) && (yield* past.showsLeaf(sight, leaf))) return true;
+    if (isDocument(look.after, look.path) && path !== sight.path) {
+      const isTwin =
+        [path, sight.path].every((one) => USER_DATA.test(one)) && isDocument(sight.profile, sight.path);
+      return isTwin && (yield* past.readWhole(sight)) === value;
+    }
+    const shown = yield* past.valueIn(sight, path);
+    if (shown === undefined || shown === value) return shown === value;
+    if (leaf !== null && transition.leaves.has(leaf)) return false;
+    // The version has only uncovered this value, or covered it. A later one may change it, as long as it leaves the version's rows.
+    if ((yield* past.valueIn({ ...sight, moment: transition.after }, path)) !== value) return false;
+    const { access } = look.after;
+    for (const branch of scopeOf(look.after, path).interests)
+      if (access && (yield* transition.overwritten.some(access, branch, (one) => !isKept(one)))) return false;
+    return true;
+  }
+
+  *#explain(miss: Miss, read: SeenRequest): Steps<Delivery> {
+    const { client, look, difference } = miss;
+    const { timeline, scan } = this.#past;
+    const related = this.#reads.filter(({ path }) => overlaps(path, look.path));
+    const unknown = (reason: string): Delivery => ({ type: 'unknown', read, reason });
+    if (!timeline.isOpaque && related.some(({ sentVersion }) => sentVersion >= timeline.horizon))
+      return unknown(`the changes of the later version ${timeline.horizon} are not kept`);
+    if (difference?.type === 'unknown' && this.#allSends().some(({ path }) => isAtOrBelow(look.path, path)))
+      return unknown("it was sent a later version, which can't be compared with this one");
+    if (difference?.type !== 'value') return { type: 'behind', read };
+    // The data of a version are tried first: a host that came later has never had the profile of that time.
+    for (const profileAt of [() => look.after, (moment: Moment) => this.#profileAt(client, moment)]) {
+      const showsAt = (version: number): Steps<boolean> =>
+        this.#shows(
+          { path: look.path, profile: profileAt(at(version)), moment: at(version) },
+          difference,
+          miss,
+        );
+      if (yield* showsAt(scan.version)) continue;
+      const findLater = () => findEnd(timeline.version, scan.version, showsAt);
+      const unsure = related.find((one) => mayHaveHad(one, timeline.version));
+      if (unsure === undefined) return { type: 'superseded', read, findLater };
+      const reason = `it was sent a later version, and node ${unsure.node} has not kept the earlier ones`;
+      return { type: 'unknown', read, reason, findLater };
+    }
+    return { type: 'behind', read };
+  }
+
+  /** The version as it was made. If anything has changed since, also as it acts on the present state. */
+  #casesOf(client: string, path: string): Case[] {
+    const { atFirst, now, moments } = this.#change;
+    const { profiles, timeline } = this.#past;
+    const after = this.#profileAt(client, atFirst.after);
+    const isNew =
+      !profiles.hasAddress(this.#machine, client, timeline.version - 1) &&
+      profiles.hasAddress(this.#machine, client, timeline.version);
+    // The machine has seen nothing of what the previous owner of its address could see.
+    const before = isNew ? NO_PROFILE : this.#profileAt(client, moments.before);
+    const cases = [{ client, transition: atFirst, look: { path, before, after } }];
+    const present = this.#profileAt(client, moments.present);
+    const touchesLater = (): boolean =>
+      [present, before].some((profile) =>
+        scopeOf(profile, path).interests.some((branch) => this.#past.data.later.mayBeIn(branch)),
+      );
+    if (present !== after || (now !== atFirst && touchesLater())) {
+      const look = { path, before: this.#profileAt(client, moments.reverted), after: present };
+      cases.push({ client, transition: now, look });
+    }
+    return cases;
+  }
+
+  #profileAt(client: string, moment: Moment): ClientProfile {
+    const { profiles } = this.#past;
+    const profile = this.#steady.get(client) ?? profiles.profileAt(this.#machine, client, moment);
+    if (profiles.isSteady(this.#machine, client)) this.#steady.set(client, profile);
+    return profile;
+  }
+
+  /** The present addresses, and a stand-in for each network in which the host has released its own. */
+  #clients(): string[] {
+    const { clients, host } = this.#machine;
+    const lacking = host?.addresses.length === 0 ? host.networks : (host?.next?.map(([name]) => name) ?? []);
+    return [
+      ...clients.keys(),
+      ...lacking.map((network) => `@${network}`),
+      ...(clients.size + lacking.length ? [] : ['']),
+    ];
+  }
+
+  /** The address from which the machine would now repeat a request. */
+  #successorOf(client: string): string {
+    if (this.#machine.clients.has(client)) return client;
+    const clients = this.#clients();
+    const near = clients.find((one) => networkNameOf(one) === networkNameOf(client)) ?? clients[0] ?? client;
+    return this.#machine.clients.has(near) ? near : client;
+  }
+
+  /** The responses since the version, newest read first. */
+  #allSends(): readonly Send[] {
+    const { timeline, profiles, scan } = this.#past;
+    // Beyond these, the changes are not known.
+    const last = Math.min(scan.version, timeline.isOpaque ? scan.version : timeline.horizon - 1);
+    this.#sends ??= this.#reads.flatMap((read) => {
+      const { client, path, sentVersion, earlierVersions } = read;
+      const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
+      return [Math.max(sameSince, Math.min(sentVersion, last)), ...(earlierVersions ?? [])]
+        .filter((version) => version >= Math.max(timeline.version, read.since) && version <= last)
+        .filter((version) => profiles.hasAddress(this.#machine, client, version))
+        .map((version) => {
+          const moment = at(version);
+          return { read, version, path, moment, profile: this.#profileAt(client, moment) };
+        });
+    });
+    return this.#sends;
+  }
+
+  /** A node that lags may have answered the same request with an older state afterwards. */
+  #sendsAfterLapse(read: SeenRequest): readonly Send[] {
+    const { status, kind, open, version, time, doubtMs, client } = read;
+    const isOld = (status === 200 || status === 404) && version < this.#past.timeline.version;
+    if (!isOld || kind === 'stream' || open > 0) return this.#allSends();
+    const isLater = (other: SeenRequest): boolean =>
+      other.client !== client || other.open > 0 || other.time + 1 >= time - doubtMs;
+    return this.#allSends().filter((send) => isLater(send.read));
+  }
+}
+
+/** Whether the node may have forgotten a response with this version, or a little later. */
+function mayHaveHad({ sentVersion, earlierVersions: kept }: SeenRequest, version: number): boolean {
+  if (kept === null) return sentVersion > version;
+  return kept.length === MAX_EARLIER_VERSIONS && (kept[0] ?? 0) > version;
+}
