@@ -165,7 +165,8 @@ async function play({ clients, queries }: World, steps: readonly Step[], seen: S
       else if (step.type === 'again') await readAgain(step.byKey);
       else if (step.type === 'undo') {
         const version = versions().at(-1 - step.back);
-        if (version !== undefined) await apply([{ type: 'undo', version: version as Version, overwrites: true, exposes: true }]);
+        if (version !== undefined)
+          await apply([{ type: 'undo', version: version as Version, overwrites: true, exposes: true }]);
       } else if (step.type === 'restart') {
         node.start(2, LIMITS);
         hasRestarted = true;
@@ -218,7 +219,7 @@ describe.for([...WORLDS, LEASES])('$name', (world) => {
     const seen = { failed: 0, delivered: 0 };
     await fc.assert(
       fc.asyncProperty(stepsOf(world), (steps) => play(world, steps, seen)),
-      RUNS,
+      { ...RUNS, endOnFailure: !!process.env.FAST },
     );
     expect(Math.min(seen.failed, seen.delivered)).toBeGreaterThan(RUNS.numRuns);
   });

@@ -1,5 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
+import type { Replica } from '../src/replica.ts';
 import { REQUEST_LIMITS } from '../src/requests/room.ts';
 import { ObservedNode, sentBy } from './observed-nodes.ts';
 import { settle } from './test-node.ts';
@@ -275,6 +276,180 @@ test('a write that is too large for the history is judged by its undo data, or e
   const lost = large('3', 1);
   expect(await node.states(lost)).toEqual({ a: 'behind', b: 'behind', c: 'idle' });
   expect((await node.rollout(lost)).exact).toBe(false);
+});
+
+test('a host that was only sent a later value has not had the version, and one that was sent both has', async () => {
+  const { node, change } = await shop();
+  const stream = await TestStream.open(node, '/self', { client: C });
+  const version = await change();
+  await node.read(A, '/self');
+  expect(await stream.data()).toHaveLength(2);
+  await node.write('PUT', '/v1/data/other', 'x');
+  const later = await change();
+  await change();
+  for (const client of [A, B]) await node.read(client, '/self');
+  expect(await node.states(version)).toEqual({ a: 'delivered', b: 'behind', c: 'delivered' });
+  expect(await node.get(`/v1/rollout/${version}`)).toMatchObject({
+    complete: false,
+    supersededBy: later,
+    hosts: [{ host: 'b', supersededBy: later, reason: `version ${later} has replaced the change` }],
+  });
+  await node.write('PUT', '/v1/data/roles/web/port', '81');
+  await node.read(B, '/self');
+  expect(await node.rollout(version)).toMatchObject({ complete: true, supersededBy: null });
+});
+
+test('other writes push no answer out of the log, and many changes make a host unknown', async () => {
+  const { node, change } = await shop();
+  const version = await change();
+  for (let n = 0; n < 20; n += 1) {
+    await node.read(A, '/self');
+    await (n === 5 ? change() : node.write('PUT', '/v1/data/other', String(n)));
+  }
+  expect((await node.states(version)).a).toBe('delivered');
+  for (let n = 0; n < 8; n += 1) await change().then(() => node.read(A, '/self'));
+  expect((await node.rollout(version)).hosts[0]).toMatchObject({
+    state: 'unknown',
+    supersededBy: version + 6,
+  });
+});
+
+test.for([
+  ['a later layer', 'PUT', '/v1/data/nodes/a/port', '1'],
+  ['another mapping', 'PATCH', '/v1/hosts/a', { mapping: { role: '/roles/db' } }],
+  ['a rule', 'PATCH', '/v1/hosts/a', { rules: [{ path: '/nodes', mode: 1 }] }],
+  ['a value below it', 'POST', '/v1/data/roles/web/port', { tcp: '1' }],
+] as const)('%s supersedes a value that was not sent', async ([, method, target, body]) => {
+  const { node, change } = await shop();
+  await node.write('PATCH', '/v1/hosts/a', { mapping: { role: ['/roles/web', '/nodes/a'] } });
+  const version = await change();
+  const later = await node.write(method, target, body);
+  await node.read(A, '/self');
+  expect(await node.rollout(version)).toMatchObject({ complete: false, supersededBy: later });
+});
+
+test('a response with a version that is newer than the look proves nothing', async () => {
+  const { node, change } = await shop();
+  await node.read(A, '/self', { at: 2 });
+  const version = await change();
+  const { survey } = node.replica as Replica;
+  const undoFirst: Replica['survey'] = async (id, question) => {
+    Object.assign(node.replica, { survey });
+    await node.write('POST', '/v1/undo', { version });
+    await node.read(A, '/self', { at: 2 });
+    return (await survey?.(id, question)) ?? { type: 'silent', reason: '' };
+  };
+  Object.assign(node.replica, { survey: undoFirst });
+  expect((await node.states(version)).a).toBe('behind');
+});
+
+test('an older answer from a node that lags puts a host behind again', async () => {
+  const { node, change } = await shop();
+  const lagging = new ObservedNode();
+  await lagging.addWeb('a', A);
+  const version = await change();
+  await node.read(A, '/self');
+  Object.assign(node.replica, {
+    survey: async (_: number, question: string) => ({
+      type: 'answered',
+      text: await lagging.apps.observations.answer(question),
+    }),
+  });
+  await lagging.read(A, '/self');
+  node.clock.advance(60_000);
+  expect((await node.states(version)).a).toBe('behind');
+  await node.read(A, '/self');
+  expect((await node.states(version)).a).toBe('delivered');
+});
+
+test('a lease changes no state, and a node without room for its requests leaves the host unknown', async () => {
+  const { node, change } = await shop({}, { requestLimits: { ...REQUEST_LIMITS, maxFormer: 2 } });
+  for (const client of [B, C]) await node.read(client, '/self');
+  const version = await change();
+  await node.read(A, '/self');
+  for (const [name, address] of Object.entries({ a: A, b: B }))
+    await node.write('DELETE', `/v1/hosts/${name}/addresses/${address}`);
+  expect(await node.states(version)).toEqual({ a: 'delivered', b: 'behind', c: 'behind' });
+  expect((await node.rollout(version)).hosts).toContainEqual(
+    expect.objectContaining({ host: 'b', reason: 'it has no address' }),
+  );
+  await node.write('PUT', `/v1/hosts/b/addresses/${A}`);
+  await node.write('DELETE', `/v1/hosts/c/addresses/${C}`);
+  expect(await node.states(version)).toEqual({ a: 'delivered', b: 'behind', c: 'unknown' });
+  await node.read(A, '/self');
+  expect((await node.states(version)).b).toBe('delivered');
+});
+
+test('a restart also hides the requests of a host that an undo has brought back', async () => {
+  const { node, change } = await shop();
+  await node.read(A, '/self', { at: 2 });
+  node.start(2);
+  await node.write('POST', '/v1/undo', { version: await node.write('DELETE', '/v1/hosts/a') });
+  expect((await node.states(await change())).a).toBe('unknown');
+});
+
+test('a member that has been away for longer than "active" leaves nothing unknown', async () => {
+  const { node, change } = await shop();
+  const version = await change();
+  const survey: Replica['survey'] = async () => ({ type: 'silent', reason: 'it is down', awayMs: 90_000 });
+  Object.assign(node.replica, { survey });
+  expect((await node.states(version, 'active=120')).a).toBe('unknown');
+  expect(await node.rollout(version, 'active=60')).toMatchObject({
+    complete: true,
+    silent: [{ node: 2, awaySince: expect.any(String) }],
+  });
+});
+
+test.for([
+  ['/v1/networks/default', { session: 'required' }],
+  ['/v1/sessions', { default: 'required' }],
+] as const)('%s locks out the guests without a token, and its rollout says so', async ([target, body]) => {
+  const { node } = await shop();
+  for (const client of [A, B]) await node.read(client, '/self');
+  const version = await node.write('PUT', target, body);
+  expect(await node.states(version)).toEqual({ a: 'behind', b: 'behind', c: 'idle' });
+  const asking = { method: 'PUT', headers: { 'x-metad-token-ttl-seconds': '60' } };
+  const token = await (await node.read(A, '/latest/api/token', asking)).text();
+  expect((await node.read(A, '/self', { at: 2, headers: { 'x-metad-token': token } })).status).toBe(200);
+  expect((await node.rollout(version)).hosts).toMatchObject([
+    { host: 'a', state: 'delivered' },
+    { host: 'b', state: 'behind', reason: 'a session token is required, and the request has none' },
+    { host: 'c', state: 'idle' },
+  ]);
+});
+
+test('a proxy that is taken away puts its guests behind, and so does the undo until they are served', async () => {
+  const { node } = await shop();
+  await node.write('PUT', '/v1/networks/red', { proxies: ['192.0.2.1'] });
+  await node.addWeb('tenant', `${A}@red`);
+  const ask = () => node.metadata('/self', sentBy(`${A}@red`));
+  await Promise.all([ask(), node.read(A, '/self')]);
+  const version = await node.write('PUT', '/v1/networks/red', { proxies: ['192.0.2.2'] });
+  expect((await ask()).status).toBe(404);
+  expect(await node.states(version)).toEqual({ tenant: 'behind' });
+  const undone = await node.write('POST', '/v1/undo', { version });
+  expect([await node.states(undone), (await node.rollout(version)).supersededBy]).toEqual([
+    { tenant: 'behind' },
+    undone,
+  ]);
+  await ask();
+  expect(await node.states(undone)).toEqual({ tenant: 'delivered' });
+});
+
+test('a later version whose changes are not kept makes the result inexact, and later responses prove nothing', async () => {
+  const { node, change } = await shop();
+  const leaves = (text: string) => ['x', 'y'].map((name) => [`/big/${name}`, text.repeat(600_000)] as const);
+  const large = (text: string) =>
+    node.replica.applyAll([
+      { ...writeOf([{ type: 'merge', tree: 'data', leaves: leaves(text) }]), undoBytes: 1 },
+    ]);
+  large('1');
+  const version = await change();
+  await node.read(A, '/self');
+  const unkept = large('2').version;
+  await node.read(B, '/self');
+  expect(await node.states(version)).toEqual({ a: 'delivered', b: 'unknown', c: 'idle' });
+  expect(await node.rollout(version)).toMatchObject({ exact: false, unkept });
 });
 
 test('a member answers for many hosts in several pages', async () => {

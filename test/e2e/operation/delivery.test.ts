@@ -86,7 +86,7 @@ test('rollout waits for the hosts that are behind, wherever they ask next', asyn
   const late = await run(`rollout ${version} --timeout 1s`, 2);
   expect(late.code).toBe(1);
   expect(late.output).toMatch(
-    /^behind +web-2 +10\.0\.0\.2 +1 +\/self +\d+ +\w+ ago\n.*1 delivered, 1 behind, 1 idle/m,
+    /^behind +web-2 +10\.0\.0\.2 +1 +\/self +\d+ +\w+ ago\nmetadctl requests HOST .*\n.*1 delivered, 1 behind, 1 idle/m,
   );
   const done = run(`rollout ${version} --wait`);
   await readAt(2, HOSTS['web-2']);
@@ -97,13 +97,51 @@ test('rollout waits for the hosts that are behind, wherever they ask next', asyn
   expect((await run('rollout 999')).code).toBe(3);
 });
 
+test('rollout fails at once for a version that was undone before a host read it, and names the undo', async () => {
+  const missed = await ok('put /roles/web/port 82 -o value');
+  const undone = Number(await ok(`undo ${Number(missed)} --yes -o value`));
+  await cluster.metadata(1, `/self?min_version=${undone}`, HOSTS['web-2']);
+  const { code, output } = await run(`rollout ${Number(missed)} --timeout 10m`);
+  expect(code).toBe(1);
+  expect(output).toMatch(new RegExp(`^behind +web-2 .* version ${undone} has replaced the change$`, 'm'));
+  expect(output).toContain(`Follow it with metadctl rollout ${undone}`);
+  expect(await ok(`rollout ${version} --wait`)).toContain('2 delivered');
+});
+
+test('a host that stops asking stays behind, however long the wait outlasts --active', async () => {
+  await cluster
+    .client([1])
+    .hosts.put('canary', { addresses: ['10.0.0.4'], mapping: { role: '/roles/canary' } });
+  const changed = (await cluster.client([1]).data.merge('/roles/canary', { port: '1' })).version;
+  // A refusal delivers nothing.
+  const ask = () => cluster.metadata(1, '/self?wait=true&timeout=x', '10.0.0.4');
+  const looks = async () =>
+    (await cluster.manage(1, 'GET', '/metrics')).text
+      .match(/^metad_http_requests_total.*rollout.*/gm)
+      ?.join();
+  const before = await looks();
+  await ask();
+  const waiting = run(`rollout ${changed} --active 2s --timeout 4s`);
+  await waitUntil(() => ask().then(async () => (await looks()) !== before), 'the first look');
+  const { code, output } = await waiting;
+  expect([code, output]).toEqual([1, expect.stringMatching(/^behind +canary /m)]);
+  const isIdle = async () => (await ok(`rollout ${changed} --active 2s`)).includes('0 behind, 1 idle');
+  await waitUntil(isIdle, 'a later command to leave it out');
+});
+
 test('a member that is down is named, and its restart leaves its hosts unknown', async () => {
   const id = cluster.idOf(LEARNER);
   await cluster.stop(LEARNER);
   const { code, output } = await run(`rollout ${version} --timeout 1s -o value`);
   expect(code).toBe(1);
   expect(output).toMatch(
-    new RegExp(`warning: node ${id} has not answered.*\nweb-1\nweb-3\n.*0 behind and 2 unknown`),
+    new RegExp(`warning: node ${id} has not answered.*\nweb-1\nweb-3\n.*\n.*0 behind and 2 unknown`),
+  );
+  expect(output).toMatch(/has been away for \d+s\. Run this with an --active time below that/);
+  expect(await ok(`rollout ${version} --active 1h`)).toContain('2 unknown');
+  await waitUntil(
+    async () => (await run(`rollout ${version} --active 1s --timeout 1s`)).code === 0,
+    'a pass',
   );
   await cluster.start(LEARNER);
   await readAt(LEARNER, HOSTS['web-1']);

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { SURVEYS_LEVEL } from '@metad/kv-store/internal';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
@@ -17,8 +18,9 @@ import { buildRelease, RELEASES, type Release, whyNoReleases } from './earlier-r
 // Clusters of earlier releases are upgraded under load, one node at a time, and go back on the way.
 
 const ALL = Object.keys(RELEASES) as Release[];
-/** The short pass takes only the last release. */
-const releases = isShortPass ? ALL.slice(-1) : ALL;
+/** The short pass takes only the last release, and the last one with a lower feature level. */
+const lastBelow = ALL.findLastIndex((release) => RELEASES[release].level < MAX_FEATURE_LEVEL);
+const releases = isShortPass ? ALL.filter((_, i) => i === lastBelow || i === ALL.length - 1) : ALL;
 const timeout = 5 * 60_000;
 const WITH_RELEASES = { ...skipFor(isLong ? whyNoReleases() : LONG_RUN), timeout };
 const ROLLING = { ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN), timeout };
@@ -103,6 +105,27 @@ async function rowsOf(id: number): Promise<string[]> {
   });
 }
 
+/** Node 1 is new, and node 2 is old. Each must understand what the other knows of its guests. */
+async function followRollouts(): Promise<void> {
+  const [manage, hosts] = [cluster.client([1]), ['10.0.7.1', '10.0.7.2']];
+  for (const [i, address] of hosts.entries())
+    await manage.hosts.put(`web-${i}`, { addresses: [address], mapping: { role: '/roles/web' } });
+  const readAll = (version: number) =>
+    Promise.all(hosts.map((address, i) => cluster.metadata(i + 1, `/self?min_version=${version}`, address)));
+  const countsAt = async (id: number, version: number) =>
+    (await cluster.client([id]).audience.rollout(version)).counts;
+  const change = async (port: string) => (await manage.data.merge('/roles/web', { port })).version;
+  await readAll(await change('80'));
+  const version = await change('81');
+  for (const id of [1, 2]) expect(await countsAt(id, version)).toMatchObject({ behind: 2, unknown: 0 });
+  await readAll(version);
+  for (const id of [1, 2]) expect(await countsAt(id, version)).toMatchObject({ delivered: 2 });
+  const missed = await change('82');
+  await readAll(await change('83'));
+  // The old node does not know what it has sent before its last response.
+  expect(await countsAt(1, missed)).toMatchObject({ delivered: 0, behind: 1, unknown: 1 });
+}
+
 test.for(releases)(
   'a cluster of release %s is upgraded, and can go back until the last node',
   ROLLING,
@@ -148,8 +171,13 @@ test.for(releases)(
       status.split('\n').filter((line) => /^\d/.test(line) && line.includes(` ${release} `)),
     ).toHaveLength(2);
     const { silent } = await cluster.client([1]).audience.requests();
-    expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release records no requests' })));
-    await expect(cluster.client([2]).audience.requests()).rejects.toThrow('has no /v1/requests; upgrade it');
+    if (level >= SURVEYS_LEVEL) await followRollouts();
+    else {
+      expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release records no requests' })));
+      await expect(cluster.client([2]).audience.requests()).rejects.toThrow(
+        'has no /v1/requests; upgrade it',
+      );
+    }
     if (release === '0.1.0') {
       expect(await metadctlFailure('status', ...cluster.endpoints(2))).toContain('release 0.1.0');
       const early = await cluster.manage(1, 'POST', '/v1/undo', { version: 1 });
@@ -183,6 +211,7 @@ test.for(releases)(
     for (const id of [2, 3]) expect(await rowsOf(id)).toEqual(await rowsOf(1));
     expect((await cluster.manage(2, 'POST', '/v1/undo', { version: 1 })).status).toBe(200);
 
+    if (level === MAX_FEATURE_LEVEL) return;
     await cluster.stop(3);
     cluster.install(3, old);
     expect(await cluster.launch(3).exited).toMatchObject({ code: 1 });

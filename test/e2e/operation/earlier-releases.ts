@@ -10,6 +10,7 @@ export const RELEASES = {
   '0.1.0': { commit: '97477c0', level: 1 },
   '0.2.0': { commit: 'd18d11c', level: 2 },
   '0.3.0': { commit: 'e5cd3ab', level: 3 },
+  '0.4.0': { commit: '5256d8d', level: 4 },
 } as const;
 export type Release = keyof typeof RELEASES;
 

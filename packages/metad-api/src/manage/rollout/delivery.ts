@@ -244,9 +244,9 @@ export class DeliveryCheck {
       [present, before].some((profile) =>
         scopeOf(profile, path).interests.some((branch) => this.#past.data.later.mayBeIn(branch)),
       );
-    if (present !== after || (now !== atFirst && touchesLater())) {
+    if (present !== after || (!this.#past.data.later.isEmpty && touchesLater())) {
       const look = { path, before: this.#profileAt(client, moments.reverted), after: present };
-      cases.push({ client, transition: now, look });
+      for (const transition of now) cases.push({ client, transition, look });
     }
     return cases;
   }
