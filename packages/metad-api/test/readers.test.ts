@@ -82,13 +82,8 @@ test('a preview counts whom a write reaches, if it is asked to', async () => {
   const reachOf = async (operation: object, query = '?reach=true') =>
     JSON.parse(await (await node.manage('POST', `/v1/batch-preview${query}`, { do: [operation] })).text())
       .reach;
-  const none = { hosts: 0, addresses: 0, ranges: 0, exact: true };
-  expect(await reachOf({ delete: '/v1/data/roles' })).toEqual({
-    hosts: 2,
-    addresses: 1,
-    ranges: 1,
-    exact: true,
-  });
+  const none = { hosts: 0, addresses: 0, ranges: 0, exact: true, refused: 0, refusedExact: true };
+  expect(await reachOf({ delete: '/v1/data/roles' })).toEqual({ ...none, hosts: 2, addresses: 1, ranges: 1 });
   expect(await reachOf({ put: '/v1/data/roles/web/secret', value: 'y' })).toMatchObject({ hosts: 1 });
   expect(await reachOf({ put: '/v1/data/nodes/web-1/new', value: 'y' })).toEqual({ ...none, hosts: 1 });
   expect(await reachOf({ put: '/v1/data/other', value: '2' })).toEqual(none);

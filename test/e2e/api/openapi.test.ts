@@ -115,6 +115,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'POST /v1/undo-preview': [{ body: { version: 1_000_000 }, status: 410 }],
     'PUT /v1/networks-preview/{name}': [{ at: 'tried', body: { maxLag: 5 } }],
     'DELETE /v1/networks-preview/{name}': [{ at: 'tried' }],
+    'PUT /v1/sessions-preview': [{ at: '?reach=true', body: { default: 'required' } }],
     'POST /v1/undo': [
       { body: { version: 1 }, status: 412 },
       { body: { version: 1, overwrite: true, expose: true } },

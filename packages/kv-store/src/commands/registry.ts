@@ -12,6 +12,8 @@ export type RecordKind = (typeof RECORD_KINDS)[number];
 export const SESSION_MODES = ['off', 'reported', 'required'] as const;
 export type SessionMode = (typeof SESSION_MODES)[number];
 
+/** The prefix of all settings of sessions. */
+export const SESSION_SETTINGS = 'session/';
 /** The setting with the session mode of one client is this prefix and the client. */
 export const CLIENT_MODE_SETTING = 'session/client/';
 /** Differs after each change of the session settings, so that a node notices one by reading one setting. */

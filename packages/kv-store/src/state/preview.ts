@@ -2,7 +2,14 @@ import type Database from 'better-sqlite3';
 import type { CommandApplier } from '../apply/command-applier.ts';
 import type { AccessPrior } from '../apply/earlier-access.ts';
 import type { Position } from '../apply/position.ts';
-import { type ChangeKind, isUndo, type WriteCommand, type WriteResult } from '../commands/command.ts';
+import {
+  type ChangeKind,
+  isUndo,
+  type Setting,
+  type WriteCommand,
+  type WriteResult,
+} from '../commands/command.ts';
+import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 import { StateView } from './state-view.ts';
 import type { AccessChange } from './version-effects.ts';
@@ -16,6 +23,8 @@ export interface Preview {
   /** Whether there are more changes than these. */
   readonly isTruncated: boolean;
   readonly access: readonly AccessChange[];
+  /** All settings of sessions afterwards, if any of them changes. An address takes its mode along, and no history shows that. */
+  readonly sessionSettings?: readonly Setting[];
 }
 
 /** A row with its stored texts. Null: there is no such row. */
@@ -44,6 +53,7 @@ export class Previewer {
     const reset = commands.mark();
     this.#db.exec('BEGIN IMMEDIATE');
     try {
+      const stamp = this.#view.setting(SESSION_STAMP_SETTING);
       const { result } = commands.apply({ ...write, idempotencyKey: '' }, before);
       const { version } = result;
       const head = { version: before.version, result };
@@ -52,7 +62,9 @@ export class Previewer {
       const access = [...this.#view.effects().accessChanges(version, undone)].filter(
         (one) => one !== undefined,
       );
-      return { ...head, ...this.#changesOf(version), access };
+      const isSame = this.#view.setting(SESSION_STAMP_SETTING) === stamp;
+      const settings = isSame ? {} : { sessionSettings: this.#view.settings(SESSION_SETTINGS) };
+      return { ...head, ...this.#changesOf(version), access, ...settings };
     } finally {
       // SQLite has rolled back by itself after a disk error.
       if (this.#db.inTransaction) this.#db.exec('ROLLBACK');

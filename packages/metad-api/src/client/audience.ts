@@ -21,7 +21,7 @@ export interface Reader {
   readonly bootFiles: readonly string[];
 }
 
-/** Who can read a value that a write changes, or gets another mapping, other rules or other boot files. */
+/** Who can read a value that a write changes, or gets another mapping, other rules, other boot files or other settings. */
 export interface Reach {
   readonly hosts: number;
   /** Those without a host. */
@@ -29,6 +29,10 @@ export interface Reach {
   readonly ranges: number;
   /** False: the write has more changes than a preview lists, and the numbers are estimates. */
   readonly exact: boolean;
+  /** The guests that asked in the last 24 hours, and would be refused. A node of release 0.4.0 does not count them. */
+  readonly refused?: number;
+  /** False: requests may be missing, so `refused` may be too low. A warning of the preview says why. */
+  readonly refusedExact?: boolean;
 }
 
 export interface SilentNode {

@@ -12,7 +12,7 @@ import {
 } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type WriteCondition, type WriteRequest } from './manage-call.ts';
-import { type NetworkSettings, segmentOf } from './managed-records.ts';
+import { type NetworkSettings, type SessionMode, segmentOf } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 
 /** What a write would do. The ids of a new host will be others. */
@@ -24,10 +24,44 @@ export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'trunca
   readonly undo: boolean;
   /** If it was asked for, the credential may read hosts and rules, and the node is newer than release 0.3.0. */
   readonly reach?: Reach;
+  /** With `reach`, from a node newer than release 0.4.0, like the next two. Lists only those that gain or lose a value. */
+  readonly effects?: readonly AccessEffect[];
+  /** Whether more mappings and rules change than the node has compared. */
+  readonly effectsTruncated?: boolean;
+  /** Up to 20 new targets and layers of mappings that have no data. Each also has a warning. */
+  readonly emptyTargets?: readonly string[];
+}
+
+/** The present values that a host, an address or a range could newly read after a write, or read no more. */
+export interface AccessEffect {
+  readonly host: string | null;
+  /** Null for a range, and if all addresses of the host change alike. */
+  readonly address: string | null;
+  readonly range: string | null;
+  readonly gains: ValueList;
+  readonly losses: ValueList;
+}
+
+export interface ValueList {
+  readonly count: number;
+  /** The first 50. */
+  readonly paths: readonly string[];
+  /** False: the node has not checked all values, so there may be more. */
+  readonly exact: boolean;
+}
+
+/** The body of `PUT /v1/sessions`. */
+export interface SessionChange {
+  /** The mode of clients that have none in `clients`, from their host or from their network. */
+  readonly default?: SessionMode | undefined;
+  /** Modes by address. Null removes one. */
+  readonly clients?: Readonly<Record<string, SessionMode | null>> | undefined;
+  /** Whether to make all present tokens invalid. */
+  readonly newKey?: boolean | undefined;
 }
 
 export interface PreviewOptions extends CallOptions {
-  /** Also counts the hosts that the write reaches. The node goes through all hosts for that. */
+  /** Also finds whom the write reaches or refuses. The node goes through all hosts for that, and may ask all members. */
   readonly reach?: boolean | undefined;
 }
 
@@ -72,11 +106,16 @@ export class DryRuns {
   async network(
     name: string,
     settings: NetworkSettings | null,
-    { onlyIf: condition, ...options }: CallOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
+    { onlyIf: condition, ...options }: PreviewOptions & { readonly onlyIf?: WriteCondition | undefined } = {},
   ): Promise<WritePreview | null> {
     const target = targetOf('/v1/networks-preview', segmentOf(name));
     const method = settings === null ? 'DELETE' : 'PUT';
     return await this.#ask({ method, target, body: settings ?? undefined, condition }, options);
+  }
+
+  /** Resolves to null at a node of release 0.4.0, too. */
+  sessions(change: SessionChange, options: PreviewOptions = {}): Promise<WritePreview | null> {
+    return this.#ask({ method: 'PUT', target: '/v1/sessions-preview', body: change }, options);
   }
 
   async #ask(request: WriteRequest, { reach, ...options }: PreviewOptions): Promise<WritePreview | null> {

@@ -31,7 +31,14 @@ export type {
   Refusal,
   RuleSets,
 } from './documents.ts';
-export type { DryRuns, PreviewOptions, WritePreview } from './dry-runs.ts';
+export type {
+  AccessEffect,
+  DryRuns,
+  PreviewOptions,
+  SessionChange,
+  ValueList,
+  WritePreview,
+} from './dry-runs.ts';
 export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './fleet.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {

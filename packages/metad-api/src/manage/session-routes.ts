@@ -5,14 +5,14 @@ import { canonicalClient } from '../http/client-name.ts';
 import { type Problem, tooLarge } from '../http/problem.ts';
 import { record } from '../render/document.ts';
 import { addRoute } from '../routes/add-route.ts';
-import type { PortApp } from '../routes/context.ts';
+import type { PortApp, PortContext } from '../routes/context.ts';
 import { FEW_VALUES } from '../routes/json-shape.ts';
 import { respond } from '../routes/respond.ts';
 import { jsonBody, needs, queryOf, response } from '../routes/schemas.ts';
 import { MODE, type PolicyChange, settingsFor } from '../sessions/policy.ts';
 import { documentAnswer, documentContent, type ManageParts, READ_QUERY, WRITE_QUERY } from './common.ts';
 import { findLevelProblem } from './hosts/level.ts';
-import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
+import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from './write.ts';
 
 /** Each node keeps the modes of all clients in memory. */
 const MAX_CLIENTS = 10_000;
@@ -82,24 +82,35 @@ export function sessionRoutes(app: PortApp, parts: ManageParts): void {
     'x-max-body-values': MAX_CLIENTS + FEW_VALUES,
     responses: WRITE_RESPONSES,
   });
-  addRoute(app, set, async (c) => {
-    // This node may not know the present key yet. A second one would make all tokens invalid.
-    const problem = await freshness.ensure(c.var.http, null, 'linearizable');
-    if (problem !== null) return respond(c, problem);
-    const { key, clients } = sessions.policy;
-    const change = changeOf(c.req.valid('json'), { hasKey: key !== null });
-    const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
-    if (names.size > MAX_CLIENTS) {
-      const excess = tooLarge(
-        `at most ${MAX_CLIENTS} clients can have a mode of their own; change "default"`,
-      );
-      return respond(c, excess);
-    }
-    const conflict = findConflict(change, parts);
-    if (conflict !== null) return respond(c, conflict);
-    const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
-    return write(c, { operations: [operation] }, parts);
-  });
+  for (const route of [
+    set,
+    previewOf(set, { path: '/v1/sessions-preview', operationId: 'previewSetSessions' }),
+  ])
+    addRoute(app, route, (c) =>
+      setSessions(c, { body: c.req.valid('json'), isPreview: route !== set }, parts),
+    );
+}
+
+async function setSessions(
+  c: PortContext,
+  { body, isPreview }: { readonly body: z.output<typeof CHANGE>; readonly isPreview: boolean },
+  parts: ManageParts,
+): Promise<Response> {
+  const { freshness, sessions } = parts;
+  // This node may not know the present key yet. A second one would make all tokens invalid.
+  const problem = await freshness.ensure(c.var.http, null, 'linearizable');
+  if (problem !== null) return respond(c, problem);
+  const { key, clients } = sessions.policy;
+  const change = changeOf(body, { hasKey: key !== null });
+  const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
+  if (names.size > MAX_CLIENTS) {
+    const excess = tooLarge(`at most ${MAX_CLIENTS} clients can have a mode of their own; change "default"`);
+    return respond(c, excess);
+  }
+  const conflict = findConflict(change, parts);
+  if (conflict !== null) return respond(c, conflict);
+  const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
+  return write(c, { operations: [operation], isPreview }, parts);
 }
 
 function findConflict({ standard, clients }: PolicyChange, { feed, networks }: ManageParts): Problem | null {

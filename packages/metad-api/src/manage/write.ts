@@ -26,10 +26,10 @@ import type { PortContext, PortEnv, RequestVariables, Result } from '../routes/c
 import { respond } from '../routes/respond.ts';
 import { response } from '../routes/schemas.ts';
 import { inTurns } from '../steps.ts';
-import { reachIfAsked } from './audience/reach.ts';
 import { notAnAddress } from './commands/named-network.ts';
 import type { TreeKind } from './commands/tree-commands.ts';
 import { contentOf, documentAnswer, type ManageParts } from './common.ts';
+import { forecastIfAsked } from './forecast/forecast.ts';
 import { withoutPresentModes } from './hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from './hosts/host-review.ts';
 import { findReadLack, findWriteLack, isAdministrative } from './permissions.ts';
@@ -197,10 +197,15 @@ async function preview(
   if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
   const { result, version } = outcome;
   if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
-  const reach = mayReadRules ? await reachIfAsked(request, outcome, command.operations, parts) : ok(null);
-  if (reach.type === 'problem') return reach.problem;
+  const tried = { preview: outcome, operations: command.operations };
+  const forecast = mayReadRules ? await forecastIfAsked(request, tried, parts) : ok(null);
+  if (forecast.type === 'problem') return forecast.problem;
   const { document } = await inTurns(
-    previewDocument(outcome, { ...(await review(outcome.access)), reach: reach.value }, request.identity),
+    previewDocument(
+      outcome,
+      { ...(await review(outcome.access)), forecast: forecast.value },
+      request.identity,
+    ),
   );
   return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
 }

@@ -5,6 +5,7 @@ import {
   CLIENT_MODE_SETTING,
   networkNameOf,
   SESSION_MODES,
+  SESSION_SETTINGS,
   SESSION_STAMP_SETTING,
 } from '@metad/kv-store/internal';
 import { z } from 'zod';
@@ -50,7 +51,7 @@ export function findMode<Guest>(
   );
 }
 
-const ALL = 'session/';
+const ALL = SESSION_SETTINGS;
 const KEY = `${ALL}key`;
 const STANDARD = `${ALL}default`;
 /** Each client has a setting of its own, so that two operators can change different clients at the same time. */

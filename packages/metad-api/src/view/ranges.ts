@@ -8,11 +8,15 @@ export interface StoredRange {
   readonly grant: string;
 }
 
+interface RangeRows extends Pick<RegistryView, 'names'> {
+  row(kind: 'range', name: string): { readonly value: string } | undefined;
+}
+
 /**
  * Returns the longest range around a client in its network. It looks up the names that such a range can have, so the cost
  * does not grow with the number of ranges, and there is no index to keep current.
  */
-export function findRange(registry: Pick<RegistryView, 'names' | 'row'>, client: string): StoredRange | null {
+export function findRange(registry: RangeRows, client: string): StoredRange | null {
   const someStartsWith = (prefix: string): boolean =>
     registry.names('range', { prefix, limit: 1 }).length > 0;
   if (!someStartsWith('')) return null;
