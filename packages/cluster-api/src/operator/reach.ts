@@ -1,4 +1,4 @@
-import type { Reach } from '@metad/metad-api/client';
+import type { AccessEffect, Reach, ValueList } from '@metad/metad-api/client';
 
 function counted(count: number, noun: string, nouns = `${noun}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
@@ -17,6 +17,31 @@ export function describeReach({ hosts, addresses, ranges, exact }: Reach): strin
 /** For a plan of several writes, which may or may not reach the same hosts. */
 export function joinReach(one: Reach | undefined, other: Reach | undefined): Reach | undefined {
   if (one === undefined || other === undefined) return one ?? other;
-  const most = (name: 'hosts' | 'addresses' | 'ranges') => Math.max(one[name], other[name]);
-  return { hosts: most('hosts'), addresses: most('addresses'), ranges: most('ranges'), exact: false };
+  const [some, none] = isNobody(one) ? [other, one] : [one, other];
+  const most = (name: 'hosts' | 'addresses' | 'ranges' | 'refused') =>
+    Math.max(one[name] ?? 0, other[name] ?? 0);
+  const counts = { hosts: most('hosts'), addresses: most('addresses'), ranges: most('ranges') };
+  const exact = some.exact && isNobody(none);
+  if (one.refused === undefined || other.refused === undefined) return { ...counts, exact };
+  const refusedExact = [one, other].every((part) => part.refusedExact) && one.refused * other.refused === 0;
+  return { ...counts, exact, refused: most('refused'), refusedExact };
+}
+
+function isNobody({ hosts, addresses, ranges, exact }: Reach): boolean {
+  return exact && hosts + addresses + ranges === 0;
+}
+
+export const MORE_EFFECTS = 'More mappings or rules change. Their gains and losses are not shown.';
+
+/** Names the machines that gain or lose values, in the words of the list of changes. */
+export function subjectOf({ host, address, range }: AccessEffect): string {
+  if (range !== null) return `range ${range}`;
+  if (host === null) return `address ${address}`;
+  return address === null ? `host ${host}` : `host ${host} at ${address}`;
+}
+
+/** Follows "gains" or "loses". */
+export function amountOf({ count, exact }: ValueList): string {
+  if (count === 0) return exact ? 'nothing' : 'none of the values that were checked';
+  return `${exact ? '' : 'at least '}${counted(count, 'value')}`;
 }

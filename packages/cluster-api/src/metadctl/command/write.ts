@@ -1,12 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type {
-  Batch,
-  BatchOperation,
-  BatchPatch,
-  Reach,
-  WritePreview,
-  WriteResult,
-} from '@metad/metad-api/client';
+import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
@@ -14,7 +7,8 @@ import { describeReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from './changes.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
-import { confirm } from './confirm.ts';
+import { confirm, isAtTerminal, offerToStop } from './confirm.ts';
+import { effectLines, type Forecast, forecastOf, formatForecast } from './forecast.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
 import { previewed } from './preview.ts';
 
@@ -28,10 +22,12 @@ interface Plan {
   readonly differences: readonly Difference[];
   /** Asks the user even if little is removed. */
   readonly needsConsent?: boolean;
+  /** It changes a setting by which guests are admitted. At a terminal, the user is asked if guests would be refused. */
+  readonly mayLockOut?: boolean;
   /** Printed together with those of the cluster. */
   readonly warnings?: readonly string[];
   /** Known for a dry run, and before a question. */
-  readonly reach?: Reach | undefined;
+  readonly forecast?: Forecast;
 }
 
 export interface PlannedWrite extends Plan {
@@ -41,7 +37,7 @@ export interface PlannedWrite extends Plan {
 /** A write that a batch can't contain. */
 export interface SingleWrite extends Plan {
   readonly send: () => Promise<WriteResult>;
-  readonly preview: () => Promise<WritePreview | null>;
+  readonly preview: (options: { readonly reach: boolean }) => Promise<WritePreview | null>;
 }
 
 const MAX_SHOWN = { beforeWrite: 20, dryRun: 10_000 };
@@ -73,13 +69,17 @@ async function complete(
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite | SingleWrite> {
   if (plan.differences.length === 0) return plan;
-  const reach = flags.dry_run || needsQuestion(plan, flags);
-  const asking = 'send' in plan ? plan.preview() : client.dryRun.batch(plan.batch, { signal, reach });
+  const ask = (reach: boolean) =>
+    'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
+  const needsReach = flags.dry_run || needsQuestion(plan, flags);
+  // A node that is too busy to find the reach must not fail the write. Any other failure comes again.
+  const asking =
+    !needsReach && mayOfferStop(plan, flags) ? ask(true).catch(() => ask(false)) : ask(needsReach);
   const { preview, warnings } = await previewed(asking, flags);
   const places = new Set(plan.differences.map(({ place }) => place));
   return {
     ...plan,
-    reach: preview?.reach,
+    forecast: forecastOf(preview),
     differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
     warnings: [
       ...(plan.warnings ?? []),
@@ -98,11 +98,14 @@ async function carryOut(
   showDifferences(plan, flags, session);
   if (differences.length === 0 || flags.dry_run) return showResult(plan, null, session);
   const removed = countRemoved(plan);
-  const asks = needsQuestion(plan, flags);
+  const asks = asksUser(plan, flags);
   if (asks) {
+    const { forecast = {} } = plan;
+    if (session.output === 'table') for (const line of effectLines(forecast)) session.print(line);
     plan.warnings?.forEach(session.warn);
-    const reach = plan.reach === undefined ? '' : `${describeReach(plan.reach)} `;
-    await confirm(reach + question(differences.length - removed, removed), session.signal);
+    const reach = forecast.reach === undefined ? '' : `${describeReach(forecast.reach)} `;
+    const ask = needsQuestion(plan, flags) ? confirm : offerToStop;
+    await ask(reach + question(differences.length - removed, removed), session.signal);
   }
   showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
 }
@@ -120,7 +123,7 @@ export async function writeRetrying(
     for (let attempt = 1; ; attempt += 1) {
       if (attempt === MAX_ATTEMPTS) return await write(await makePlan(), flags, session);
       const plan = await unlessOvertaken(complete(await makePlan(), flags, session));
-      if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
+      if (plan !== null && (plan.differences.length === 0 || flags.dry_run || asksUser(plan, flags)))
         return await carryOut(plan, flags, session);
       const result = plan && (await unlessOvertaken(send(plan, session)));
       if (plan !== null && result !== null) {
@@ -159,6 +162,14 @@ function needsQuestion(plan: Plan, { yes }: WriteFlags): boolean {
   return !yes && (plan.needsConsent === true || countRemoved(plan) > MAX_REMOVED_UNASKED);
 }
 
+function mayOfferStop({ mayLockOut }: Plan, { yes }: WriteFlags): boolean {
+  return mayLockOut === true && !yes && isAtTerminal();
+}
+
+function asksUser(plan: Plan, flags: WriteFlags): boolean {
+  return needsQuestion(plan, flags) || (mayOfferStop(plan, flags) && Boolean(plan.forecast?.reach?.refused));
+}
+
 function showDifferences({ differences }: Plan, flags: WriteFlags, { output, print }: ManageSession): void {
   const max = flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite;
   if (output === 'table' && differences.length > 0) print(formatDifferences(differences, max));
@@ -171,19 +182,18 @@ function showResult(
   { show, warn }: ManageSession,
   shown: readonly string[] = [],
 ): void {
-  const { differences, reach } = plan;
+  const { differences, forecast } = plan;
   const warnings = joinWarnings(plan.warnings ?? [], result?.warnings ?? []);
   for (const warning of warnings) if (!shown.includes(warning)) warn(warning);
   const version = result?.version ?? null;
   show(
-    { version, changes: differences, ...(reach && { reach }), ...(warnings.length > 0 && { warnings }) },
+    { version, changes: differences, ...forecast, ...(warnings.length > 0 && { warnings }) },
     { table: () => resultText(plan, result), value: () => String(version ?? '') },
   );
 }
 
-function resultText({ differences, reach }: Plan, result: WriteResult | null): string {
-  if (result === null)
-    return differences.length === 0 ? 'Nothing to change.' : reach ? describeReach(reach) : '';
+function resultText({ differences, forecast = {} }: Plan, result: WriteResult | null): string {
+  if (result === null) return differences.length === 0 ? 'Nothing to change.' : formatForecast(forecast);
   // A write that changed nothing has the version of an earlier one.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
   return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;

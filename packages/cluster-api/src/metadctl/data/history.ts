@@ -2,11 +2,11 @@ import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } fro
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { branchesOf, differencesIn } from '../../operator/differences.ts';
 import { undoDifferences } from '../../operator/previews.ts';
-import { describeReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
+import { forecastOf, formatForecast } from '../command/forecast.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -93,16 +93,16 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
   const asking = client.dryRun.undo(version, { ...how, reach: flags.dry_run || !flags.yes });
   const { preview, warnings } = await withAdvice(previewed(asking, flags));
-  const reach = preview?.reach;
+  const forecast = forecastOf(preview);
   const changes = undoDifferences(entry, preview);
   const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
   const described = describeUndo(version, entry, changes && formatDifferences(changes, max));
-  const text = reach === undefined ? described : `${described}\n${describeReach(reach)}`;
+  const text = forecast.reach === undefined ? described : `${described}\n${formatForecast(forecast)}`;
   if (output === 'table' && !flags.dry_run) print(text);
   warnings.forEach(warn);
   const found = (all: readonly string[]) => ({
     changes,
-    ...(reach && { reach }),
+    ...forecast,
     ...(all.length > 0 && { warnings: all }),
   });
   if (flags.dry_run)

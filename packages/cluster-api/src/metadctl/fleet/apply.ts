@@ -4,11 +4,11 @@ import { FileError } from '../../base/process/file-error.ts';
 import { nameOfFile, readUserText } from '../../base/process/user-file.ts';
 import type { Difference } from '../../operator/differences.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
-import { describeReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
+import { formatForecast } from '../command/forecast.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
@@ -80,14 +80,14 @@ export async function apply(
     changes,
     warnings: foreseen,
     reported,
-    reach,
+    forecast,
   } = await previewPlan(plan, definition, flags).catch((error: unknown) => {
     throw explain(error, [], session.signal.aborted);
   });
   const { columns } = definition;
   const describe = () => [...columns.map(printable), describePlan(plan, changes, flags)].join('\n');
   if (session.output === 'table' && changes.length > 0) session.print(describe());
-  if (session.output === 'table' && reach !== undefined) session.print(describeReach(reach));
+  if (session.output === 'table' && forecast.reach !== undefined) session.print(formatForecast(forecast));
   warnOf(foreseen, session);
   const writes = changes.length > 0 && !flags.dry_run;
   if (writes && !flags.yes) {
@@ -107,7 +107,7 @@ export async function apply(
       version: versions.at(-1) ?? null,
       versions,
       changes,
-      ...(reach && { reach }),
+      ...forecast,
       warnings,
       ...(columns.length > 0 && { columns }),
     },

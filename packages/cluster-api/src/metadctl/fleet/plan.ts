@@ -164,7 +164,8 @@ function planNetworks(
     if (wanted === undefined) definition.expectRead(`/networks/${name}`, `the settings of ${name}`);
     const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });
     const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
-    const preview = () => client.dryRun.network(name, wanted ? after : null, { signal });
+    const preview = (reach?: boolean) =>
+      client.dryRun.network(name, wanted ? after : null, { signal, reach });
     if (wanted)
       written.push({
         differences,

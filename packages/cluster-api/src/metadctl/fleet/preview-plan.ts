@@ -1,9 +1,11 @@
-import type { Reach } from '@metad/metad-api/client';
+import { isAtOrBelow } from '@metad/kv-store/internal/path';
+import type { WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
 import { joinReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { EXIT, statusOf } from '../command/command-error.ts';
+import { type Forecast, forecastOf } from '../command/forecast.ts';
 import { type Previewed, previewed } from '../command/preview.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { NO_UNDO, type WriteFlags } from '../command/write.ts';
@@ -17,7 +19,7 @@ export interface PlanPreview {
   readonly warnings: readonly string[];
   /** The node's own words for the warnings, which the writes repeat. */
   readonly reported: readonly string[];
-  readonly reach: Reach | undefined;
+  readonly forecast: Forecast;
 }
 
 /** Lets the cluster try each part. Returns all changes and warnings. Throws the refusals, each with its place in the files. */
@@ -32,13 +34,13 @@ export async function previewPlan(
   const places = new Set(changes.map(({ place }) => place));
   const reported = new Set<string>();
   const trial = new Trial(definition.origins, flags, boot.refusals);
-  let reach: Reach | undefined;
+  let forecast: Forecast = {};
   try {
     for (const [i, part] of parts.entries()) {
       showProgress(`checking part ${i + 1} of ${parts.length}`);
       const { preview, warnings } = await trial.run(part, { isFirst: i === 0 });
-      reach = joinReach(reach, preview?.reach);
-      for (const warning of warnings) reported.add(warning);
+      forecast = joinForecasts(forecast, preview ?? {});
+      for (const warning of withoutFilledTargets(warnings, preview, definition)) reported.add(warning);
       if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
       for (const change of preview === null ? [] : unplanned(places, preview)) {
         changes.push(change);
@@ -50,7 +52,33 @@ export async function previewPlan(
   }
   if (trial.refusals.size > 0) throw refusalOf([...trial.refusals].map(printable), trial.exitCode);
   const warnings = [...boot.warnings, ...[...reported].filter((warning) => !boot.covers(warning))];
-  return { changes, warnings, reported: [...reported], reach };
+  return { changes, warnings, reported: [...reported], forecast };
+}
+
+const MAX_EFFECTS = 20;
+
+function joinForecasts(one: Forecast, other: Forecast): Forecast {
+  const reach = joinReach(one.reach, other.reach);
+  const effects = [...(one.effects ?? []), ...(other.effects ?? [])];
+  return forecastOf({
+    ...(reach && { reach }),
+    effects: effects.slice(0, MAX_EFFECTS),
+    effectsTruncated: Boolean(one.effectsTruncated || other.effectsTruncated) || effects.length > MAX_EFFECTS,
+  });
+}
+
+/** Each part is tried on the present state. So the node warns of a mapping target whose data come with another part. */
+function withoutFilledTargets(
+  warnings: readonly string[],
+  preview: WritePreview | null,
+  { data }: Definition,
+): string[] {
+  const filled = (preview?.emptyTargets ?? []).filter((target) =>
+    [...data.values.keys()].some((path) => isAtOrBelow(path, target)),
+  );
+  return warnings.filter(
+    (one) => !filled.some((target) => one.endsWith(`${JSON.stringify(target)} has no data`)),
+  );
 }
 
 const NO_PREVIEW: Previewed = { preview: null, warnings: [] };

@@ -4,6 +4,7 @@ import { differencesIn } from '../../operator/differences.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import { forecastOf, formatForecast } from '../command/forecast.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -88,15 +89,17 @@ function targetFor(name: string, address: string): string {
 }
 
 async function dryRun(command: string, operation: BatchOperation, session: ManageSession): Promise<void> {
-  const asking = session.client.dryRun.batch({ do: [operation] }, { signal: session.signal });
+  const asking = session.client.dryRun.batch({ do: [operation] }, { signal: session.signal, reach: true });
   const { preview, warnings } = await withAdvice(command, previewed(asking, { dry_run: true }), session);
   const changes = differencesIn(preview?.changes ?? [], preview?.records);
+  const forecast = forecastOf(preview);
+  const listed =
+    changes.length === 0 ? '' : `${formatDifferences(changes)}\n${formatForecast(forecast)}`.trimEnd();
   warnings.forEach(session.warn);
   session.show(
-    { version: null, changes, ...(warnings.length > 0 && { warnings }) },
+    { version: null, changes, ...forecast, ...(warnings.length > 0 && { warnings }) },
     {
-      table: () =>
-        formatDifferences(changes) || (preview === null ? '' : 'No change that this credential can read.'),
+      table: () => listed || (preview === null ? '' : 'No change that this credential can read.'),
       value: () => '',
     },
   );

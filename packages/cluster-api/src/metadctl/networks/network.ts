@@ -86,7 +86,9 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   return {
     differences: isIdle ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
-    preview: () => session.client.dryRun.network(name, after, { onlyIf, signal: session.signal }),
+    mayLockOut: true,
+    preview: ({ reach }) =>
+      session.client.dryRun.network(name, after, { onlyIf, reach, signal: session.signal }),
   };
 }
 
@@ -102,7 +104,8 @@ function removeCommand(options: ProgramOptions): Command {
           return {
             differences: networkDifferences(name, settings, null),
             send: () => session.client.networks.delete(name, condition),
-            preview: () => session.client.dryRun.network(name, null, condition),
+            mayLockOut: true,
+            preview: ({ reach }) => session.client.dryRun.network(name, null, { ...condition, reach }),
           };
         };
         return writeRetrying(plan, flags, session);

@@ -1,0 +1,129 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { useCluster } from '../../harness/cluster.ts';
+import { metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { METADCTL, testEnvironment } from '../../harness/script-process.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+
+// What metadctl says about guests before a write, on three voters. Each host of red has asked another node, without a token.
+
+const NODES = [1, 2, 3];
+const LOCK_OUT = 'network set red --session required';
+const REFUSED =
+  '3 guests that asked in the last 24 hours would be refused: a session token is required, and the request has none';
+
+const cluster = useCluster();
+
+const ok = (line: string): Promise<string> => metadctlOk(...line.split(' '), ...cluster.endpoints(1));
+
+async function statusAt(node: number): Promise<number> {
+  const headers = { 'x-metad-network': 'red', 'x-forwarded-for': `10.0.0.${node}` };
+  const url = `http://127.0.0.1:${cluster.node(node).ports.metadata}/self?consistency=linearizable`;
+  return (await fetch(url, { headers })).status;
+}
+
+async function serveAll(): Promise<void> {
+  await ok('network set red --proxies 127.0.0.1 --session default');
+  for (const node of NODES)
+    await waitUntil(async () => (await statusAt(node)) === 200, `a read at node ${node}`);
+}
+
+/** Runs a shell command at a terminal. Types `answer` when it is asked; null types nothing. */
+async function atTerminal(command: string, answer: string | null): Promise<Ran> {
+  const child = spawn('script', ['-qec', command, '/dev/null'], {
+    env: testEnvironment({ SHELL: '/bin/sh' }),
+  });
+  onTestFinished(() => void child.kill());
+  let output = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    const wasAsked = output.includes('[y/N]');
+    output += text;
+    if (answer !== null && !wasAsked && output.includes('[y/N]')) child.stdin.write(`${answer}\n`);
+  });
+  const [code] = await once(child, 'close');
+  return { code, output };
+}
+
+beforeAll(async () => {
+  await cluster.form(NODES.length);
+  const { data, hosts } = cluster.client([1]);
+  await data.merge('/', { roles: { web: { port: '80' } }, tenants: { blue: { pw: 'b' }, red: { pw: 'r' } } });
+  for (const node of NODES)
+    await hosts.put(`web-${node}`, { addresses: [`10.0.0.${node}@red`], mapping: { role: '/roles/web' } });
+  await serveAll();
+});
+
+test('the dry run of a lock-out has a reach and warns', async () => {
+  const output = await ok(`${LOCK_OUT} --dry-run`);
+  expect(output).toContain(`metadctl: warning: ${REFUSED}`);
+  expect(output).toMatch(/\nThis reaches 3 hosts\.\n$/);
+  expect(await ok('network remove red --dry-run -o json')).toMatch(/"refused": 3,\s+"refusedExact": true/);
+  expect(await ok('host release web-2 10.0.0.2@red --dry-run')).toMatch(/1 guest .*This reaches 1 host\./s);
+  const preview = await cluster.client([2]).dryRun.sessions({ default: 'required' }, { reach: true });
+  expect(preview?.reach).toMatchObject({ hosts: 3, refused: 3 });
+  expect(await statusAt(2)).toBe(200);
+});
+
+test('the dry run of a mapping shows its gains and losses, and warns of a layer without data', async () => {
+  const output = await ok('range set 10.0.8.0/24@blue --path all=/tenants,/tenats --dry-run');
+  expect(output).toContain('range 10.0.8.0/24@blue gains 2 values:\n  /tenants/blue/pw\n  /tenants/red/pw\n');
+  expect(output).toContain('warning: the mapping target "/tenats" has no data');
+  expect(await ok('host edit web-1 --path role=/tenants/red --dry-run')).toContain(
+    'host web-1 gains 1 value:\n  /tenants/red/pw\nhost web-1 loses 1 value:\n  /roles/web/port\n',
+  );
+});
+
+test('apply warns of a lock-out, but not of a target that a later write fills', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dry-runs-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  // So many ranges take two writes, and the data come with the second.
+  const ranges = Array.from({ length: 1001 }, (_, n) => [
+    `10.${n >> 8}.${n & 255}.0/24@blue`,
+    { mapping: { all: ['/later', '/never'] } },
+  ]);
+  const definition = {
+    networks: { red: { session: 'required' } },
+    ranges: Object.fromEntries(ranges),
+    data: { later: { a: '1' } },
+  };
+  writeFileSync(join(folder, 'fleet.json'), JSON.stringify(definition));
+  const warnings = (await ok(`apply ${folder}/fleet.json --dry-run`)).match(/warning: .*/g);
+  expect(warnings).toEqual([
+    expect.stringContaining(REFUSED),
+    'warning: the mapping target "/never" has no data',
+  ]);
+});
+
+test('a lock-out asks at a terminal, and nowhere else', async () => {
+  const command = `'${process.execPath}' '${METADCTL}' ${LOCK_OUT} ${cluster.endpoints(1).join(' ')}`;
+  const declined = await atTerminal(command, 'n');
+  expect(declined).toMatchObject({ code: 1, output: expect.stringContaining(REFUSED) });
+  expect(declined.output).toContain('This reaches 3 hosts. Change 1 value? [y/N]');
+  expect(await statusAt(2)).toBe(200);
+  expect(await atTerminal(command, 'y')).toMatchObject({ code: 0 });
+  expect(await statusAt(2)).toBe(401);
+  await serveAll();
+  expect((await atTerminal(`${command} | cat`, 'n')).output).not.toContain('guests');
+  expect(await statusAt(2)).toBe(401);
+  await serveAll();
+});
+
+test('a script at a terminal goes on if nobody answers', async () => {
+  const module = import.meta.resolve('../../../packages/cluster-api/src/metadctl/command/confirm.ts');
+  const program = `import("${module}").then(({ offerToStop }) => offerToStop("Go?", new AbortController().signal, 0.05)).then(() => console.log("made"))`;
+  expect(await atTerminal(`'${process.execPath}' -e '${program}'`, null)).toMatchObject({
+    code: 0,
+    output: expect.stringMatching(/Go\? \[y\/N\].*made\s*$/s),
+  });
+});
+
+test('the warning names a member that does not answer', async () => {
+  await cluster.stop(3);
+  const output = await ok(`${LOCK_OUT} --dry-run`);
+  expect(output).toContain('warning: 2 guests that asked');
+  expect(output).toContain('(2) may be too low: node 3 has not answered');
+});
