@@ -52,7 +52,8 @@ export function* findEffects(scan: Scan, sides: Sides, { access }: Preview): Ste
 }
 
 function comparisonsOf(change: AccessChange, { before, after }: Sides): Comparison[] {
-  if (change.type === 'host') return comparisonsOfHost(change);
+  // A removed host loses everything, which needs no list.
+  if (change.type === 'host') return change.after === null ? [] : comparisonsOfHost(change);
   if (change.type !== 'range' && change.type !== 'client') return [];
   const { name } = change;
   const isRange = change.type === 'range';

@@ -1,4 +1,10 @@
-import { type AccessChange, type Grant, networkNameOf, type Preview } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  type Grant,
+  networkNameOf,
+  type Preview,
+  type RecordPage,
+} from '@metad/kv-store/internal';
 import { isSameGrant } from '@metad/kv-store/internal/host-model';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import type { Guest } from '../audience/admission.ts';
@@ -38,20 +44,26 @@ export class Reached {
   /** Adds those that get another session mode, or whose network gets other settings. */
   *addSettled({ access }: Preview): Steps<void> {
     const { before, after } = this.#sides;
-    if (before.policy === after.policy && !access.some(({ type }) => type === 'network')) return;
-    yield* this.#each('host', (host) => {
-      const { addresses = [], networks = [] } = before.host(host) ?? {};
-      // The host may get an address in each of its networks.
-      const waiting = networks.filter((name) => !addresses.some((one) => networkNameOf(one) === name));
-      const clients = [...addresses, ...waiting.map((name) => `@${name}`)];
-      if (clients.some((client) => this.#isResettled({ client, host }))) this.hosts.add(host);
-    });
-    yield* this.#each('unnamed', (client) => {
-      if (this.#isResettled({ client, host: null })) this.addresses.add(client);
-    });
-    yield* this.#each('range', (range) => {
-      if (this.#isResettled({ client: range, host: null })) this.ranges.add(range);
-    });
+    const registry = this.#scan.view.registry();
+    const networks = access.flatMap((change) => (change.type === 'network' ? change.name : []));
+    const addHost = (host: string): void => this.#addIfResettled(host);
+    if (before.policy !== after.policy) yield* this.#each((page) => registry.names('host', page), addHost);
+    else if (networks.length === 0) return;
+    else
+      for (const name of networks)
+        yield* this.#each((page) => registry.hostsBy('member', name, page), addHost);
+    yield* this.#each(
+      (page) => registry.names('unnamed', page),
+      (client) => {
+        if (this.#isResettled({ client, host: null })) this.addresses.add(client);
+      },
+    );
+    yield* this.#each(
+      (page) => registry.names('range', page),
+      (range) => {
+        if (this.#isResettled({ client: range, host: null })) this.ranges.add(range);
+      },
+    );
     // An address in a range can have a mode of its own.
     for (const client of new Set([...before.policy.clients.keys(), ...after.policy.clients.keys()])) {
       const isFree = before.hostOf(client) === null && after.hostOf(client) === null;
@@ -107,6 +119,14 @@ export class Reached {
     return facts !== newFacts || keys.some((key) => differ(old?.get(key), next?.get(key)));
   }
 
+  #addIfResettled(host: string): void {
+    const { addresses = [], networks = [] } = this.#sides.before.host(host) ?? {};
+    // The host may get an address in each of its networks.
+    const waiting = networks.filter((name) => !addresses.some((one) => networkNameOf(one) === name));
+    const clients = [...addresses, ...waiting.map((name) => `@${name}`)];
+    if (clients.some((client) => this.#isResettled({ client, host }))) this.hosts.add(host);
+  }
+
   #isResettled(guest: Guest): boolean {
     const { before, after } = this.#sides;
     const mode = after.admission.modeOf(guest);
@@ -125,10 +145,10 @@ export class Reached {
     return old !== null && next !== null && !old.equals(next);
   }
 
-  *#each(kind: 'host' | 'unnamed' | 'range', visit: (name: string) => void): Steps<void> {
-    const { view, meter } = this.#scan;
+  *#each(read: (page: RecordPage) => string[], visit: (name: string) => void): Steps<void> {
+    const { meter } = this.#scan;
     for (let after: string | undefined = ''; after !== undefined; ) {
-      const page = view.registry().names(kind, { after, limit: PAGE_NAMES });
+      const page = read({ after, limit: PAGE_NAMES });
       for (const name of page) {
         visit(name);
         if (meter.isFullWith(4 * LOOK_LEAVES, 0)) yield;
