@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { waitUntil } from '../../harness/wait-until.ts';
 import type { Stage } from '../stage.ts';
 
 /** Networks and ranges. */
@@ -31,6 +32,43 @@ export function networkFlows(stage: Stage): void {
     await tab.dialog.getByText('maximum lag of network plum').waitFor();
     await tab.submit('Remove the settings');
     expect(await client.networks.get('plum')).toMatchObject({ found: false });
+  });
+
+  test('warns before a setting locks out guests', async () => {
+    const { client, cluster, tab } = stage;
+    const port = cluster.node(2).ports.metadata;
+    await client.networks.put('lime', { proxies: ['127.0.0.1'] });
+    const { version } = await client.hosts.put('in-lime', { addresses: ['10.52.0.1@lime'] });
+    const headers = { 'x-metad-network': 'lime', 'x-forwarded-for': '10.52.0.1' };
+    await waitUntil(
+      async () => (await fetch(`http://127.0.0.1:${port}/self?min_version=${version}`, { headers })).ok,
+      'the read of the guest',
+    );
+    await tab.go('#/networks');
+    await tab.button('Edit lime').click();
+    await tab.page.getByText('required', { exact: true }).click();
+    await tab.button('Review changes').click();
+    await tab.dialog
+      .getByText(/1 guest that asked .* would be refused: a session token is required/i)
+      .waitFor();
+    await tab.dialog.getByText('This reaches 1 host.').waitFor();
+    await tab.button('Cancel').click();
+  });
+
+  test('shows what a range gains and loses, and warns of a layer without data', async () => {
+    const { tab } = stage;
+    await tab.go('#/networks');
+    await tab.button('Edit 10.0.8.0/24').click();
+    await tab.field('Keys in /self').fill('all=/roles/db,/rolse');
+    await tab.button('Review changes').click();
+    await tab.shows(tab.region('range 10.0.8.0/24').getByRole('heading'), [
+      'Gains 3 values',
+      'Loses 3 values',
+    ]);
+    await tab.dialog.getByRole('list', { name: 'Gains' }).getByText('/roles/db/secret').waitFor();
+    await tab.dialog.getByText('mapping target "/rolse" has no data').waitFor();
+    await tab.expectAccessible();
+    await tab.button('Cancel').click();
   });
 
   test('adds, edits and removes a range', async () => {

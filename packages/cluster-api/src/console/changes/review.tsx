@@ -1,6 +1,6 @@
 import type {
-  CallOptions,
   MetadManageClient,
+  PreviewOptions,
   WriteOptions,
   WritePreview,
   WriteResult,
@@ -15,10 +15,11 @@ import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
 import { isKind, useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
+import { Effects } from './effects.tsx';
 
 /** A write that a batch can't contain. */
 interface SinglePlan extends Omit<BatchPlan, 'batch'> {
-  readonly preview: (options: CallOptions) => Promise<WritePreview | null>;
+  readonly preview: (options: PreviewOptions) => Promise<WritePreview | null>;
   readonly send: (options: WriteOptions) => Promise<WriteResult>;
 }
 
@@ -76,11 +77,12 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
   return (
     <Dialog title={title} onClose={onClose} actions={action}>
       <Loaded read={read}>
-        {({ differences, warnings, reach }) => (
+        {({ differences, warnings, preview }) => (
           <>
             <Warnings of={warnings} />
             {differences.length === 0 ? <p>Nothing changes.</p> : <Differences of={differences} first={20} />}
-            {reach && differences.length > 0 && <p class="muted">{describeReach(reach)}</p>}
+            <Effects of={preview} />
+            {preview?.reach && differences.length > 0 && <p class="muted">{describeReach(preview.reach)}</p>}
           </>
         )}
       </Loaded>
@@ -95,7 +97,7 @@ async function tryPlan(planOf: Props['plan'], planning: Planning) {
   const plan = await planOf(planning);
   const preview = await ('batch' in plan
     ? client.dryRun.batch(plan.batch, { signal, reach: true })
-    : plan.preview({ signal }));
+    : plan.preview({ signal, reach: true }));
   const places = new Set(plan.differences.map(({ place }) => place));
   return {
     differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
@@ -104,7 +106,7 @@ async function tryPlan(planOf: Props['plan'], planning: Planning) {
       ...(preview?.truncated ? ['This has more changes than the preview lists.'] : []),
       ...(preview?.undo === false ? ['This is too large to be undone.'] : []),
     ],
-    reach: preview?.reach,
+    preview,
     send: 'batch' in plan ? (options: WriteOptions) => client.batch(plan.batch, options) : plan.send,
   };
 }

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { branchesOf } from '../../operator/differences.ts';
 import { undoDifferences } from '../../operator/previews.ts';
 import { describeReach } from '../../operator/reach.ts';
+import { Effects } from '../changes/effects.tsx';
 import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
@@ -102,6 +103,7 @@ export function UndoDialog({
                 <Differences of={changes} />
               )}
               <Warnings of={preview?.warnings ?? []} />
+              <Effects of={preview} />
               {preview?.reach && <p class="muted">{describeReach(preview.reach)}</p>}
             </>
           );

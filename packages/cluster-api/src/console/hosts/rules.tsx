@@ -1,5 +1,5 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
-import type { AccessRule, ManagedHost } from '@metad/metad-api/client';
+import type { AccessRule, ManagedHost, ValueList } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { ownRules } from '../../operator/derived-rules.ts';
@@ -8,6 +8,7 @@ import { type Grant, grantDocument } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
 import { ruleText } from '../../operator/text.ts';
 import { targetOf } from '../../operator/values.ts';
+import { GainsAndLosses } from '../changes/effects.tsx';
 import { Reach } from '../changes/readers.tsx';
 import { submitting, VERBATIM } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
@@ -22,8 +23,6 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
 import { mergeRules, readEffect } from './rule-effect.ts';
-
-const MAX_LISTED = 50;
 
 interface Draft {
   /** The host's rules when the user last looked at them. */
@@ -267,10 +266,7 @@ function Preview(change: { readonly address: string; readonly before: Grant; rea
     <Loaded read={read}>
       {({ gains, losses, unchecked }) => (
         <>
-          <div class="effect">
-            <Paths verb="Gains" tone="good" paths={gains} />
-            <Paths verb="Loses" tone="bad" paths={losses} />
-          </div>
+          <GainsAndLosses gains={listOf(gains)} losses={listOf(losses)} />
           {unchecked.length > 0 && (
             <Notice tone="warn" title="It may gain or lose more">
               <p>
@@ -285,28 +281,6 @@ function Preview(change: { readonly address: string; readonly before: Grant; rea
   );
 }
 
-function Paths({
-  verb,
-  tone,
-  paths,
-}: {
-  readonly verb: string;
-  readonly tone: string;
-  readonly paths: readonly string[];
-}) {
-  return (
-    <div>
-      <h3
-        class={paths.length === 0 ? 'muted' : tone}
-      >{`${verb} ${paths.length === 0 ? 'nothing' : count(paths.length, 'value')}`}</h3>
-      <ul aria-label={verb}>
-        {paths.slice(0, MAX_LISTED).map((path) => (
-          <li key={path}>
-            <Text of={path} />
-          </li>
-        ))}
-        {paths.length > MAX_LISTED && <li class="muted">and {paths.length - MAX_LISTED} more</li>}
-      </ul>
-    </div>
-  );
+function listOf(paths: readonly string[]): ValueList {
+  return { count: paths.length, paths, exact: true };
 }

@@ -1,0 +1,56 @@
+import type { ValueList, WritePreview } from '@metad/metad-api/client';
+import { amountOf, MORE_EFFECTS, subjectOf } from '../../operator/reach.ts';
+import { Text } from '../parts/text.tsx';
+
+const MAX_LISTED = 50;
+
+/** The values that a write would show or hide, for each host, address and range whose mapping or rules it changes. */
+export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'effectsTruncated'> | null }) {
+  return (
+    <>
+      {of?.effects?.map((effect) => (
+        <section key={subjectOf(effect)} class="effects" aria-label={subjectOf(effect)}>
+          <p class="muted">
+            Present values that <Text of={subjectOf(effect)} /> may read:
+          </p>
+          <GainsAndLosses gains={effect.gains} losses={effect.losses} />
+        </section>
+      ))}
+      {of?.effectsTruncated && <p class="muted">{MORE_EFFECTS}</p>}
+    </>
+  );
+}
+
+export function GainsAndLosses({ gains, losses }: Readonly<Record<'gains' | 'losses', ValueList>>) {
+  return (
+    <div class="effect">
+      <Paths verb="Gains" tone="good" values={gains} />
+      <Paths verb="Loses" tone="bad" values={losses} />
+    </div>
+  );
+}
+
+function Paths({
+  verb,
+  tone,
+  values,
+}: {
+  readonly verb: string;
+  readonly tone: string;
+  readonly values: ValueList;
+}) {
+  const listed = values.paths.slice(0, MAX_LISTED);
+  return (
+    <div>
+      <h3 class={values.count === 0 ? 'muted' : tone}>{`${verb} ${amountOf(values)}`}</h3>
+      <ul aria-label={verb}>
+        {listed.map((path) => (
+          <li key={path}>
+            <Text of={path} />
+          </li>
+        ))}
+        {values.count > listed.length && <li class="muted">and {values.count - listed.length} more</li>}
+      </ul>
+    </div>
+  );
+}
