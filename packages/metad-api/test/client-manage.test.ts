@@ -261,3 +261,21 @@ test('a batch is sent unchanged', async () => {
   expect(lastOf(node)).toMatchObject({ method: 'POST', target: '/v1/batch' });
   expect(JSON.parse(lastOf(node).body)).toEqual(batch);
 });
+
+test('a node of release 0.4.0 gives settings no reach, and has no preview of sessions', async () => {
+  const reach = { hosts: 0, addresses: 0, ranges: 0, exact: true };
+  const preview = { changes: [], truncated: false, warnings: [], undo: true };
+  const node = await StubNode.start(({ target }, response) =>
+    show(response, 4, target.startsWith('/v1/networks-preview/') ? { ...preview, reach } : undefined),
+  );
+  const { dryRun } = clientOf([node.url]);
+  expect(await dryRun.network('red', { session: 'required' }, { reach: true })).toEqual({
+    ...preview,
+    version: 4,
+  });
+  expect(await dryRun.sessions({ default: 'required' })).toBeNull();
+  expect(node.received.map(({ target }) => target)).toEqual([
+    '/v1/networks-preview/red?reach=true',
+    '/v1/sessions-preview',
+  ]);
+});

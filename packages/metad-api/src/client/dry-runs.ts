@@ -110,7 +110,11 @@ export class DryRuns {
   ): Promise<WritePreview | null> {
     const target = targetOf('/v1/networks-preview', segmentOf(name));
     const method = settings === null ? 'DELETE' : 'PUT';
-    return await this.#ask({ method, target, body: settings ?? undefined, condition }, options);
+    const preview = await this.#ask({ method, target, body: settings ?? undefined, condition }, options);
+    if (preview === null || preview.reach?.refused !== undefined) return preview;
+    // A node of release 0.4.0 says that settings reach nobody.
+    const { reach: _, ...rest } = preview;
+    return rest;
   }
 
   /** Resolves to null at a node of release 0.4.0, too. */
