@@ -199,6 +199,7 @@ test('one tenant in one network may read all its hosts without a warning', async
 
 test('ordinary work in two networks gives no warning', async () => {
   const site = await Site.open();
+  await site.must('put /roles/web/port 80', 'put /sites/a/ntp 10.0.0.8');
   await site.must('put /nodes/db/password early', 'range set 10.0.0.0/24@red --path site=/sites/a');
   for (const line of [
     `host add db ${RED} --tenant red --path role=/roles/web --forbid ${SECRET}`,

@@ -142,7 +142,8 @@ class Model {
 }
 
 function resultOf({ code, output }: { readonly code: number | null; readonly output: string }) {
-  const warnings = warningsIn(output);
+  // A real write never looks for these.
+  const warnings = warningsIn(output).filter((one) => !/ would be refused[: ]| has no data$/.test(one));
   if (code !== 0) return { code, warnings };
   const { changes } = JSON.parse(output.slice(output.search(/^\{/m)));
   return {

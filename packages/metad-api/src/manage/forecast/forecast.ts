@@ -4,9 +4,9 @@ import type { Reach } from '../../client/audience.ts';
 import { type Checked, ok } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import type { Gathering } from '../../requests/gathering.ts';
+import type { Observations } from '../../requests/observations.ts';
 import type { RequestVariables } from '../../routes/context.ts';
-import type { Scan, Work } from '../audience/scans.ts';
-import type { ManageParts } from '../common.ts';
+import type { Scan, Scans, Work } from '../audience/scans.ts';
 import { findLevelProblem } from '../hosts/level.ts';
 import { AccessState } from './access-state.ts';
 import { type Effects, findEffects } from './effects.ts';
@@ -26,7 +26,7 @@ export interface Forecast extends Effects {
 export async function forecastIfAsked(
   { http, search }: Pick<RequestVariables, 'http' | 'search'>,
   write: { readonly preview: Preview; readonly operations: Operations },
-  { scans, observations }: Pick<ManageParts, 'scans' | 'observations'>,
+  { scans, observations }: { readonly scans: Scans; readonly observations: Observations },
 ): Promise<Checked<Forecast | null>> {
   if (search?.get('reach') !== 'true') return ok(null);
   return await scans.run(http, function* (scan) {
