@@ -1,12 +1,9 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctlOk, type Ran } from '../../harness/metadctl.ts';
-import { METADCTL, testEnvironment } from '../../harness/script-process.ts';
+import { metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 
 // What metadctl says about guests before a write, on three voters. Each host of red has asked another node, without a token.
@@ -30,22 +27,6 @@ async function serveAll(): Promise<void> {
   await ok('network set red --proxies 127.0.0.1 --session default');
   for (const node of NODES)
     await waitUntil(async () => (await statusAt(node)) === 200, `a read at node ${node}`);
-}
-
-/** Runs a shell command at a terminal. Types `answer` when it is asked; null types nothing. */
-async function atTerminal(command: string, answer: string | null): Promise<Ran> {
-  const child = spawn('script', ['-qec', command, '/dev/null'], {
-    env: testEnvironment({ SHELL: '/bin/sh' }),
-  });
-  onTestFinished(() => void child.kill());
-  let output = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    const wasAsked = output.includes('[y/N]');
-    output += text;
-    if (answer !== null && !wasAsked && output.includes('[y/N]')) child.stdin.write(`${answer}\n`);
-  });
-  const [code] = await once(child, 'close');
-  return { code, output };
 }
 
 beforeAll(async () => {
@@ -98,27 +79,10 @@ test('apply warns of a lock-out, but not of a target that a later write fills', 
   ]);
 });
 
-test('a lock-out asks at a terminal, and nowhere else', async () => {
-  const command = `'${process.execPath}' '${METADCTL}' ${LOCK_OUT} ${cluster.endpoints(1).join(' ')}`;
-  const declined = await atTerminal(command, 'n');
-  expect(declined).toMatchObject({ code: 1, output: expect.stringContaining(REFUSED) });
-  expect(declined.output).toContain('This reaches 3 hosts. Change 1 value? [y/N]');
-  expect(await statusAt(2)).toBe(200);
-  expect(await atTerminal(command, 'y')).toMatchObject({ code: 0 });
-  expect(await statusAt(2)).toBe(401);
+test('the write itself counts nobody, and refuses the guests that its dry run has named', async () => {
+  expect(await ok(LOCK_OUT)).not.toContain('guests');
+  for (const node of NODES) expect(await statusAt(node)).toBe(401);
   await serveAll();
-  expect((await atTerminal(`${command} | cat`, 'n')).output).not.toContain('guests');
-  expect(await statusAt(2)).toBe(401);
-  await serveAll();
-});
-
-test('a script at a terminal goes on if nobody answers', async () => {
-  const module = import.meta.resolve('../../../packages/cluster-api/src/metadctl/command/confirm.ts');
-  const program = `import("${module}").then(({ offerToStop }) => offerToStop("Go?", new AbortController().signal, 0.05)).then(() => console.log("made"))`;
-  expect(await atTerminal(`'${process.execPath}' -e '${program}'`, null)).toMatchObject({
-    code: 0,
-    output: expect.stringMatching(/Go\? \[y\/N\].*made\s*$/s),
-  });
 });
 
 test('the warning names a member that does not answer', async () => {

@@ -7,7 +7,7 @@ import { describeReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { formatDifferences } from './changes.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
-import { confirm, isAtTerminal, offerToStop } from './confirm.ts';
+import { confirm } from './confirm.ts';
 import { effectLines, type Forecast, forecastOf, formatForecast } from './forecast.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
 import { previewed } from './preview.ts';
@@ -22,8 +22,6 @@ interface Plan {
   readonly differences: readonly Difference[];
   /** Asks the user even if little is removed. */
   readonly needsConsent?: boolean;
-  /** It changes a setting by which guests are admitted. At a terminal, the user is asked if guests would be refused. */
-  readonly mayLockOut?: boolean;
   /** Printed together with those of the cluster. */
   readonly warnings?: readonly string[];
   /** Known for a dry run, and before a question. */
@@ -69,12 +67,8 @@ async function complete(
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite | SingleWrite> {
   if (plan.differences.length === 0) return plan;
-  const ask = (reach: boolean) =>
-    'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
-  const needsReach = flags.dry_run || needsQuestion(plan, flags);
-  // A node that is too busy to find the reach must not fail the write. Any other failure comes again.
-  const asking =
-    !needsReach && mayOfferStop(plan, flags) ? ask(true).catch(() => ask(false)) : ask(needsReach);
+  const reach = flags.dry_run || needsQuestion(plan, flags);
+  const asking = 'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
   const { preview, warnings } = await previewed(asking, flags);
   const places = new Set(plan.differences.map(({ place }) => place));
   return {
@@ -98,14 +92,13 @@ async function carryOut(
   showDifferences(plan, flags, session);
   if (differences.length === 0 || flags.dry_run) return showResult(plan, null, session);
   const removed = countRemoved(plan);
-  const asks = asksUser(plan, flags);
+  const asks = needsQuestion(plan, flags);
   if (asks) {
     const { forecast = {} } = plan;
     if (session.output === 'table') for (const line of effectLines(forecast)) session.print(line);
     plan.warnings?.forEach(session.warn);
     const reach = forecast.reach === undefined ? '' : `${describeReach(forecast.reach)} `;
-    const ask = needsQuestion(plan, flags) ? confirm : offerToStop;
-    await ask(reach + question(differences.length - removed, removed), session.signal);
+    await confirm(reach + question(differences.length - removed, removed), session.signal);
   }
   showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
 }
@@ -123,7 +116,7 @@ export async function writeRetrying(
     for (let attempt = 1; ; attempt += 1) {
       if (attempt === MAX_ATTEMPTS) return await write(await makePlan(), flags, session);
       const plan = await unlessOvertaken(complete(await makePlan(), flags, session));
-      if (plan !== null && (plan.differences.length === 0 || flags.dry_run || asksUser(plan, flags)))
+      if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
         return await carryOut(plan, flags, session);
       const result = plan && (await unlessOvertaken(send(plan, session)));
       if (plan !== null && result !== null) {
@@ -160,14 +153,6 @@ function countRemoved({ differences }: Plan): number {
 
 function needsQuestion(plan: Plan, { yes }: WriteFlags): boolean {
   return !yes && (plan.needsConsent === true || countRemoved(plan) > MAX_REMOVED_UNASKED);
-}
-
-function mayOfferStop({ mayLockOut }: Plan, { yes }: WriteFlags): boolean {
-  return mayLockOut === true && !yes && isAtTerminal();
-}
-
-function asksUser(plan: Plan, flags: WriteFlags): boolean {
-  return needsQuestion(plan, flags) || (mayOfferStop(plan, flags) && Boolean(plan.forecast?.reach?.refused));
 }
 
 function showDifferences({ differences }: Plan, flags: WriteFlags, { output, print }: ManageSession): void {

@@ -62,7 +62,7 @@ async function planEdit(
   if (clients.length === 0 && address !== null)
     clients.push({ address, ...edit(grantForNext(before, networkNameOf(address))) });
   const network = flags.network ?? (address === null ? undefined : networksAfterMove(before, address));
-  const change = planChange({
+  const plan = planChange({
     before,
     clients,
     edit: named.isByAddress ? undefined : edit,
@@ -70,7 +70,6 @@ async function planEdit(
     settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
     boot: await planBoot(before, files, session),
   });
-  const plan = { ...change, mayLockOut: flags.session !== undefined };
   if (!differs(clients)) return plan;
   const name = printable(before.name ?? '');
   return {

@@ -86,7 +86,6 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   return {
     differences: isIdle ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
-    mayLockOut: true,
     preview: ({ reach }) =>
       session.client.dryRun.network(name, after, { onlyIf, reach, signal: session.signal }),
   };
@@ -104,7 +103,6 @@ function removeCommand(options: ProgramOptions): Command {
           return {
             differences: networkDifferences(name, settings, null),
             send: () => session.client.networks.delete(name, condition),
-            mayLockOut: true,
             preview: ({ reach }) => session.client.dryRun.network(name, null, { ...condition, reach }),
           };
         };
