@@ -79,13 +79,17 @@ export class ModelGuests {
     await settle();
   }
 
-  /** Whether every present address is served, and still gets each value of this version that it could get then. */
-  stillGet(version: number): boolean {
-    const now = this.#truthAt(this.#node.replica.version());
+  /** Whether every address is served, and still gets each difference that a version of the data has made. */
+  stillGet(version: number, isOfData: boolean): boolean {
+    const [before, now] = [this.#truthAt(version - 1), this.#truthAt(this.#node.replica.version())];
     return [...this.#truthAt(version)].every(([client, { answers }]) =>
-      [...answers].every(([path, values]) => {
-        const present = now.get(client)?.answers.get(path);
-        return present != null && marksIn(values, version).every((mark) => has(present, mark));
+      [...answers].every(([path, is]) => {
+        const [was, present] = [before, now].map((truth) => truth.get(client)?.answers.get(path));
+        const stands = (at: string): boolean =>
+          was?.get(at) === is?.get(at) || present?.get(at) === is?.get(at);
+        return (
+          present != null && (!isOfData || [...(was?.keys() ?? []), ...(is?.keys() ?? [])].every(stands))
+        );
       }),
     );
   }

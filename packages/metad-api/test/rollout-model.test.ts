@@ -150,7 +150,7 @@ async function play({ clients, queries }: World, steps: readonly Step[], seen: S
     if (hasRestarted) node.clock.advance(61_000);
     const paths = new Set(guests.got.flatMap(({ path }) => (byKey && path === '/self' ? KEYS : path)));
     for (const client of clients) for (const path of paths) await guests.read(client, path, 1);
-    for (const version of versions().filter((one) => isStanding(node, one) && guests.stillGet(one))) {
+    for (const version of versions().filter((one) => isStanding(node, guests, one))) {
       const { hosts } = await node.rollout(version, hasRestarted ? 'active=60' : '');
       const lacking = hosts.filter(({ state }) => state === 'behind' || state === 'unknown');
       const ableToAsk = lacking.filter(({ host }) => host === null || addressesOf(node, host).length > 0);
@@ -193,17 +193,21 @@ function addressesOf({ replica }: ObservedNode, name: string): readonly string[]
   return replica.state.read((view) => view.registry().host(name)?.addresses ?? []);
 }
 
-/** Whether all later versions have only changed other data. */
-function isStanding({ replica }: ObservedNode, version: number): boolean {
+/** Whether all later versions have only changed other data, and have left the effect of this one. */
+function isStanding({ replica }: ObservedNode, guests: ModelGuests, version: number): boolean {
   const limit = replica.version() - version + 1;
   const later = replica.state.read((view) => view.history({ before: null, limit }));
   const own = later.pop()?.changes ?? [];
-  return later
-    .flatMap(({ changes }) => changes ?? [])
-    .every(
-      ({ kind, path }) =>
-        kind === 'data' && !own.some((one) => isAtOrBelow(path, one.path) || isAtOrBelow(one.path, path)),
-    );
+  const isOfData = own.some(({ kind }) => kind === 'data');
+  return (
+    guests.stillGet(version, isOfData) &&
+    later
+      .flatMap(({ changes }) => changes ?? [])
+      .every(
+        ({ kind, path }) =>
+          kind === 'data' && !own.some((one) => isAtOrBelow(path, one.path) || isAtOrBelow(one.path, path)),
+      )
+  );
 }
 
 test.for(Object.entries(EXAMPLES))('%s', async ([, steps]) => {

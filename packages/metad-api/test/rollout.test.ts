@@ -416,6 +416,8 @@ test.for([
     { host: 'b', state: 'behind', reason: 'a session token is required, and the request has none' },
     { host: 'c', state: 'idle' },
   ]);
+  await node.write('DELETE', `/v1/hosts/b/addresses/${B}`);
+  expect((await node.states(version)).b).toBe('behind');
 });
 
 test('a proxy that is taken away puts its guests behind, and so does the undo until they are served', async () => {

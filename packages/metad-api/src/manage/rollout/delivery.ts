@@ -1,5 +1,4 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
 import { MAX_EARLIER_VERSIONS } from '../../requests/client-record.ts';
 import type { SeenRequest } from '../../requests/gathering.ts';
 import type { Steps } from '../../steps.ts';
@@ -8,8 +7,8 @@ import { SELF } from '../../view/mapping.ts';
 import { scopeOf } from '../../view/scope.ts';
 import { overlaps } from '../audience/candidates.ts';
 import { PROFILE_LEAVES } from '../audience/scans.ts';
+import { clientsOf, type Machine, successorOf } from './machine.ts';
 import { isDocument, type Past, type Sight } from './past.ts';
-import type { Machine } from './past-profiles.ts';
 import { at, findEnd, type Moment } from './timeline.ts';
 import type { Difference, Look, Transition } from './transition.ts';
 import type { VersionChange } from './version-change.ts';
@@ -85,7 +84,7 @@ export class DeliveryCheck {
   *judge(isActive: (read: SeenRequest) => boolean): Steps<Delivery> {
     const judged = new Set<string>();
     for (const read of this.#reads) {
-      const client = this.#successorOf(read.client);
+      const client = successorOf(this.#machine, read.client);
       const counts = isActive(read);
       const key = `${counts} ${client}${read.path}`;
       if (judged.has(key)) continue;
@@ -99,7 +98,7 @@ export class DeliveryCheck {
   /** Whether the machine was sent every change that it can see. Then no lost request can put it behind. */
   *hasAll(): Steps<boolean> {
     const { isOpaque } = this.#past.timeline;
-    for (const client of this.#clients()) {
+    for (const client of clientsOf(this.#machine)) {
       const hasBoot = this.#casesOf(client, ROOT).some(({ look }) => look.before.boot ?? look.after.boot);
       // Of an unknown change, the usual request is all that one can ask for.
       for (const path of isOpaque ? [SELF] : hasBoot ? [ROOT, ...BOOT_PATHS] : [ROOT])
@@ -110,7 +109,9 @@ export class DeliveryCheck {
 
   /** Whether the machine can see a change. A value that its layers shadow concerns it only if it asks for that path. */
   *isConcerned(): Steps<boolean> {
-    for (const { look, transition } of this.#clients().flatMap((client) => this.#casesOf(client, SELF))) {
+    for (const { look, transition } of clientsOf(this.#machine).flatMap((client) =>
+      this.#casesOf(client, SELF),
+    )) {
       const { before, after } = look;
       if (before === after) {
         const scope = scopeOf(after, SELF);
@@ -183,7 +184,11 @@ export class DeliveryCheck {
     const isKept = (one: string): boolean =>
       !past.data.later.has(one) ||
       past.data.valueAt(one, sight.moment) === past.data.valueAt(one, transition.after);
-    if (leaf !== null && isKept(leaf) && (yield* past.showsLeaf(sight, leaf))) return true;
+    if (leaf !== null && isKept(leaf) && (yield* past.showsLeaf(sight, leaf))) {
+      // A response tells that a value has gone only if it would have shown the value before.
+      if (value !== null || (yield* past.showsLeaf({ ...sight, moment: transition.before }, leaf)))
+        return true;
+    }
     if (isDocument(look.after, look.path) && path !== sight.path) {
       const isTwin =
         [path, sight.path].every((one) => USER_DATA.test(one)) && isDocument(sight.profile, sight.path);
@@ -256,25 +261,6 @@ export class DeliveryCheck {
     const profile = this.#steady.get(client) ?? profiles.profileAt(this.#machine, client, moment);
     if (profiles.isSteady(this.#machine, client)) this.#steady.set(client, profile);
     return profile;
-  }
-
-  /** The present addresses, and a stand-in for each network in which the host has released its own. */
-  #clients(): string[] {
-    const { clients, host } = this.#machine;
-    const lacking = host?.addresses.length === 0 ? host.networks : (host?.next?.map(([name]) => name) ?? []);
-    return [
-      ...clients.keys(),
-      ...lacking.map((network) => `@${network}`),
-      ...(clients.size + lacking.length ? [] : ['']),
-    ];
-  }
-
-  /** The address from which the machine would now repeat a request. */
-  #successorOf(client: string): string {
-    if (this.#machine.clients.has(client)) return client;
-    const clients = this.#clients();
-    const near = clients.find((one) => networkNameOf(one) === networkNameOf(client)) ?? clients[0] ?? client;
-    return this.#machine.clients.has(near) ? near : client;
   }
 
   /** The responses since the version, newest read first. */

@@ -3,8 +3,8 @@ import { machineOf } from '../../requests/former-records.ts';
 import type { Gathering, SeenClient, SeenRequest } from '../../requests/gathering.ts';
 import { CUT } from '../../requests/recorder.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { isKnownByName, type Machine } from './machine.ts';
 import type { Past } from './past.ts';
-import { isKnownByName, type Machine } from './past-profiles.ts';
 
 /** What all nodes know of one machine. */
 export interface Known {

@@ -5,8 +5,8 @@ import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
 import type { Steps } from '../../steps.ts';
 import { Admission, type Guest } from '../audience/admission.ts';
 import type { Delivery } from './delivery.ts';
+import { clientsOf, type Machine, successorOf } from './machine.ts';
 import type { Past } from './past.ts';
-import type { Machine } from './past-profiles.ts';
 import { at, findEnd } from './timeline.ts';
 
 /** What a version does to the admission of a guest. `stricter`: some way of asking is no longer served. */
@@ -46,9 +46,9 @@ export class Lockouts {
     return this.#past.timeline.isOfSettings || this.#networks.has(networkNameOf(client));
   }
 
-  effectOn({ name: host, clients }: Machine): Effect | null {
+  effectOn(machine: Machine): Effect | null {
     if (!this.isWide && this.hosts.size === 0) return null;
-    const effects = [...clients.keys()].map((client) => this.effectOnGuest({ client, host }));
+    const effects = clientsOf(machine).map((client) => this.effectOnGuest({ client, host: machine.name }));
     return effects.includes('stricter') ? 'stricter' : effects.includes('looser') ? 'looser' : null;
   }
 
@@ -70,10 +70,10 @@ export class Lockouts {
     const judged = new Set<string>();
     let proof: SeenRequest | null = null;
     for (const read of reads.toSorted((a, b) => b.time - a.time || b.version - a.version)) {
-      const key = read.client + read.path;
-      if (judged.has(key) || !machine.clients.has(read.client)) continue;
-      judged.add(key);
-      const delivery = this.#judgeRead({ client: read.client, host: machine.name }, read);
+      const client = successorOf(machine, read.client);
+      if (judged.has(client + read.path)) continue;
+      judged.add(client + read.path);
+      const delivery = this.#judgeRead({ client, host: machine.name }, read);
       if (delivery.type === 'sent') proof ??= read;
       else if (delivery.type !== 'none') return delivery;
     }

@@ -1,7 +1,6 @@
 import { version as versionOf } from '@metad/kv-store';
 import {
   type AccessPrior,
-  type Binding,
   clientAt,
   type EarlierAccess,
   type Grant,
@@ -17,15 +16,8 @@ import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
 import { findRange } from '../../view/ranges.ts';
 import { profileOfGrant } from '../audience/candidates.ts';
 import type { Scan } from '../audience/scans.ts';
+import { isKnownByName, type Machine } from './machine.ts';
 import { at, type Moment, type Timeline } from './timeline.ts';
-
-/** A host, or an address without one. */
-export interface Machine {
-  readonly name: string | null;
-  readonly host: HostRecord | null;
-  /** Its present addresses. */
-  readonly clients: ReadonlyMap<string, Binding | undefined>;
-}
 
 const MAX_SHARED_CHARACTERS = 1024 * 1024;
 
@@ -174,9 +166,4 @@ export class PastProfiles {
     this.#shared.set(content, profile, content.length);
     return profile;
   }
-}
-
-/** Under the Metad API a machine is known by its address. A registered host may have had other ones. */
-export function isKnownByName({ host, clients }: Machine, client: string): boolean {
-  return host?.isRegistered === true && clients.get(client)?.bindsTokens !== false;
 }

@@ -12,7 +12,7 @@ import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../audience/scans
 import { type Delivery, DeliveryCheck } from './delivery.ts';
 import { Evidence } from './evidence.ts';
 import { Lockouts } from './lockouts.ts';
-import type { Machine } from './past-profiles.ts';
+import type { Machine } from './machine.ts';
 import type { VersionChange } from './version-change.ts';
 
 export interface RolloutOptions {
@@ -115,7 +115,10 @@ export class Rollout {
     const visit = (client: string, isCandidate: boolean) =>
       !(isCandidate || timeline.isOpaque || lockouts.mayConcern(client)) || addClient(client);
     for (const kind of ['address', 'unnamed'] as const) yield* candidates.eachClient(kind, '', visit);
-    yield* candidates.eachUnbound('', (name, found) => found.length === 0 || addHost(name) !== null);
+    yield* candidates.eachUnbound('', (name, found) => {
+      if (found.length > 0 || timeline.isOpaque || lockouts.isWide) addHost(name);
+      return true;
+    });
     return [...subjects.values()];
   }
 

@@ -43,22 +43,22 @@ const FORM = { format: 'text', pretty: false } as const;
 /** What a version does to the data, as the step from one moment to another. */
 export class Transition implements DataChanges {
   readonly isAhead = false;
+  readonly before: Moment;
   readonly after: Moment;
   readonly leaves: ChangedLeaves;
   /** Those of the leaves that a later version may have changed again. */
   readonly overwritten: ChangedLeaves;
   readonly #past: Past;
-  readonly #before: Moment;
   readonly #appeared: ReadonlySet<string>;
   readonly #known = new BoundedCache<readonly Difference[]>({ maxWeight: MAX_KNOWN_DIFFERENCES });
   #comparison: ProfileComparison;
 
   private constructor(
     past: Past,
-    parts: Pick<Transition, 'after' | 'leaves' | 'overwritten'> & { before: Moment; appeared: Set<string> },
+    parts: Pick<Transition, 'before' | 'after' | 'leaves' | 'overwritten'> & { appeared: Set<string> },
   ) {
     this.#past = past;
-    this.#before = parts.before;
+    this.before = parts.before;
     this.after = parts.after;
     this.leaves = parts.leaves;
     this.overwritten = parts.overwritten;
@@ -170,7 +170,7 @@ export class Transition implements DataChanges {
   *#findDifferences({ path, before, after }: Look): Steps<readonly Difference[]> {
     const past = this.#past;
     const sights = [
-      { path, profile: before, moment: this.#before },
+      { path, profile: before, moment: this.before },
       { path, profile: after, moment: this.after },
     ] as const;
     if (isDocument(before, path) || isDocument(after, path)) {
