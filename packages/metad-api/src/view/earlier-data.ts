@@ -1,43 +1,31 @@
 import { isAtOrBelow, type Leaf } from '@metad/kv-store';
 import { compareUtf8 } from '../sort.ts';
-import type { LeafPages } from './leaf-reader.ts';
+import { type LeafPages, NO_VALUE } from './leaf-reader.ts';
 
 /** Stands for an old value that is not known. It is a lone surrogate, so it equals no stored value. */
 export const UNKNOWN_VALUE = '\ud800';
-
-/** After a page that had too few leaves. */
-const REFILL_LEAVES = 256;
 
 /** The data with leaves put back that have since been changed or removed. Their values are unknown. */
 export function withEarlierLeaves(view: LeafPages, paths: readonly string[]): LeafPages {
   return withEarlierValues(view, paths.toSorted(compareUtf8), () => UNKNOWN_VALUE);
 }
 
-/** The data with other values at these paths, which are in byte order. Null stands for no value. */
+/** The data with other values at some paths, which must be in byte order. Null stands for no value. */
 export function withEarlierValues(
   view: LeafPages,
-  paths: readonly string[],
+  inOrder: readonly string[],
   valueAt: (path: string) => string | null,
 ): LeafPages {
-  if (paths.length === 0) return view;
+  if (inOrder.length === 0) return view;
   return {
     leavesPage(tree, path, page) {
-      const leaves: Leaf[] = [];
-      for (let { after, limit } = page; leaves.length < page.limit; limit = REFILL_LEAVES) {
-        const from = Math.max(indexAfter(paths, path.replace(/\/?$/, '/')), indexAfter(paths, after ?? ''));
-        const replaced = paths.slice(from, from + limit).filter((leaf) => isAtOrBelow(leaf, path));
-        const present = view.leavesPage(tree, path, { after, limit });
-        // Beyond the end of a full list, the other one may have gaps.
-        const [end] = [replaced[limit - 1] ?? [], present[limit - 1]?.[0] ?? []].flat().sort(compareUtf8);
-        if (after === null && paths[indexAfter(paths, path) - 1] === path) replaced.push(path);
-        const merged = new Map<string, string | null>(present);
-        for (const leaf of replaced) merged.set(leaf, valueAt(leaf));
-        for (const [leaf, value] of [...merged].sort(([a], [b]) => compareUtf8(a, b)))
-          if (value !== null && compareUtf8(leaf, end ?? leaf) <= 0) leaves.push([leaf, value]);
-        if (end === undefined) break;
-        after = end;
-      }
-      return leaves.slice(0, page.limit);
+      const { after, limit } = page;
+      const from = Math.max(indexAfter(inOrder, path.replace(/\/?$/, '/')), indexAfter(inOrder, after ?? ''));
+      const restored = inOrder.slice(from, from + limit).filter((leaf) => isAtOrBelow(leaf, path));
+      if (after === null && inOrder[indexAfter(inOrder, path) - 1] === path) restored.push(path);
+      const leaves = new Map(view.leavesPage(tree, path, page));
+      for (const leaf of restored) leaves.set(leaf, valueAt(leaf) ?? NO_VALUE);
+      return [...leaves].sort(([a]: Leaf, [b]: Leaf) => compareUtf8(a, b)).slice(0, limit);
     },
   };
 }

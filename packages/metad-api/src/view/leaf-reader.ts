@@ -13,6 +13,9 @@ export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 
 
 export type LeafPages = Pick<StateView, 'leavesPage'>;
 
+/** Marks a leaf of a page as missing. The reader skips it, and so measures that work. No stored value is a lone surrogate. */
+export const NO_VALUE = '\udc00';
+
 /** Which leaves to read, and their names in the answer. */
 interface Source {
   readonly tree: TreeName;
@@ -75,7 +78,7 @@ export class LeafReader {
       let characters = 0;
       for (const [leaf, value] of page) {
         characters += value.length;
-        if ((takes !== null && !takes(leaf)) || this.#without?.has(leaf)) continue;
+        if ((takes !== null && !takes(leaf)) || value === NO_VALUE || this.#without?.has(leaf)) continue;
         if (until !== undefined) {
           isFound ||= until(leaf);
           continue;

@@ -68,7 +68,8 @@ async function complete(
 ): Promise<PlannedWrite | SingleWrite> {
   if (plan.differences.length === 0) return plan;
   const reach = flags.dry_run || needsQuestion(plan, flags);
-  const asking = 'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
+  const asking =
+    'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
   const { preview, warnings } = await previewed(asking, flags);
   const places = new Set(plan.differences.map(({ place }) => place));
   return {

@@ -38,6 +38,18 @@ export class ChangedLeaves implements Sought {
       yield this.#keys[at]?.slice(0, -1) ?? ROOT;
   }
 
+  /** The children of `branch` that have some, each with a slash before its name. */
+  *namesIn(branch: string): Generator<string> {
+    const start = startOf(branch);
+    for (let at = this.#firstFrom(`${start}\0`); this.#keys[at]?.startsWith(start); ) {
+      const key = this.#keys[at] ?? '';
+      const child = key.slice(0, key.indexOf('/', start.length));
+      yield child.slice(start.length - 1);
+      // `0` is the character after the slash.
+      at = this.#firstFrom(`${child}0`);
+    }
+  }
+
   mayBeIn(branch: string): boolean {
     const start = startOf(branch);
     return this.#keys[this.#firstFrom(start)]?.startsWith(start) ?? false;

@@ -8,9 +8,11 @@ import { scopeOf } from '../../view/scope.ts';
 import { overlaps } from '../audience/candidates.ts';
 import { PROFILE_LEAVES } from '../audience/scans.ts';
 import { clientsOf, type Machine, successorOf } from './machine.ts';
+import type { Look } from './parts.ts';
 import { isDocument, type Past, type Sight } from './past.ts';
+import { showsDifference } from './shown-difference.ts';
 import { at, findEnd, type Moment } from './timeline.ts';
-import type { Difference, Look, Transition } from './transition.ts';
+import type { Difference, Transition } from './transition.ts';
 import type { VersionChange } from './version-change.ts';
 
 /** What the known reads of a machine prove. */
@@ -44,8 +46,6 @@ interface Case {
 /** A difference that was not sent. Null: the request is certainly behind, and nothing has replaced the change. */
 type Miss = Case & { readonly difference: Difference | null };
 
-/** Each data source has the same bytes under a path of its own. */
-const USER_DATA = /\/user[-_]data$/;
 /** Together they have all that the boot files give to any data source. */
 const BOOT_PATHS = [
   '/nocloud/user-data',
@@ -109,30 +109,27 @@ export class DeliveryCheck {
 
   /** Whether the machine can see a change. A value that its layers shadow concerns it only if it asks for that path. */
   *isConcerned(): Steps<boolean> {
-    for (const { look, transition } of clientsOf(this.#machine).flatMap((client) =>
-      this.#casesOf(client, SELF),
-    )) {
+    const cases = clientsOf(this.#machine).flatMap((client) => this.#casesOf(client, SELF));
+    for (const { look, transition } of cases) {
       const { before, after } = look;
-      if (before === after) {
-        const scope = scopeOf(after, SELF);
-        const isUnmapped = (leaf: string): boolean => !scope.merges(leaf);
-        if (after.access && (yield* transition.leaves.some(after.access, ROOT, isUnmapped))) return true;
-        if (yield* transition.wakes(look)) return true;
-        continue;
-      }
-      if (yield* transition.wakes({ ...look, path: '/nocloud' })) return true;
-      if ((yield* transition.compare({ ...look, path: ROOT })).length > 0) return true;
+      if (before !== after || (yield* transition.wakes(look))) return true;
+      const scope = scopeOf(after, SELF);
+      const isUnmapped = (leaf: string): boolean => !scope.merges(leaf);
+      if (after.access && (yield* transition.leaves.some(after.access, ROOT, isUnmapped))) return true;
     }
     return false;
   }
 
   *#findMiss(client: string, path: string, sends: readonly Send[]): Steps<Miss | null> {
     if (this.#past.scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
-    for (const { look: whole, transition } of this.#casesOf(client, path)) {
-      if (!(yield* transition.wakes(whole))) continue;
-      const isSent = transition.isCertain(whole) && this.#findWhole(whole, transition, sends) !== undefined;
-      for (const look of isSent ? [whole] : yield* transition.partsOf(whole)) {
-        const miss = yield* this.#findMissIn({ client, look, transition }, sends);
+    for (const whole of this.#casesOf(client, path)) {
+      const { look, transition } = whole;
+      // Most versions change only data, and most hosts repeat their request. Then nothing needs to be split.
+      const isSame = look.before === look.after;
+      if (isSame && !(yield* transition.wakes(look))) continue;
+      const isSent = isSame && this.#findIntact(whole, sendsOfWhole(look, sends)) !== undefined;
+      for (const part of isSent ? [look] : yield* transition.partsOf(look)) {
+        const miss = yield* this.#findMissIn({ client, look: part, transition }, sends);
         if (miss !== null) return miss;
       }
     }
@@ -141,17 +138,18 @@ export class DeliveryCheck {
 
   *#findMissIn(part: Case, sends: readonly Send[]): Steps<Miss | null> {
     const { client, look, transition } = part;
-    const whole = this.#findWhole(look, transition, sends);
-    if (transition.isCertain(look)) {
-      this.#proof ??= whole?.read ?? null;
-      if (whole !== undefined) return null;
-      const isPlain = sends.length === 0 && this.#steady.has(client) && transition.stands(look);
-      if (isPlain) return { ...part, difference: null };
-    }
+    const whole = sendsOfWhole(look, sends);
+    const intact = this.#findIntact(part, whole);
+    // A long poll for a document ends with each change of the files from which it is made.
+    const isCertain = !isDocument(look.after, look.path) || this.#past.timeline.isOpaque;
+    if (isCertain) this.#proof ??= whole[0]?.read ?? null;
+    if (isCertain && intact !== undefined) return null;
+    if (isCertain && sends.length === 0 && this.#steady.has(client) && transition.stands(look))
+      return { ...part, difference: null };
     let miss: Miss | null = null;
     const check = this;
-    yield* transition.someDifference(look, function* (difference) {
-      const send = whole ?? (yield* check.#findSend(difference, part, sends));
+    yield* transition.someDifference(look, whole[0]?.moment, function* (difference) {
+      const send = intact ?? (yield* check.#findSend(difference, part, sends));
       if (send === undefined) miss = { ...part, difference };
       else check.#proof ??= send.read;
       return send === undefined;
@@ -159,50 +157,16 @@ export class DeliveryCheck {
     return miss;
   }
 
-  /** A response that has the whole answer as the version has left it. */
-  #findWhole(look: Look, transition: Transition, sends: readonly Send[]): Send | undefined {
-    const { path, after } = look;
-    const covers = (send: Send): boolean =>
-      send.path === path ||
-      (isAtOrBelow(path, send.path) && !isDocument(after, path) && !isDocument(after, send.path));
-    const whole = sends.filter((send) => send.profile === after && covers(send));
+  /** One of these responses that has the answer as the version has left it. */
+  #findIntact({ look, transition }: Case, whole: readonly Send[]): Send | undefined {
     if (whole.length === 0 || transition.stands(look)) return whole[0];
     const isOfVersion = ({ version }: Send): boolean => version === this.#past.timeline.version;
     return transition === this.#change.atFirst ? whole.find(isOfVersion) : undefined;
   }
 
   *#findSend(difference: Difference, part: Case, sends: readonly Send[]): Steps<Send | undefined> {
-    for (const send of sends) if (yield* this.#shows(send, difference, part)) return send;
+    for (const send of sends) if (yield* showsDifference(this.#past, send, difference, part)) return send;
     return undefined;
-  }
-
-  *#shows(sight: Sight, difference: Difference, { look, transition }: Case): Steps<boolean> {
-    if (difference.type !== 'value')
-      return difference.type === 'frame' && overlaps(sight.path, difference.path);
-    const past = this.#past;
-    const { path, value, leaf } = difference;
-    const isKept = (one: string): boolean =>
-      !past.data.later.has(one) ||
-      past.data.valueAt(one, sight.moment) === past.data.valueAt(one, transition.after);
-    if (leaf !== null && isKept(leaf) && (yield* past.showsLeaf(sight, leaf))) {
-      // A response tells that a value has gone only if it would have shown the value before.
-      if (value !== null || (yield* past.showsLeaf({ ...sight, moment: transition.before }, leaf)))
-        return true;
-    }
-    if (isDocument(look.after, look.path) && path !== sight.path) {
-      const isTwin =
-        [path, sight.path].every((one) => USER_DATA.test(one)) && isDocument(sight.profile, sight.path);
-      return isTwin && (yield* past.readWhole(sight)) === value;
-    }
-    const shown = yield* past.valueIn(sight, path);
-    if (shown === undefined || shown === value) return shown === value;
-    if (leaf !== null && transition.leaves.has(leaf)) return false;
-    // The version has only uncovered this value, or covered it. A later one may change it, as long as it leaves the version's rows.
-    if ((yield* past.valueIn({ ...sight, moment: transition.after }, path)) !== value) return false;
-    const { access } = look.after;
-    for (const branch of scopeOf(look.after, path).interests)
-      if (access && (yield* transition.overwritten.some(access, branch, (one) => !isKept(one)))) return false;
-    return true;
   }
 
   *#explain(miss: Miss, read: SeenRequest): Steps<Delivery> {
@@ -218,7 +182,8 @@ export class DeliveryCheck {
     // The data of a version are tried first: a host that came later has never had the profile of that time.
     for (const profileAt of [() => look.after, (moment: Moment) => this.#profileAt(client, moment)]) {
       const showsAt = (version: number): Steps<boolean> =>
-        this.#shows(
+        showsDifference(
+          this.#past,
           { path: look.path, profile: profileAt(at(version)), moment: at(version) },
           difference,
           miss,
@@ -241,9 +206,16 @@ export class DeliveryCheck {
     const isNew =
       !profiles.hasAddress(this.#machine, client, timeline.version - 1) &&
       profiles.hasAddress(this.#machine, client, timeline.version);
-    // The machine has seen nothing of what the previous owner of its address could see.
-    const before = isNew ? NO_PROFILE : this.#profileAt(client, moments.before);
-    const cases = [{ client, transition: atFirst, look: { path, before, after } }];
+    const before = this.#profileAt(client, moments.before);
+    // At a new address, the machine may have been a stranger, or the guest of a range.
+    const earlier = isNew
+      ? new Set([NO_PROFILE, profiles.ofRange(client, moments.before), before])
+      : [before];
+    const cases = [...earlier].map((one) => ({
+      client,
+      transition: atFirst,
+      look: { path, before: one, after },
+    }));
     const present = this.#profileAt(client, moments.present);
     const touchesLater = (): boolean =>
       [present, before].some((profile) =>
@@ -271,7 +243,8 @@ export class DeliveryCheck {
     this.#sends ??= this.#reads.flatMap((read) => {
       const { client, path, sentVersion, earlierVersions } = read;
       const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
-      return [Math.max(sameSince, Math.min(sentVersion, last)), ...(earlierVersions ?? [])]
+      // The earliest version stands for all at which the answer was the same.
+      return [Math.max(sameSince, Math.min(sentVersion, timeline.version)), ...(earlierVersions ?? [])]
         .filter((version) => version >= Math.max(timeline.version, read.since) && version <= last)
         .filter((version) => profiles.hasAddress(this.#machine, client, version))
         .map((version) => {
@@ -284,13 +257,22 @@ export class DeliveryCheck {
 
   /** A node that lags may have answered the same request with an older state afterwards. */
   #sendsAfterLapse(read: SeenRequest): readonly Send[] {
-    const { status, kind, open, version, time, doubtMs, client } = read;
-    const isOld = (status === 200 || status === 404) && version < this.#past.timeline.version;
-    if (!isOld || kind === 'stream' || open > 0) return this.#allSends();
+    const { status, kind, open, sentVersion, time, doubtMs, client } = read;
+    // The time of a refusal, or of the end of a stream, is not that of the last state that was sent.
+    const hasState = open > 0 || (kind !== 'stream' && (status === 200 || status === 404));
+    if (!hasState || sentVersion === 0 || sentVersion >= this.#past.timeline.version) return this.#allSends();
     const isLater = (other: SeenRequest): boolean =>
       other.client !== client || other.open > 0 || other.time + 1 >= time - doubtMs;
     return this.#allSends().filter((send) => isLater(send.read));
   }
+}
+
+/** The responses that include the whole answer to a request, under the same profile. */
+function sendsOfWhole({ path, after }: Look, sends: readonly Send[]): Send[] {
+  const covers = (send: Send): boolean =>
+    send.path === path ||
+    (isAtOrBelow(path, send.path) && !isDocument(after, path) && !isDocument(after, send.path));
+  return sends.filter((send) => send.profile === after && covers(send));
 }
 
 /** Whether the node may have forgotten a response with this version, or a little later. */

@@ -89,18 +89,18 @@ export class Lockouts {
       if (isRefused || served.type === 'sent') return isRefused ? { type: 'behind', read } : served;
       return { type: 'unknown', read, reason: `node ${node} does not tell how it asks; upgrade that node` };
     }
-    const wasServed = timeline.isOfSettings || this.#before.refusal(guest, manner) === null;
     const refuses = (admission: Admission): boolean => admission.refusal(guest, manner) !== null;
+    const wasRefused = !timeline.isOfSettings && refuses(this.#before);
+    const isLockedOut = !wasRefused && refuses(this.#after);
+    const isLetIn = wasRefused && !refuses(this.#after);
+    // A token counts as valid, so a refusal can still tell of one that is not.
+    if (!isLockedOut && !isLetIn) return isRefused && !wasRefused ? { type: 'behind', read } : served;
+    if (isLetIn && served.type === 'sent') return served;
+    const stands = (version: number): boolean => refuses(this.#admissionAt(version)) === isLockedOut;
     const reason = this.#present.refusal(guest, manner);
-    if (wasServed && refuses(this.#after) && reason !== null) return { type: 'behind', read, reason };
-    if (wasServed !== refuses(this.#after)) return isRefused && wasServed ? { type: 'behind', read } : served;
-    // The version has locked it out, and a later one has let it in; or the other way round.
-    if (wasServed || (reason !== null && served.type === 'none')) {
-      const stands = (version: number): boolean => refuses(this.#admissionAt(version)) === wasServed;
-      const findLater = (): Steps<number> => findEnd(timeline.version, scan.version, stands);
-      return { type: 'superseded', read, findLater };
-    }
-    return served.type === 'sent' ? served : { type: 'behind', read };
+    if ((reason !== null) === isLockedOut) return { type: 'behind', read, ...(reason && { reason }) };
+    const findLater = (): Steps<number> => findEnd(timeline.version, scan.version, stands);
+    return { type: 'superseded', read, findLater };
   }
 
   #admissionAt(version: number): Admission {

@@ -64,7 +64,7 @@ export class PastProfiles {
       const grant = earlier.grant(client);
       const boot = name === null ? null : this.#bootAt(name, client, moment);
       const isOwn = grant.rules !== null || grant.mapping.length > 0 || boot !== null;
-      return isOwn ? this.#share(grant, boot === null ? {} : { boot }) : this.#ofRange(client, moment);
+      return isOwn ? this.#share(grant, boot === null ? {} : { boot }) : this.ofRange(client, moment);
     }
     const record = this.#hostAt(name, moment);
     if (record === null || record.id !== host?.id) return NO_PROFILE;
@@ -147,7 +147,8 @@ export class PastProfiles {
     );
   }
 
-  #ofRange(client: string, moment: Moment): ClientProfile {
+  /** The profile that the address had, or would have had, without a host, a mapping and rules. */
+  ofRange(client: string, moment: Moment): ClientProfile {
     const row = (_kind: string, name: string) => {
       const value = this.recordAt('range', name, moment);
       return value === null ? undefined : { value, version: this.#scan.version, touched: this.#scan.version };

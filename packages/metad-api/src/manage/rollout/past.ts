@@ -87,17 +87,17 @@ export class Past {
     if (this.scan.meter.isFullWith(LOOK_LEAVES, 0)) yield;
     if (scope.shows(leaf) || !scope.merges(leaf)) return scope.shows(leaf);
     for (const { targets, below } of scope.layered) {
-      const layers = new Layers(
-        new LeafReader(this.data.pagesAt(moment), METADATA_LIMITS),
-        profile.access,
-        targets,
-      );
+      const layers = this.layersAt(moment, profile, targets);
       for (const place of placesOf([leaf], targets)) {
         if (this.scan.meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
         if (isAtOrBelow(place.path, below) && !(yield* layers.shadows(place))) return true;
       }
     }
     return false;
+  }
+
+  layersAt(moment: Moment, { access }: ClientProfile, targets: readonly string[]): Layers {
+    return new Layers(new LeafReader(this.data.pagesAt(moment), METADATA_LIMITS), access, targets);
   }
 
   #textOf(found: Found | null, ofTree: (tree: Found) => string | null): string | null {

@@ -6,6 +6,7 @@ import type { Gathering, SeenClient } from '../../requests/gathering.ts';
 import { isRegistered } from '../../requests/request-log.ts';
 import { MAX_SURVEYED_CLIENTS } from '../../requests/survey.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { findRange } from '../../view/ranges.ts';
 import { Candidates, soughtAt } from '../audience/candidates.ts';
 import { ChangedLeaves } from '../audience/changed-leaves.ts';
 import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../audience/scans.ts';
@@ -59,7 +60,8 @@ export class Rollout {
     const { past } = this.#change;
     const leaves = yield* ChangedLeaves.of(past.data.own, this.#scan.meter);
     const candidates = new Candidates(this.#scan, past.timeline.isOpaque ? soughtAt(ROOT) : leaves);
-    const subjects = yield* this.#findSubjects(candidates);
+    const found = yield* this.#findSubjects(candidates);
+    const subjects = [...found.values()];
     // This also names a node that does not answer, even if the version concerns nobody.
     const former = yield* awaited(this.#gathering.ofFormer());
     const evidence = new Evidence(past, this.#gathering, { former, activeSince: this.#options.activeSince });
@@ -73,7 +75,7 @@ export class Rollout {
       const seen = yield* awaited(this.#gathering.ofClients(names));
       for (const machine of machines) yield* this.#judge(machine, { evidence, seen, range: null });
     }
-    yield* this.#judgeRanges(candidates, evidence);
+    yield* this.#judgeRanges(candidates, evidence, found);
   }
 
   /** Whether the version may have changed data. */
@@ -83,7 +85,7 @@ export class Rollout {
   }
 
   /** Those that can read a changed value, and those that may have been able to. */
-  *#findSubjects(candidates: Candidates): Steps<Subject[]> {
+  *#findSubjects(candidates: Candidates): Steps<Map<string, Subject>> {
     const { view, meter } = this.#scan;
     const { profiles, timeline } = this.#change.past;
     // No name of a host is an address.
@@ -102,7 +104,10 @@ export class Rollout {
     }
     const hasRanges = [...timeline.rows('range').values()].some((changes) => timeline.isOwn(changes));
     for (const [client, isOwn] of profiles.clients) {
-      if ((isOwn || this.#hasData || hasRanges) && isRegistered(view, client)) yield* addClient(client);
+      // An address that has lost its own mapping and rules may follow a range now.
+      const isServed = (): boolean =>
+        isRegistered(view, client) || findRange(view.registry(), client) !== null;
+      if ((isOwn || this.#hasData || hasRanges) && isServed()) yield* addClient(client);
       if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
     }
     for (const [name, isOwn] of profiles.hosts) {
@@ -111,7 +116,7 @@ export class Rollout {
     }
     const lockouts = this.#lockouts;
     for (const name of lockouts.hosts) if (view.registry().row('host', name) !== undefined) addHost(name);
-    if (!this.#hasData && !lockouts.isWide) return [...subjects.values()];
+    if (!this.#hasData && !lockouts.isWide) return subjects;
     const visit = (client: string, isCandidate: boolean) =>
       !(isCandidate || timeline.isOpaque || lockouts.mayConcern(client)) || addClient(client);
     for (const kind of ['address', 'unnamed'] as const) yield* candidates.eachClient(kind, '', visit);
@@ -119,7 +124,7 @@ export class Rollout {
       if (found.length > 0 || timeline.isOpaque || lockouts.isWide) addHost(name);
       return true;
     });
-    return [...subjects.values()];
+    return subjects;
   }
 
   #machineOf({ name, clients }: Subject): Machine {
@@ -131,7 +136,11 @@ export class Rollout {
   }
 
   /** The addresses in a range are known only by their requests. So after a loss, the range itself is unknown. */
-  *#judgeRanges(candidates: Candidates, evidence: Evidence): Work<void> {
+  *#judgeRanges(
+    candidates: Candidates,
+    evidence: Evidence,
+    judged: ReadonlyMap<string, Subject>,
+  ): Work<void> {
     const { view, meter } = this.#scan;
     const { timeline, profiles } = this.#change.past;
     const ranges = new Set<string>();
@@ -148,7 +157,7 @@ export class Rollout {
     for (const client of seen.keys()) {
       if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
       if (client.startsWith(UNIDENTIFIED) || !networks.has(networkNameOf(client))) continue;
-      if (isRegistered(view, client)) continue;
+      if (isRegistered(view, client) || judged.has(client)) continue;
       const machine = { name: null, host: null, clients: new Map([[client, undefined]]) };
       const { present, before } = this.#change.moments;
       const range = [present, before, this.#change.atFirst.after]

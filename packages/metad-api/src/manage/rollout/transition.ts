@@ -1,22 +1,15 @@
 import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import { BoundedCache } from '../../bounded-cache.ts';
-import { answerKey } from '../../read/answer-keys.ts';
 import { type Found, sameFound } from '../../render/read-result.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
-import type { ClientProfile } from '../../view/client-profiles.ts';
-import { belowSelf, findMapped, relativeTo, SELF } from '../../view/mapping.ts';
+import { type MappedSource, relativeTo, SELF } from '../../view/mapping.ts';
 import { onlySourceOf, scopeOf, sourcesOf } from '../../view/scope.ts';
 import { type DataChanges, ProfileComparison } from '../../wait/profile-comparison.ts';
 import { ChangedLeaves } from '../audience/changed-leaves.ts';
-import { isDocument, type Past } from './past.ts';
+import { PROFILE_LEAVES } from '../audience/scans.ts';
+import { keysOf, type Look, split } from './parts.ts';
+import { isDocument, type Past, type Sight } from './past.ts';
 import type { Moment } from './timeline.ts';
-
-/** A client requests `path`. It had the profile `before`, and has `after`, maybe the same one. */
-export interface Look {
-  readonly path: string;
-  readonly before: ClientProfile;
-  readonly after: ClientProfile;
-}
 
 /** A difference between the old and the new answer to a request. */
 export type Difference =
@@ -26,7 +19,7 @@ export type Difference =
       readonly path: string;
       /** Null: the value has gone. */
       readonly value: string | null;
-      /** Where it is in the data, if that is certain. */
+      /** Where it is in the data, or was, if that is certain. */
       readonly leaf: string | null;
     }
   /** All values are the same, but an empty branch has come or gone. */
@@ -38,7 +31,6 @@ export type Difference =
 type Visit = (difference: Difference) => Steps<boolean>;
 
 const MAX_KNOWN_DIFFERENCES = 50_000;
-const FORM = { format: 'text', pretty: false } as const;
 
 /** What a version does to the data, as the step from one moment to another. */
 export class Transition implements DataChanges {
@@ -104,37 +96,33 @@ export class Transition implements DataChanges {
     return verdict !== 'same';
   }
 
-  /** Whether `wakes` proves a difference. */
-  isCertain({ path, before, after }: Look): boolean {
-    return this.#past.timeline.isOpaque || (before === after && !isDocument(after, path));
-  }
-
-  /** Splits a request by the keys of the mapping, so that each can be read, and sent, by itself. */
+  /** The parts of a request that would end a long poll. */
   *partsOf(look: Look): Steps<readonly Look[]> {
-    const { path, before, after } = look;
-    const group = path === ROOT ? SELF : path;
-    const isSplit = before === after && !this.#past.timeline.isOpaque && isAtOrBelow(group, SELF);
-    const mapped = isSplit ? findMapped(after.mapping, belowSelf(group)) : null;
-    if (mapped?.type !== 'group') return [look];
     const parts: Look[] = [];
-    for (const part of mapped.keys.map(({ key }) => ({ ...look, path: group + key })))
+    for (const part of this.#past.timeline.isOpaque ? [look] : split(look))
       if (yield* this.wakes(part)) parts.push(part);
-    return path === ROOT ? [...parts, look] : parts;
+    return parts;
   }
 
-  /** Visits the differences of one of `partsOf`. Returns whether a visit has ended the search. */
-  *someDifference(part: Look, visit: Visit): Steps<boolean> {
+  /**
+   * Visits the differences of one of `partsOf`. Returns whether a visit has ended the search. If the client was sent that
+   * whole part at the moment `sentAt`, those that no later version has touched may be left out.
+   */
+  *someDifference(part: Look, sentAt: Moment | undefined, visit: Visit): Steps<boolean> {
     const { path, before, after } = part;
     const { data, timeline, scan } = this.#past;
     if (timeline.isOpaque) return yield* visit({ type: 'unknown', path });
-    const [target, layer] = path === ROOT ? [ROOT] : (onlySourceOf(after, path)?.targets ?? []);
-    if (before !== after || target === undefined || layer !== undefined) {
-      for (const difference of yield* this.compare(part)) if (yield* visit(difference)) return true;
+    const source = before === after ? onlySourceOf(after, path) : null;
+    const [target, layer] = before === after && path === ROOT ? [ROOT] : (source?.targets ?? []);
+    if (target === undefined || layer !== undefined) {
+      const contested = source && sentAt && (yield* this.#findContested(part, source, sentAt));
+      for (const look of contested ?? [part])
+        for (const difference of yield* this.#compare(look)) if (yield* visit(difference)) return true;
       return false;
     }
     // Without layers each changed leaf is a difference, so the size of the answer does not matter.
     for (const branch of after.access?.searchPaths(target) ?? []) {
-      for (const leaf of this.leaves.within(branch)) {
+      for (const leaf of (sentAt ? this.overwritten : this.leaves).within(branch)) {
         if (scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
         if (!after.access?.allows(leaf) || (path === ROOT && after.mapping && isAtOrBelow(leaf, SELF)))
           continue;
@@ -143,6 +131,28 @@ export class Transition implements DataChanges {
       }
     }
     return false;
+  }
+
+  /** The children of a request for layers that both this version and a later one have touched. Null: any may differ. */
+  *#findContested(part: Look, { targets, below }: MappedSource, sentAt: Moment): Steps<Look[] | null> {
+    const { data, scan } = this.#past;
+    const branches = targets.map((target) => joinPath(target, below));
+    if (branches.some((branch) => this.leaves.has(branch) || data.later.has(branch))) return null;
+    // While the layers combine alike down to the request, its children don't depend on each other.
+    const overlays = new Set<string>();
+    for (const moment of [this.before, this.after, sentAt]) {
+      overlays.add(JSON.stringify(yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below)));
+      if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+    }
+    if (overlays.size > 1) return null;
+    const names = new Set<string>();
+    for (const branch of branches) {
+      for (const name of this.leaves.namesIn(branch)) {
+        if (branches.some((other) => data.later.mayBeIn(joinPath(other, name)))) names.add(name);
+        if (scan.meter.isFullWith(1, 0)) yield;
+      }
+    }
+    return [...names].map((name) => ({ ...part, path: part.path + name }));
   }
 
   /** Whether no later version has touched what this one has done to an answer, as far as the data are concerned. */
@@ -159,9 +169,8 @@ export class Transition implements DataChanges {
   }
 
   /** Reads the old and the new answer. */
-  *compare(look: Look): Steps<readonly Difference[]> {
-    const { path, before, after } = look;
-    const key = [before, after].map((profile) => answerKey(profile, { path, form: FORM })).join() + path;
+  *#compare(look: Look): Steps<readonly Difference[]> {
+    const key = keysOf(look).join() + look.path;
     const differences = this.#known.get(key) ?? (yield* this.#findDifferences(look));
     this.#known.set(key, differences, 1 + differences.length + (key.length >> 6));
     return differences;
@@ -184,16 +193,20 @@ export class Transition implements DataChanges {
     for (const below of new Set([...present.keys(), ...old.keys()])) {
       const [shownAt, value = null] = [joinPath(path, below), present.get(below)];
       if (value === (old.get(below) ?? null)) continue;
-      differences.push({ type: 'value', path: shownAt, value, leaf: this.#findLeaf(after, shownAt, value) });
+      const leaf = this.#findLeaf(
+        { ...sights[value === null ? 0 : 1], path: shownAt },
+        value ?? old.get(below),
+      );
+      differences.push({ type: 'value', path: shownAt, value, leaf });
       if (past.scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
     }
     return differences.length > 0 || sameFound(was, is) ? differences : [{ type: 'frame', path }];
   }
 
-  #findLeaf(profile: ClientProfile, path: string, value: string | null): string | null {
-    const [{ targets = [], below = ROOT } = {}] = value === null ? [] : sourcesOf(profile, path);
+  #findLeaf({ path, profile, moment }: Sight, value: string | undefined): string | null {
+    const [{ targets = [], below = ROOT } = {}] = sourcesOf(profile, path);
     const has = (leaf: string): boolean =>
-      profile.access?.allows(leaf) === true && this.#past.data.valueAt(leaf, this.after) === value;
+      profile.access?.allows(leaf) === true && this.#past.data.valueAt(leaf, moment) === value;
     return targets.map((target) => joinPath(target, below)).findLast(has) ?? null;
   }
 }
