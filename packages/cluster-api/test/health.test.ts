@@ -331,6 +331,32 @@ test.for<[string, Situation, Said]>([
     { current: /node 4 is stale/ },
   ],
   [
+    'a certificate expires',
+    reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_cert', left_ms: 3 * 86_400_000 }] }),
+    { 'warning expiry': /^node 2: the certificate in tls_cert expires in 3d => make a new certificate/ },
+  ],
+  [
+    'the authority of all nodes has expired',
+    { all: { expiries: [{ kind: 'authority', name: '"CN=\u001b"', left_ms: -60_000 }] } },
+    { 'warning expiry': /^node 1, node 2, node 3, node 4: .* "CN=\\u\{1b\}" expired 1m ago.* => rotate/ },
+  ],
+  [
+    'an invitation expires, and the leader has an earlier release',
+    reporting(3, { expiries: [{ kind: 'invitation', name: 'abc', left_ms: 5000 }] }),
+    {
+      'warning expiry':
+        /^the invitation abc expires in 5s.* => .*member invite, then run metadctl member revoke abc$/,
+    },
+  ],
+  [
+    'only a member that lags has a credential that expires',
+    {
+      all: { expiries: [] },
+      ...reporting(3, { expiries: [{ kind: 'credential', name: 'ci', left_ms: 0 }] }),
+    },
+    {},
+  ],
+  [
     'no cluster token, through the leader',
     { silent: byId(() => NO_TOKEN, [2, 3, 4]) },
     { 'warning current': /no cluster token.* => set cluster_token_file/ },

@@ -141,6 +141,7 @@ export class Daemon {
         const sample = takeSample({ node, store, transport, config, disk: reserve.room });
         clusterApi.sampleBudgets(sample, this.#ports.connections);
         sampleExpiries(sample, this.#credentials.tls);
+        await clusterApi.sampleCalendar(sample);
         return metricsText(metrics, clusterApi.requests, sample);
       },
       clusterApi,

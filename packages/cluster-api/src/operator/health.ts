@@ -22,6 +22,7 @@ import {
   type Member,
   spareVoters,
 } from './cluster-view.ts';
+import { findExpiryFaults } from './expiries.ts';
 import { findInvitedFaults } from './invited.ts';
 import { formatBytes } from './text.ts';
 
@@ -178,6 +179,7 @@ export function warningsOf(view: ClusterView): Finding[] {
     ...(unread === null ? [] : [warningOf('current', unread)]),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...findInvitedFaults(view).map((fault) => warningOf('learners', fault)),
+    ...findExpiryFaults(view).map((fault) => warningOf('expiry', fault)),
   ];
 }
 

@@ -45,6 +45,11 @@ const TROUBLES: readonly Trouble[] = [
     has: ({ status }) => Boolean(status?.dropped_log_lines),
     remedy: 'check the program that reads their logs, such as journald',
   },
+  {
+    name: 'with a certificate that expires soon or has expired',
+    has: ({ status }) => Boolean(status?.expiries?.length),
+    remedy: 'renew their certificates. No restart is needed',
+  },
 ];
 
 export function troubleOf(learner: InvitedMember, view: ClusterView): Trouble | undefined {

@@ -57,6 +57,7 @@ export {
 } from './manage-client.ts';
 export type {
   ClusterStatus,
+  Expiry,
   Invitation,
   InvitationTerms,
   InvitedLearner,

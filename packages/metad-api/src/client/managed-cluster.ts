@@ -73,9 +73,20 @@ export interface ClusterStatus {
   readonly strays?: readonly { readonly id: number; readonly host: string }[] | null;
   /** The members that joined by an invitation. */
   readonly invited?: ById<InvitedLearner> | null;
+  /** The things that expire soon or have expired, up to 20 of each kind. Nodes up to release 0.4.0 don't report it. */
+  readonly expiries?: readonly Expiry[] | null;
   /** The members that gave no status. Only the node that answers `members` has it. */
   readonly silent?: ById<Silence> | null;
 }
+
+/** Something that must be replaced, because its expiry stops service. */
+export type Expiry = {
+  readonly kind: 'certificate' | 'authority' | 'invitation' | 'credential';
+  /** The setting of a certificate, the subject of an authority, the id of an invitation, or the name of a credential. */
+  readonly name: string;
+  /** Negative: it has expired. */
+  readonly left_ms: number;
+};
 
 /** A learner that joined by an invitation, as one node sees it. */
 export type InvitedLearner = {

@@ -1,4 +1,5 @@
-import type { StateReader, StateView, Version } from '@metad/kv-store';
+import type { StateReader, Version } from '@metad/kv-store';
+import type { SettingsReader } from '@metad/kv-store/internal';
 import {
   CREDENTIAL,
   CREDENTIALS,
@@ -55,7 +56,7 @@ export interface CredentialSetting {
   readonly credential: Credential;
 }
 
-export function credentialsIn(view: Pick<StateView, 'settings'>): CredentialSetting[] {
+export function credentialsIn(view: Pick<SettingsReader, 'settings'>): CredentialSetting[] {
   return view
     .settings(CREDENTIALS)
     .map(([setting, text]) => ({ setting, credential: CREDENTIAL.parse(JSON.parse(text)) }));

@@ -5,6 +5,7 @@ import type { Logger } from 'pino';
 import { GUARDED_PORTS } from '../../base/config/exposures.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { auditLog } from '../../base/process/audit-log.ts';
+import { sampleCalendar } from '../../node/checks/calendar.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import type { Connections } from '../server/connections.ts';
 import { RequestMetrics, sampleHttpBudgets } from '../server/metrics.ts';
@@ -63,6 +64,13 @@ export class ClusterApi {
   /** Adds the limits of the cluster port, and their use. */
   sampleBudgets(sample: MetricRegistry, connections: Connections): void {
     sampleHttpBudgets(sample, 'metad_cluster_http', this.#transfers, [[{}, connections]]);
+  }
+
+  /** Adds the things that expire. */
+  async sampleCalendar(sample: MetricRegistry): Promise<void> {
+    const { calendarOf } = await import('./node-status.ts');
+    const { node, now } = this.#parts;
+    if (!node.isStopped) sampleCalendar(sample, calendarOf(this.#parts, now() ?? Date.now()));
   }
 
   /** Carries out a task that came through the manage port. */

@@ -27,6 +27,10 @@ const TOLD = z.object({
   stale: z.boolean(),
   sync_fault: TEXT.nullable(),
   clock_skew_ms: z.number().nullable(),
+  expiries: z
+    .array(z.object({ kind: z.enum(['certificate', 'authority']), name: TEXT, left_ms: z.number() }))
+    .max(40)
+    .default([]),
 });
 
 interface Asker {

@@ -2,6 +2,7 @@ import { storedCredentials } from '@metad/metad-api';
 import { findExposures } from '../../base/config/exposures.ts';
 import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
+import { type CalendarEntry, dueExpiries, readCalendar } from '../../node/checks/calendar.ts';
 import { faultTolerance, linksOf, trustedNodes } from '../../node/consensus/members.ts';
 import type { ClusterParts } from './cluster-app.ts';
 import { type BigJson, metricsAnswer } from './openraft-json.ts';
@@ -41,6 +42,7 @@ export function metricsOf({
   const { log, state, snapshots } = store;
   const status = node.status();
   const links = linksOf(status, transport);
+  const time = parts.now() ?? Date.now();
   return metricsAnswer({
     status,
     links,
@@ -64,8 +66,23 @@ export function metricsOf({
       hasCredentials: storedCredentials({ state: reader }).hasCredentials(),
       hasPeers: trustedNodes(status.membership.membership).size > 1,
     }),
-    health: { ...healthOf({ ...parts, node, store }, currentConfig()), invited: parts.learners.describe() },
+    health: {
+      ...healthOf({ ...parts, node, store }, currentConfig()),
+      invited: parts.learners.describe(),
+      expiries: dueExpiries(calendarOf({ node, state: reader, currentConfig }, time), time),
+    },
   });
+}
+
+export function calendarOf(
+  { node, state, currentConfig }: Pick<StatusParts, 'node' | 'state' | 'currentConfig'>,
+  now: number,
+): CalendarEntry[] {
+  const { tls, start } = currentConfig();
+  const { membership } = node.status().membership;
+  return state.read((view) =>
+    readCalendar({ tls, stored: start.type === 'invited' ? null : view, membership, now }),
+  );
 }
 
 function healthOf(

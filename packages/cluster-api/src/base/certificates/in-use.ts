@@ -1,0 +1,39 @@
+import type { X509Certificate } from 'node:crypto';
+import { findChain, isRoot, isSignedBy, readCertificates } from './chain.ts';
+
+/** The certificates on which the ports of a node depend. */
+export interface CertificatesInUse {
+  /** By the setting that names the file. */
+  readonly own: ReadonlyMap<string, X509Certificate>;
+  /** The authorities in their chains. */
+  readonly issuers: readonly X509Certificate[];
+  /** The other authorities in `ca`, unless a later one has their name. Clients or peers may have certificates of these. */
+  readonly trusted: readonly X509Certificate[];
+}
+
+export function findCertificatesInUse(
+  files: readonly { readonly setting: string; readonly cert: string }[],
+  ca: string,
+): CertificatesInUse {
+  const authorities = readCertificates(ca).certificates;
+  const own = new Map<string, X509Certificate>();
+  const issuers = new Map<string, X509Certificate>();
+  for (const { setting, cert } of files) {
+    const [leaf, ...intermediates] = readCertificates(cert).certificates;
+    if (leaf === undefined) continue;
+    own.set(setting, leaf);
+    const chain = findChain(leaf, { trusted: authorities, intermediates }) ?? shownChain(leaf, intermediates);
+    for (const issuer of chain.slice(1)) issuers.set(issuer.fingerprint256, issuer);
+  }
+  const isReplaced = ({ subject, validToDate }: X509Certificate): boolean =>
+    authorities.some((other) => other.subject === subject && other.validToDate > validToDate);
+  const trusted = authorities.filter((one) => !issuers.has(one.fingerprint256) && !isReplaced(one));
+  return { own, issuers: [...issuers.values()], trusted };
+}
+
+/** For a certificate of another authority than those in `ca`. Its file has each issuer after the certificate that it signs. */
+function shownChain(leaf: X509Certificate, [next, ...rest]: readonly X509Certificate[]): X509Certificate[] {
+  return next !== undefined && !isRoot(leaf) && isSignedBy(leaf, next)
+    ? [leaf, ...shownChain(next, rest)]
+    : [leaf];
+}

@@ -1,0 +1,56 @@
+import type { Expiry } from '@metad/metad-api/client';
+import type { Fault } from './ailments.ts';
+import { type ClusterView, listNodes } from './cluster-view.ts';
+import { formatSpan, printable } from './text.ts';
+
+/** `when` is like `expires in 3d`. `nodes` have reported it. */
+type Wording = (expiry: { readonly name: string; readonly when: string; readonly nodes: string }) => Fault;
+
+const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
+  certificate: ({ name, when, nodes }) => ({
+    fault: `${nodes}: the certificate in ${name} ${when}`,
+    remedy:
+      'make a new certificate, as with metadctl cert node --force, and copy it to the node. No restart is needed',
+  }),
+  authority: ({ name, when, nodes }) => ({
+    fault: `${nodes}: the certificate authority ${name} ${when}, and with it all that it has signed`,
+    remedy:
+      'rotate the authority, as docs/operations/certificates.md says. If nothing uses it, remove it from tls_ca',
+  }),
+  invitation: ({ name, when }) => ({
+    fault: `the invitation ${name} ${when}; after that no learner can join with it, or come back`,
+    remedy: `give its group a new one from metadctl member invite, then run metadctl member revoke ${name}`,
+  }),
+  credential: ({ name, when }) => ({
+    fault: `the credential ${name} ${when}`,
+    remedy: `give its user a new one from metadctl token create ${name}. If nobody needs it, run metadctl token revoke ${name}`,
+  }),
+};
+
+/** One fault for each thing that must be replaced, the most urgent first. Nodes up to release 0.4.0 report none. */
+export function findExpiryFaults({ asked, leader, members }: ClusterView): Fault[] {
+  const statuses = members.flatMap(({ status }) => status ?? []);
+  // A member that lags may still have an invitation or a credential that was replaced.
+  const witness = [leader, asked, ...statuses].find((status) => status?.expiries);
+  const reported = statuses.flatMap(({ id, expiries }) =>
+    (expiries ?? [])
+      .filter(({ kind }) => kind === 'certificate' || kind === 'authority' || id === witness?.id)
+      .map((expiry) => ({ ...expiry, id })),
+  );
+  reported.sort((a, b) => a.left_ms - b.left_ms);
+  // Nodes share their authority, but each has its own certificate.
+  const groups = Map.groupBy(
+    reported,
+    ({ kind, name, id }) => `${kind} ${name} ${kind === 'certificate' && id}`,
+  );
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined || !Object.hasOwn(WORDINGS, first.kind)) return [];
+    const span = formatSpan(Math.abs(first.left_ms));
+    return WORDINGS[first.kind]({
+      name: printable(first.name),
+      when: first.left_ms > 0 ? `expires in ${span}` : `expired ${span} ago`,
+      nodes: listNodes(group.toSorted((a, b) => a.id - b.id)),
+    });
+  });
+}
