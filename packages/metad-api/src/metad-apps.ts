@@ -44,7 +44,7 @@ export interface MetadApps extends CompatibleMembers {
   setNeutronSecrets(secrets: readonly string[]): void;
   readonly claimants: Claimants;
   /** The request log of this node, for the surveys of other members. */
-  readonly observations: Pick<Observations, 'answer' | 'followStatus'>;
+  readonly observations: Pick<Observations, 'answer' | 'followStatus' | 'countGuests'>;
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
   budgets(): BudgetsInUse;

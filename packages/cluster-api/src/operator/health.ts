@@ -170,12 +170,13 @@ function findStrays({ members }: ClusterView): Fault | null {
   );
 }
 
-/** The problems that leave the cluster working. */
-export function warningsOf(view: ClusterView): Finding[] {
+/** The problems that leave the cluster working. `ofGuests` comes from `readGuestFaults`. */
+export function warningsOf(view: ClusterView, ofGuests: readonly Fault[] = []): Finding[] {
   if (findOutsider(view) !== null) return [];
   const closed = view.leader === null ? null : diagnose(CLOSED, view);
   const unread = closed && { ...closed, fault: `${closed.fault}. Only the leader vouches for them` };
   return [
+    ...ofGuests.map((fault) => warningOf('guests', fault)),
     ...(unread === null ? [] : [warningOf('current', unread)]),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...findInvitedFaults(view).map((fault) => warningOf('learners', fault)),

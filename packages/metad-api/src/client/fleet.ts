@@ -1,6 +1,8 @@
 import type { SilentNode } from './audience.ts';
+import type { CallOptions } from './call.ts';
 import { isList, isRecord } from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
+import { type GuestCounts, isGuestCounts } from './guests.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import { MetadError } from './metad-error.ts';
 
@@ -51,6 +53,12 @@ export class Fleet {
   async activity(ids: readonly string[], options: ManageReadOptions = {}): Promise<FleetActivity> {
     const document = await this.#read('activity', { ids: nameList(ids) }, options);
     return expectDocument(document, isActivity, 'the activity of hosts');
+  }
+
+  /** Counts the served and the refused guests of each network. The node asks all members. Up to release 0.4.0 it gives `notFound`. */
+  async guests(options: CallOptions = {}): Promise<GuestCounts> {
+    const document = await this.#calls.ask({ method: 'GET', target: '/v1/guests' }, options);
+    return expectDocument(document, isGuestCounts, 'the counts of guests');
   }
 
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {

@@ -40,6 +40,7 @@ export type {
   WritePreview,
 } from './dry-runs.ts';
 export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './fleet.ts';
+export type { GuestCounts, NetworkGuests, RefusalCause } from './guests.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,

@@ -16,6 +16,7 @@ import { type ManageParts, problemForm } from './common.ts';
 import { credentialRoutes } from './credential-routes.ts';
 import { eraseRoutes } from './erase-route.ts';
 import { fleetRoutes } from './fleet-routes.ts';
+import { guestRoute } from './guest-route.ts';
 import { historyRoutes } from './history-routes.ts';
 import { hostRoutes } from './host-routes.ts';
 import { identityRoutes } from './identity-routes.ts';
@@ -93,6 +94,7 @@ export function createManageApp(options: {
   clientRoutes(app, parts);
   readerRoutes(app, parts);
   requestRoute(app, parts);
+  guestRoute(app, parts);
   rolloutRoute(app, parts);
   historyRoutes(app, kinds, parts);
   eraseRoutes(app, parts);

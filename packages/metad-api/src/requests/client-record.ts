@@ -1,11 +1,14 @@
 import { type Few, itemsOf } from '../few.ts';
 import { isSourcePath } from '../view/cloud-init.ts';
+import { NEVER, type Refusal, type Standing } from './refusal.ts';
 
 /** Begins the name of a sender whose request names no client. So its requests never count for the host with its address. */
 export const UNIDENTIFIED = '?';
 
 export const REQUEST_KINDS = ['read', 'wait', 'stream'] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
+
+export type Denial = 'everything' | 'path' | null;
 
 /** A long poll or a stream that is open. */
 export interface OpenRequest {
@@ -56,6 +59,11 @@ export class PathEntry implements Manner {
   reason: string | null = null;
   /** `ClientRecord.placings` when the reason of a 404 was found; 0 for any other reason. */
   explainedAt = 0;
+  /** See `findDenial`. It holds while `ClientRecord.placings` is `judgedAt`. */
+  denial: Denial = null;
+  judgedAt = 0;
+  /** Whether the client has ever been allowed to read this path. */
+  wasServed = false;
   /** Whether the address had a host, a mapping or rules of its own at that time. */
   wasRegistered = false;
   open: Few<OpenRequest> = null;
@@ -113,7 +121,7 @@ export interface Place {
 }
 
 /** The latest requests of one client. */
-export class ClientRecord {
+export class ClientRecord implements Standing {
   readonly client: string;
   /** Grows with each record, so it can be the cursor of a page. */
   readonly serial: number;
@@ -129,6 +137,9 @@ export class ClientRecord {
   since = 0;
   /** Whether its reads were copied to a `FormerRecord`, and it has not found its place since. */
   isCopied = false;
+  /** Repeats and open requests may be later: see `lastServed`. */
+  servedAt = NEVER;
+  refusal: Refusal | null = null;
 
   constructor(client: string, { serial, place, epoch }: Pick<ClientRecord, 'serial' | 'place' | 'epoch'>) {
     this.client = client;
@@ -174,14 +185,31 @@ export class ClientRecord {
     this.size -= 1;
     this.forget(oldest);
     // A bookmark may keep it in memory.
-    oldest.mayRepeat = false;
+    this.endRepeat(oldest);
     oldest.next = null;
     return true;
   }
 
   /** Makes the next request for each path take the way through the log. */
   endRepeats(): void {
-    for (let entry = this.newest; entry !== null; entry = entry.next) entry.mayRepeat = false;
+    for (let entry = this.newest; entry !== null; entry = entry.next) this.endRepeat(entry);
+  }
+
+  endRepeat(entry: PathEntry): void {
+    if (entry.mayRepeat && entry.time > this.servedAt) this.servedAt = entry.time;
+    entry.mayRepeat = false;
+  }
+
+  /** A client with an open request is being served, unless a refusal shows that the request will get no data. */
+  lastServed(now: number): number {
+    const { refusal } = this;
+    const isCutOff = refusal !== null && (refusal.open > 0 || refusal.cause === 'noAccess');
+    let last = this.servedAt;
+    for (let entry = this.newest; entry !== null && last !== NEVER; entry = entry.next) {
+      if (entry.open !== null && !isCutOff) return now;
+      if (entry.mayRepeat && entry.time > last) last = entry.time;
+    }
+    return last;
   }
 
   /** Notes that a request is not kept. */

@@ -80,13 +80,10 @@ export class Gathering {
   /** Whether a node had more of the latest requests than it has sent. */
   hasMore = false;
   readonly #members: Members;
-  readonly #self: number;
 
   constructor(members: Members) {
-    const { id = ALONE, members: ids = [] } = members.replica.status();
     this.#members = members;
-    this.#self = id;
-    this.nodes = [...new Set([id, ...ids])].sort((a, b) => a - b).map((one) => ({ id: one, ...NOT_ASKED }));
+    this.nodes = memberIds(members).map((id) => ({ id, ...NOT_ASKED }));
   }
 
   /** At most `MAX_SURVEYED_CLIENTS` at a time are sent. A client without requests is missing from the result. */
@@ -139,7 +136,11 @@ export class Gathering {
     const deadline = performance.now() + PATIENCE_MS;
     for (let question = first, pages = 0; pages < MAX_PAGES && performance.now() < deadline; pages += 1) {
       const askedAt = Date.now();
-      const outcome = await this.#ask(node.id, JSON.stringify({ ...question, detailed: true }));
+      const outcome = await askMember(
+        this.#members,
+        node.id,
+        JSON.stringify({ ...question, detailed: true }),
+      );
       if (outcome.type === 'silent') {
         node.awaySince = outcome.awayMs === undefined ? null : Date.now() - outcome.awayMs;
         return outcome.reason;
@@ -156,12 +157,21 @@ export class Gathering {
     }
     return 'its answer is too long';
   }
+}
 
-  async #ask(node: number, question: string): Promise<SurveyOutcome> {
-    const { replica, answer } = this.#members;
-    if (node === this.#self) return { type: 'answered', text: await answer(question) };
-    return (await replica.survey?.(node, question)) ?? { type: 'silent', reason: "it can't be asked" };
-  }
+/** This node and all other members, in order. */
+export function memberIds({ replica }: Members): number[] {
+  const { id = ALONE, members = [] } = replica.status();
+  return [...new Set([id, ...members])].sort((a, b) => a - b);
+}
+
+export async function askMember(
+  { replica, answer }: Members,
+  node: number,
+  question: string,
+): Promise<SurveyOutcome> {
+  if (node === (replica.status().id ?? ALONE)) return { type: 'answered', text: await answer(question) };
+  return (await replica.survey?.(node, question)) ?? { type: 'silent', reason: "it can't be asked" };
 }
 
 function take(

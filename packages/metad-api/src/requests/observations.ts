@@ -1,13 +1,17 @@
+import type { GuestCounts } from '../client/guests.ts';
 import type { Callers } from '../hosts/callers.ts';
 import type { Replica } from '../replica.ts';
 import { stepwise } from '../steps.ts';
 import type { ClientProfiles } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { Gathering } from './gathering.ts';
+import { Census } from './census.ts';
+import { Gathering, type Members } from './gathering.ts';
+import { listGuests, readGuestQuestion } from './guest-survey.ts';
 import { type AccessEntry, Recorder } from './recorder.ts';
 import { RequestLog } from './request-log.ts';
 import type { RequestLimits } from './room.ts';
+import { Standings } from './standings.ts';
 import { answerSurvey } from './survey.ts';
 
 export interface ObservationOptions {
@@ -31,6 +35,8 @@ interface ObservationParts extends ObservationOptions {
 export class Observations {
   readonly recorder: Recorder;
   readonly #log: RequestLog;
+  readonly #standings: Standings;
+  readonly #census: Census;
   readonly #replica: Replica;
   readonly #feed: ChangeFeed;
   #members: readonly number[];
@@ -42,7 +48,9 @@ export class Observations {
     this.#replica = replica;
     this.#feed = feed;
     this.#log = new RequestLog({ feed, profiles: parts.profiles, clock, limits: parts.requestLimits });
-    this.recorder = new Recorder({ ...parts, log: this.#log, onAccess });
+    this.#standings = new Standings({ ...parts, log: this.#log });
+    this.#census = new Census(this.#cluster(), clock);
+    this.recorder = new Recorder({ ...parts, log: this.#log, standings: this.#standings, onAccess });
     this.#members = replica.status().members ?? [];
     this.#isRecovering = isRestart;
     this.followStatus();
@@ -59,10 +67,22 @@ export class Observations {
 
   /** Answers the survey of a member. */
   async answer(question: string): Promise<string> {
+    const ofGuests = readGuestQuestion(question);
+    if (ofGuests !== null)
+      return JSON.stringify(await stepwise(listGuests(ofGuests, this.#log, this.#standings)));
     return (await stepwise(answerSurvey(question, this.#log, this.#feed.version))).text;
   }
 
   gathering(): Gathering {
-    return new Gathering({ replica: this.#replica, answer: (question) => this.answer(question) });
+    return new Gathering(this.#cluster());
+  }
+
+  /** Asks all members. */
+  countGuests(): Promise<GuestCounts> {
+    return this.#census.take();
+  }
+
+  #cluster(): Members {
+    return { replica: this.#replica, answer: (question) => this.answer(question) };
   }
 }

@@ -7,6 +7,7 @@ import { hasToken } from '../sessions/sessions.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
 import { bootAt, seedPath } from '../view/cloud-init.ts';
 import { sourcesOf } from '../view/scope.ts';
+import type { Denial } from './client-record.ts';
 
 // The reasons for refusals, as operators get them. None has any part of a query or a token.
 
@@ -43,6 +44,17 @@ export function explainMissing(profile: ClientProfile, path: string): string {
   const absence = `there is ${isAllOpen ? 'nothing' : 'nothing that the rules allow'} at ${open.join(', ')}`;
   const closed = sources.find((source) => !open.includes(source));
   return closed === undefined ? absence : `${hiding ?? `no rule allows ${closed}`}, and ${absence}`;
+}
+
+/** What keeps a client from reading a path. Null: nothing, so a 404 means that the data are missing. */
+export function findDenial(profile: ClientProfile, path: string): Denial {
+  const { access } = profile;
+  if (bootAt(profile, path) !== null) return null;
+  if (!access?.allowsAnything) return 'everything';
+  const isOpen = sourcesOf(profile, path).some(({ targets, below }) =>
+    targets.some((target) => access.searchPaths(joinPath(target, below)).length > 0),
+  );
+  return isOpen ? null : 'path';
 }
 
 /** For any error but a 404. */

@@ -20,6 +20,7 @@ import {
 } from './client-record.ts';
 import { explainError, explainMissing, explainStranger, HANDOVER } from './reasons.ts';
 import type { RequestLog } from './request-log.ts';
+import { HELD, type Standings } from './standings.ts';
 
 /** A longer path or reason is cut, and ends with `CUT`. */
 export const MAX_TEXT_CHARACTERS = 160;
@@ -57,6 +58,7 @@ export interface AccessEntry {
 
 interface RecorderParts {
   readonly log: RequestLog;
+  readonly standings: Standings;
   readonly feed: ChangeFeed;
   readonly profiles: ClientProfiles;
   readonly callers: Callers;
@@ -84,12 +86,13 @@ export class Recorder {
     if (!isPlain || bookmark === null || version === null) this.#note(visit, answer, isWithdrawn);
     else if (bookmark.entry?.mayRepeat) {
       bookmark.entry.repeat(version, this.#log.now(), bookmark);
-      noteManner(bookmark.entry, visit);
+      if (noteManner(bookmark.entry, visit)) this.#parts.standings.noteProxy(visit);
       if (this.#parts.onAccess !== undefined)
         this.#tell(visit, { kind: 'read', status, version, reason: null });
     } else {
       bookmark.entry = this.#note(visit, answer, isWithdrawn);
-      if (bookmark.entry !== null) bookmark.entry.mayRepeat = true;
+      // A repeat counts as served, which the empty answer to a client without access is not.
+      if (bookmark.entry !== null) bookmark.entry.mayRepeat = bookmark.entry.denial === null;
     }
   }
 
@@ -105,6 +108,9 @@ export class Recorder {
     const record = isFault ? (this.#log.peek(name) ?? null) : this.#log.recordFor(name);
     const kind = visit.entry === undefined ? 'read' : 'wait';
     const entry = kind === 'read' ? this.#enter(record, visit, path) : this.release(visit);
+    // The 404 of a handover says nothing about the next request.
+    if (!isFault && !(isWithdrawn && status === STATUS_OF.notFound))
+      this.#parts.standings.note(visit, { record, entry, status });
     const reason =
       status < STATUS_OF.badRequest ? null : this.#explain(visit, { answer, isWithdrawn, record, entry });
     if (entry !== null) {
@@ -122,8 +128,10 @@ export class Recorder {
   /** Notes a long poll or a stream that stays open. A long poll ends with `noteAnswer`, a stream with `release`. */
   hold(visit: Visit, kind: 'wait' | 'stream'): void {
     const { version } = this.#parts.feed;
-    const entry = this.#enter(this.#log.recordFor(this.#nameOf(visit)), visit, pathOf(visit));
+    const record = this.#log.recordFor(this.#nameOf(visit));
+    const entry = this.#enter(record, visit, pathOf(visit));
     visit.entry = entry;
+    this.#parts.standings.note(visit, { record, entry, status: HELD });
     if (kind === 'stream') this.#tell(visit, { kind, status: 200, version, reason: null });
     if (entry === null) return;
     entry.open = withItem<OpenRequest>(entry.open, visit);
@@ -136,16 +144,20 @@ export class Recorder {
   }
 
   /** Notes what a stream has sent so far, before its next event. */
-  noteProgress({ entry, sentVersion }: Visit): void {
-    entry?.noteSent(sentVersion, null);
+  noteProgress(visit: Visit): void {
+    const { entry, sentVersion } = visit;
+    if (entry == null) return;
+    entry.noteSent(sentVersion, null);
+    this.#parts.standings.review(visit, entry);
   }
 
   /** Ends what `hold` has begun. */
   release(visit: Visit): PathEntry | null {
     const { entry } = visit;
+    this.#parts.standings.release(visit);
     if (entry == null) return null;
     entry.mayRepeat = false;
-    this.noteProgress(visit);
+    entry.noteSent(visit.sentVersion, null);
     entry.version = Math.max(entry.version, entry.sentVersion);
     entry.time = this.#log.now();
     entry.open = withoutItem<OpenRequest>(entry.open, visit);
@@ -164,7 +176,7 @@ export class Recorder {
     const entry = record && this.#log.entryFor(record, visit.request.method, path);
     if (record === null || entry === null) return null;
     noteManner(entry, visit);
-    entry.mayRepeat = false;
+    record.endRepeat(entry);
     entry.count += 1;
     entry.time = this.#log.now();
     entry.wasRegistered = record.place.type === 'registered';
@@ -225,12 +237,15 @@ interface Refusal {
   readonly entry: PathEntry | null;
 }
 
-function noteManner(entry: PathEntry, { request, caller }: Visit): void {
+/** Returns whether the proxy is another one. */
+function noteManner(entry: PathEntry, { request, caller }: Visit): boolean {
   const via = caller?.via;
   const proxy = via === 'proxy' ? (request.peerAddress ?? null) : via === 'neutron' ? NEUTRON : null;
   // Each connection has its own copy of the address. Keeping the old one makes no garbage in the old generation.
-  if (entry.proxy !== proxy) entry.proxy = proxy;
+  const isOther = entry.proxy !== proxy;
+  if (isOther) entry.proxy = proxy;
   entry.hasToken = hasToken(request);
+  return isOther;
 }
 
 /** Whether the client now has the state of its path at the version of the answer. A 404 shows a deletion. */

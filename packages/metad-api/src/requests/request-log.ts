@@ -6,6 +6,7 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { ClientRecord, PathEntry, type Place, UNIDENTIFIED } from './client-record.ts';
 import { FormerRecords, machinesBefore } from './former-records.ts';
+import { NEVER } from './refusal.ts';
 import { REQUEST_LIMITS, type RequestLimits, Room } from './room.ts';
 
 /** Requests up to this version and this time may be missing from a log. */
@@ -31,6 +32,8 @@ const REGISTERED: Place = { type: 'registered', group: '' };
 export class RequestLog {
   /** The last loss, if there was one. */
   loss: Loss | null = null;
+  /** Called when an address no longer has a host, a mapping or rules. */
+  onUnregistered: ((record: ClientRecord) => void) | null = null;
   readonly former: FormerRecords;
   readonly #feed: ChangeFeed;
   readonly #profiles: ClientProfiles;
@@ -186,7 +189,11 @@ export class RequestLog {
       if (before === undefined) continue;
       this.#keepFormer(view, before.machine, record);
       // Under the Metad API an address is the same machine, whatever its key `node`.
-      if (before.isRegistered) record.since = version;
+      if (!before.isRegistered) continue;
+      record.since = version;
+      // The next machine was never served, and without one the address is a stranger.
+      record.servedAt = NEVER;
+      record.refusal = null;
     }
   }
 
@@ -218,6 +225,7 @@ export class RequestLog {
       !isSame && before.type === 'registered' && record.isSilentSince(Number.POSITIVE_INFINITY);
     // Only the delivered change tells whose reads these were.
     if (hasEnded && this.#feed.settledVersion === null) return true;
+    if (!isSame && before.type === 'registered') this.onUnregistered?.(record);
     if (hasEnded && !record.isCopied) this.#feed.read((view) => this.#keepFormer(view, client, record));
     if (hasEnded || (!isSame && !this.#maybeAdmit(client, place))) {
       this.#delete(record);

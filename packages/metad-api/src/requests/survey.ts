@@ -86,7 +86,7 @@ export function readAnswer(text: string): SurveyAnswer | null {
   return parsed(ANSWER, text);
 }
 
-function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
+export function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
   try {
     return schema.safeParse(JSON.parse(text)).data ?? null;
   } catch {
@@ -132,7 +132,9 @@ function* fill(page: Page, question: Question, log: RequestLog): Steps<number | 
   if (question.type === 'clients') {
     for (const [at, client] of question.clients.entries()) {
       const record = at < from ? null : log.find(client);
-      if (record !== null && !page.maybeAdd(record)) return at;
+      // A client whose proxy is refused has a record without requests.
+      const hasAsked = record !== null && (record.size > 0 || record.forgotten !== null);
+      if (hasAsked && !page.maybeAdd(record)) return at;
       if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
     }
     return null;

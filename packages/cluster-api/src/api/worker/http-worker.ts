@@ -33,6 +33,7 @@ import { cacheMetrics } from './cache-metrics.ts';
 import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
+import { GuestMetrics } from './guest-metrics.ts';
 import { invitationRoutes } from './invitation-routes.ts';
 import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
 import { accessLog, answerSurveys } from './request-log.ts';
@@ -264,6 +265,9 @@ function createApps(
 ): MetadApps {
   const metrics = new HttpMetrics();
   const mistakes = new ClientMistakes(logger);
+  // The metrics of an invited learner need no token, so they must name no network.
+  const guests =
+    config.start.type === 'invited' ? null : new GuestMetrics(() => apps.observations.countGuests(), onError);
   const apps: MetadApps = createMetadApps({
     replica,
     signer,
@@ -277,6 +281,7 @@ function createApps(
         await stalenessMetrics(apps.staleness),
         await cacheMetrics(apps),
         await signer.metricsText(),
+        (await guests?.text()) ?? '',
       ];
       return { contentType: metrics.contentType, body: parts.join('') };
     },

@@ -1,9 +1,15 @@
 import type { ClusterView } from '../../operator/cluster-view.ts';
+import { readGuestFaults } from '../../operator/guests.ts';
 import { type Finding, testCluster, warningsOf } from '../../operator/health.ts';
 import { printable } from '../../operator/text.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, Card } from '../parts/layout.tsx';
 import { count } from '../parts/text.tsx';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+/** Each time, the node compares the guests of all members. */
+const GUESTS = { everyMs: 10_000, isCostly: true };
 
 const PASSED: Readonly<Record<string, string>> = {
   leader: 'There is a leader',
@@ -21,9 +27,11 @@ const PASSED: Readonly<Record<string, string>> = {
 
 /** The tests and warnings of `metadctl check health`. */
 export function Health({ view }: { readonly view: ClusterView }) {
+  const { client } = useSession();
+  const guests = useRead('guests', (options) => readGuestFaults(client.fleet, options), GUESTS);
   const tests = testCluster(view);
   const failed = tests.filter(({ passed }) => !passed);
-  const warnings = byRemedy(warningsOf(view));
+  const warnings = byRemedy(warningsOf(view, guests.value));
   return (
     <Card
       title="Health"

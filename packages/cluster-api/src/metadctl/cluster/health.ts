@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { readGuestFaults } from '../../operator/guests.ts';
 import { type Finding, findingOf, testCluster, warningsOf } from '../../operator/health.ts';
 import { CommandError } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
@@ -13,7 +14,10 @@ export function checkCommand(options: ProgramOptions): Command {
         const view = await readEndpoints(session);
         const results = [...testCluster(view), findingOf('endpoints', view.split)];
         const failed = results.filter(({ passed }) => !passed);
-        const report = [...results, ...warningsOf(view)];
+        const report = [
+          ...results,
+          ...warningsOf(view, await readGuestFaults(session.client.fleet, session)),
+        ];
         session.show(report, {
           table: () => formatTable(report.flatMap(rowsOf)),
           value: () => failed.map(({ test }) => test).join('\n'),

@@ -1,0 +1,69 @@
+import type { GuestCounts } from '@metad/metad-api/client';
+import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
+
+/** Further networks share the series of `OTHERS`, which is no valid name. */
+const MAX_NETWORKS = 50;
+const OTHERS = '(others)';
+
+/** After a count, the next one waits this many times as long as it took, within these limits. */
+const REST_FACTOR = 20;
+const MIN_REST_MS = 1000;
+const MAX_REST_MS = 30_000;
+/** Nobody has scraped this node since an older count. */
+const MAX_AGE_MS = 5 * 60_000;
+
+/** The guests of the whole cluster. A count asks all members, so a scrape shows the last one, and begins the next. */
+export class GuestMetrics {
+  readonly #count: () => Promise<GuestCounts>;
+  readonly #onError: (error: unknown) => void;
+  #last: { readonly counts: GuestCounts; readonly at: number } | null = null;
+  #nextAt = 0;
+
+  constructor(count: () => Promise<GuestCounts>, onError: (error: unknown) => void) {
+    this.#count = count;
+    this.#onError = onError;
+  }
+
+  text(): Promise<string> {
+    const now = performance.now();
+    if (now >= this.#nextAt) this.#renew(now).catch(this.#onError);
+    const last = this.#last;
+    return guestsText(last !== null && now - last.at < MAX_AGE_MS ? last.counts.networks : []);
+  }
+
+  async #renew(begunAt: number): Promise<void> {
+    this.#nextAt = begunAt + MAX_REST_MS;
+    const counts = await this.#count();
+    const at = performance.now();
+    this.#last = { counts, at };
+    this.#nextAt = at + Math.min(Math.max((at - begunAt) * REST_FACTOR, MIN_REST_MS), MAX_REST_MS);
+  }
+}
+
+function guestsText(networks: GuestCounts['networks']): Promise<string> {
+  const sample = new MetricRegistry();
+  const served = sample.gauge(
+    'metad_guests_served',
+    'Registered addresses that any member has served in the last 10 minutes, by network.',
+    ['network'],
+  );
+  const refused = sample.gauge(
+    'metad_guests_refused',
+    'Registered addresses that were served earlier and are refused now, by network and cause.',
+    ['network', 'cause'],
+  );
+  const lockedOut = sample.gauge(
+    'metad_guests_locked_out',
+    '1 for a network with so many refused guests that metadctl check health warns, else 0.',
+    ['network'],
+  );
+  const locked = new Set<string>();
+  for (const [at, one] of networks.entries()) {
+    const network = at < MAX_NETWORKS ? one.network : OTHERS;
+    if (one.lockedOut) locked.add(network);
+    served.inc({ network }, one.served);
+    for (const { cause, count } of one.causes) refused.inc({ network, cause }, count);
+    lockedOut.set({ network }, Number(locked.has(network)));
+  }
+  return metricsText(sample);
+}
