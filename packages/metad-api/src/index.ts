@@ -55,7 +55,7 @@ export type { Claimants } from './metadata/claimants.ts';
 export { createPortApp } from './middleware/port-app.ts';
 export { findServingProblem } from './read/freshness.ts';
 export type { BarrierOutcome, PreviewOutcome, ProposeOutcome, Replica, ReplicaStatus } from './replica.ts';
-export type { AccessEntry } from './requests/recorder.ts';
+export type { AccessEntry, MalformedRequest } from './requests/recorder.ts';
 export type { Content, PortApp, PortOptions, ProblemForm, Result } from './routes/context.ts';
 export { createGuard, type GuardOptions } from './routes/guard.ts';
 export { checkDocument } from './routes/invalid.ts';

@@ -19,6 +19,7 @@ export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './ht
 export { readExpiry, readSpan } from './http/expiry.ts';
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange } from './http/node-http.ts';
+export { MALFORMED_ROUTE } from './http/observer.ts';
 export { isAmong } from './http/prefix-set.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';

@@ -5,7 +5,7 @@ import { Networks } from './hosts/networks.ts';
 import { createOwners } from './hosts/owners.ts';
 import { Budget, type BudgetUse } from './http/budget.ts';
 import { NodeExchange } from './http/node-http.ts';
-import { type AuditEntry, Observer, type RequestReport } from './http/observer.ts';
+import { type AuditEntry, MALFORMED_ROUTE, Observer, type RequestReport } from './http/observer.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
 import { Scans } from './manage/audience/scans.ts';
@@ -25,6 +25,7 @@ import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
 import { clusterTimeOf, type Replica } from './replica.ts';
 import { type ObservationOptions, Observations } from './requests/observations.ts';
+import { type MalformedRequest, UNREAD } from './requests/recorder.ts';
 import type { Guard, GuardOptions } from './routes/guard.ts';
 import { OpenPasses } from './sessions/open-passes.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
@@ -40,6 +41,8 @@ export interface MetadApps extends CompatibleMembers {
   readonly metadataListener: RequestListener;
   /** Like `metadataListener`, for a server whose clients are all in this network. It trusts no proxy. */
   networkListener(network: string): RequestListener;
+  /** Logs and counts a request that the server of a metadata port has refused by itself. Never throws. */
+  noteMalformed(request: MalformedRequest): void;
   /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
   readonly claimants: Claimants;
@@ -205,6 +208,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       callers.addListener(network);
       return listenerOf(metadata, claimants, network);
     },
+    noteMalformed: (request) => noteMalformed(request, observer, observations),
     setNeutronSecrets(secrets) {
       callers.setNeutronSecrets(secrets);
       passes.doubtAll();
@@ -243,6 +247,16 @@ function listenerOf(metadata: MetadataApi, { ofRequest }: Claimants, network?: s
     if (exchange.method !== 'POST') exchange.dropBody();
     metadata.handle(exchange, exchange);
   };
+}
+
+function noteMalformed(request: MalformedRequest, observer: Observer, { recorder }: Observations): void {
+  const exchange = observer.begin('metadata', UNREAD);
+  exchange.end(MALFORMED_ROUTE, request.status);
+  try {
+    recorder.noteMalformed(request, exchange.requestId);
+  } catch (error) {
+    exchange.fail(error);
+  }
 }
 
 function waitBudget({ maxWaiters, maxWaitersPerAddress }: MetadSettings): Budget {

@@ -16,6 +16,8 @@ export interface RequestReport {
 
 /** The route of event streams. */
 export const STREAM_ROUTE = 'stream';
+/** The route of requests that the HTTP server has refused. Their duration is unknown. */
+export const MALFORMED_ROUTE = 'malformed';
 const WAIT = '?wait=true';
 
 /** The route of requests that wait for a change of what `route` shows. */

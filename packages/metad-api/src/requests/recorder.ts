@@ -56,6 +56,16 @@ export interface AccessEntry {
   readonly requestId: string;
 }
 
+/** A request that the HTTP server has refused before the API got it. */
+export interface MalformedRequest extends Pick<ApiRequest, 'peerAddress' | 'network'> {
+  readonly status: number;
+  /** Has nothing of the client's bytes. */
+  readonly reason: string;
+}
+
+/** Stands for the method and the path of a malformed request. */
+export const UNREAD = '-';
+
 interface RecorderParts {
   readonly log: RequestLog;
   readonly standings: Standings;
@@ -123,6 +133,21 @@ export class Recorder {
     }
     if (this.#parts.onAccess !== undefined) this.#tell(visit, { kind, status, version, reason });
     return entry;
+  }
+
+  /** Without its headers, the request of a proxy names no client. */
+  noteMalformed({ peerAddress, network, status, reason }: MalformedRequest, requestId: string): void {
+    const { callers, feed, onAccess } = this.#parts;
+    const peer = callers.peer(peerAddress, network);
+    const client = network === undefined && callers.isProxy(peerAddress ?? '') ? null : peer;
+    const outcome = { kind: 'read', status, version: feed.version, reason } as const;
+    const record = this.#log.recordFor(client ?? UNIDENTIFIED + (peer ?? ''));
+    const entry = record && this.#log.entryFor(record, UNREAD, UNREAD);
+    if (entry !== null) {
+      const wasRegistered = record?.place.type === 'registered';
+      Object.assign(entry, outcome, { count: entry.count + 1, time: this.#log.now(), wasRegistered });
+    }
+    onAccess?.({ client, peer, method: UNREAD, path: UNREAD, ...outcome, requestId });
   }
 
   /** Notes a long poll or a stream that stays open. A long poll ends with `noteAnswer`, a stream with `release`. */

@@ -5,7 +5,7 @@ import type { ListenAddress } from '../../base/config/address.ts';
 import type { NodeLimits } from '../../base/config/node-config.ts';
 import { SecureConnections, type ServerTls, TLS_REQUIRED } from '../../base/tls/server.ts';
 import type { Connections } from './connections.ts';
-import { refuseMalformed, tellProblem } from './refusals.ts';
+import { maybeRefuseHostless, type OnMalformed, refuseMalformed, tellProblem } from './refusals.ts';
 import { runInScope } from './request-scope.ts';
 import { type ListenSetting, ServerPort } from './server-port.ts';
 
@@ -32,6 +32,7 @@ export interface PortOptions {
   /** For `network_listen`: the network of all clients. */
   readonly network?: string;
   readonly handler: RequestListener;
+  readonly onMalformed?: OnMalformed;
   readonly connections: Connections;
   readonly upgrades?: Upgrades;
   /** Absent: no TLS. */
@@ -54,11 +55,12 @@ export async function listen(options: PortOptions): Promise<ServerPort> {
   const port = new ServerPort(server, { ...options, secure });
   const take = requestListener(port, options, declined);
   server.on('request', (request, response) => {
+    if (maybeRefuseHostless(request, response, options.onMalformed)) return;
     if (port.delayed === null) take(request, response);
     else port.delayed.push(() => take(request, response));
   });
   continueOnRead(server);
-  refuseMalformed(server);
+  refuseMalformed(server, options.onMalformed);
   server.on('upgrade', (request, socket: Socket, head) => {
     if (connections.becomeLink(socket)) upgrades?.take(request, socket, head);
     else socket.destroy();
@@ -78,6 +80,8 @@ function createPortServer(
     connectionsCheckingInterval: Math.ceil(limits.headerTimeoutMs * CLIENT_CHECK_SHARE),
     keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
     noDelay: true,
+    // See `maybeRefuseHostless`.
+    requireHostHeader: false,
     // Saves Node.js the events of an empty body. Most requests have none.
     optimizeEmptyRequests: true,
     shouldUpgradeCallback,

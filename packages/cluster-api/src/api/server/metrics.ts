@@ -7,6 +7,7 @@ import {
   type RequestReport,
   type TransfersInUse,
 } from '@metad/metad-api';
+import { MALFORMED_ROUTE } from '@metad/metad-api/internal';
 import { Counter, Histogram } from 'prom-client';
 import type { TlsConfig } from '../../base/config/tls.ts';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
@@ -65,7 +66,7 @@ export class RequestMetrics extends MetricRegistry {
         alike = 0;
       }
       // The time of a wait or a stream depends on the client, not on this node.
-      if (!isHeldRoute(route)) this.#seconds.observe({ app, route }, seconds);
+      if (!isHeldRoute(route) && route !== MALFORMED_ROUTE) this.#seconds.observe({ app, route }, seconds);
     }
   }
 }

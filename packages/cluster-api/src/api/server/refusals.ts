@@ -18,26 +18,86 @@ const STATUS_OF_ERROR: ReadonlyMap<string | undefined, number> = new Map([
   ['ERR_HTTP_REQUEST_TIMEOUT', 408],
 ]);
 
+/** The reasons for operators, by error code. The messages of Node.js may quote the request. */
+const REASON_OF_ERROR: ReadonlyMap<string | undefined, string> = new Map([
+  ['HPE_HEADER_OVERFLOW', 'the request line and the headers are too large'],
+  ['ERR_HTTP_REQUEST_TIMEOUT', 'the request did not arrive in time'],
+  ['HPE_INVALID_EOF_STATE', 'the connection ended in the middle of the request'],
+  ['HPE_INVALID_METHOD', 'the request does not begin with an HTTP method'],
+  ['HPE_INVALID_URL', 'the path has a character that must be percent-encoded'],
+  ['HPE_INVALID_CONSTANT', 'the request line is malformed, as with a space in the path'],
+  ['HPE_INVALID_VERSION', 'the request line has no valid HTTP version'],
+  ['HPE_INVALID_HEADER_TOKEN', 'a header is malformed'],
+]);
+
+const SENDS_PROXY = 'the connection begins with a PROXY header; turn that protocol off in the load balancer';
+
+/** The first bytes of other protocols that reach a port by mistake. */
+const FOREIGN_STARTS = [
+  ['PROXY ', SENDS_PROXY],
+  ['\r\n\r\n\0\r\nQUIT\n', SENDS_PROXY],
+  ['\x16\x03', 'the client speaks TLS, which this port does not expect'],
+  ['PRI * HTTP/2', 'the client speaks HTTP/2, and this port only HTTP/1.1'],
+] as const;
+
+/** Told of each request that the server refuses by itself. */
+export type OnMalformed = (
+  socket: Socket,
+  refusal: { readonly status: number; readonly reason: string },
+) => void;
+
+type ClientError = NodeJS.ErrnoException & { readonly rawPacket?: Buffer };
+
+/** Null if there was no request, as when a health check connects and resets, or stays silent. */
+function explain({ code, rawPacket }: ClientError, socket: Socket): string | null {
+  const isOfRequest =
+    code?.startsWith('HPE_') || (code === 'ERR_HTTP_REQUEST_TIMEOUT' && socket.bytesRead > 0);
+  if (!isOfRequest) return null;
+  const start = rawPacket?.toString('latin1', 0, 16) ?? '';
+  const foreign = FOREIGN_STARTS.find(([first]) => start.startsWith(first));
+  return foreign?.[1] ?? REASON_OF_ERROR.get(code) ?? 'the request is not valid HTTP';
+}
+
+/** Does what the option `requireHostHeader` does, which tells nobody. Returns whether it has refused the request. */
+export function maybeRefuseHostless(
+  request: IncomingMessage,
+  response: ServerResponse,
+  onMalformed?: OnMalformed,
+): boolean {
+  if (request.headers.host !== undefined || request.httpVersion !== '1.1') return false;
+  response.writeHead(400, ['Connection', 'close']).end();
+  onMalformed?.(request.socket, {
+    status: 400,
+    reason: 'the request has no Host header, which HTTP/1.1 requires',
+  });
+  return true;
+}
+
 /**
  * Answers malformed requests with 400, after the earlier requests of the connection are answered. Then closes the connection.
  * By default Node.js answers at once, and a client would take the 400 for the answer to its earlier write.
  */
-export function refuseMalformed(server: Server): void {
+export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void {
   const newest = new WeakMap<Socket, ServerResponse>();
   const refused = new WeakSet<Socket>();
   server.on('request', (request, response) => newest.set(request.socket, response));
   // Without this listener, Node.js answers these requests itself, and `newest` would miss them.
   server.on('checkExpectation', (request, response) => {
     newest.set(request.socket, response);
+    if (maybeRefuseHostless(request, response, onMalformed)) return;
     response.writeHead(417).end();
+    onMalformed?.(request.socket, { status: 417, reason: 'the Expect header is not 100-continue' });
   });
-  server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
+  server.on('clientError', (error: ClientError, socket: Socket) => {
     // Each further packet of the connection is another error.
     if (refused.has(socket)) return;
     refused.add(socket);
     closeWhenSilent(socket);
+    const status = STATUS_OF_ERROR.get(error.code) ?? 400;
+    // A request whose body is malformed has reached its handler, which reports it.
+    const reason = newest.get(socket)?.req.complete === false ? null : explain(error, socket);
+    if (reason !== null) onMalformed?.(socket, { status, reason });
     whenInTurn(newest.get(socket), (isAnswered) => {
-      const status = STATUS_OF_ERROR.get(error.code) ?? 400;
       const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`;
       // `destroy` would reset the connection if the client still sends, and the client might lose its answers.
       if (socket.writable) socket.end(isAnswered ? '' : head);

@@ -25,7 +25,7 @@ import { withConsole } from '../server/console-files.ts';
 import { MONITOR, onlyMonitoring } from '../server/learner-port.ts';
 import { listen, type PortOptions } from '../server/listener.ts';
 import { HttpMetrics } from '../server/metrics.ts';
-import { answerStarting, resetWhileStarting } from '../server/refusals.ts';
+import { answerStarting, type OnMalformed, resetWhileStarting } from '../server/refusals.ts';
 import { failRequest, outsideRequest } from '../server/request-scope.ts';
 import type { ServerPort } from '../server/server-port.ts';
 import { AppliedVersion } from './applied-version.ts';
@@ -60,6 +60,7 @@ interface Service {
   readonly networks: ReadonlyMap<string, RequestListener>;
   readonly manage: RequestListener;
   readonly claimants: Claimants;
+  readonly noteMalformed: MetadApps['noteMalformed'];
   readonly receive: (message: ToHttp) => void;
 }
 
@@ -113,7 +114,12 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
     ports.open[kind].push(port);
     return port.number;
   };
+  const noting =
+    (network?: string): OnMalformed =>
+    (socket, refusal) =>
+      service()?.noteMalformed({ peerAddress: socket.remoteAddress, network, ...refusal });
   const metadata = await open('metadata', {
+    onMalformed: noting(),
     setting: 'listen',
     address: config.listen,
     handler: (request, response) => (service()?.metadata ?? resetWhileStarting)(request, response),
@@ -121,7 +127,13 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
   for (const { network, address } of config.networkListen ?? []) {
     const handler: RequestListener = (request, response) =>
       (service()?.networks.get(network) ?? resetWhileStarting)(request, response);
-    await open('metadata', { setting: 'network_listen', network, address, handler });
+    await open('metadata', {
+      setting: 'network_listen',
+      network,
+      address,
+      handler,
+      onMalformed: noting(network),
+    });
   }
   const manage = await open('manage', {
     setting: 'listen_manage',
@@ -217,6 +229,7 @@ function serveNode(
     ),
     manage: demand.noting(manageListener(apps, replica, config)),
     claimants: apps.claimants,
+    noteMalformed: apps.noteMalformed,
     receive: (message) => replica.receive(message),
   };
 }
