@@ -299,3 +299,47 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+
+  - name: a network is locked out for ten minutes, and another has one refused host
+    interval: 1m
+    input_series:
+      - { series: 'metad_guests_locked_out{job="metad", instance="a", network="red"}', values: "0 1x9 0x9" }
+      - { series: 'metad_guests_locked_out{job="metad", instance="b", network="red"}', values: "0 1x9 0x9" }
+      - { series: 'metad_guests_locked_out{job="metad", instance="a", network="blue"}', values: "0x20" }
+      - series: 'metad_guests_refused{job="metad", instance="a", network="red", cause="tokenMissing"}'
+        values: "_ 1000x9 stale"
+      - series: 'metad_guests_refused{job="metad", instance="a", network="red", cause="noAccess"}'
+        values: "1x20"
+      - series: 'metad_guests_refused{job="metad", instance="b", network="red", cause="tokenMissing"}'
+        values: "_ 990x9 stale"
+      - series: 'metad_guests_refused{job="metad", instance="a", network="blue", cause="proxy"}'
+        values: "1x20"
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples: []
+      - expr: count by (alertname, network) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{alertname="MetadGuestsLockedOut", network="red"}', value: 1 }
+    alert_rule_test:
+      - alertname: MetadGuestsLockedOut
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: metad, network: red, severity: critical }
+            exp_annotations:
+              summary: 1001 hosts in the network red of metad were served, and are now refused
+              action: metadctl check health names the commonest reason. metadctl history shows the last changes.
+              page: docs/operations/incidents.md#guests-are-locked-out
+
+  - name: an invitation expires
+    interval: 1m
+    input_series:
+      - { series: 'metad_expiries_due{job="metad", instance="a", kind="invitation"}', values: "1x20" }
+      - { series: 'metad_expiries_due{job="metad", instance="b", kind="invitation"}', values: "1x20" }
+      - { series: 'metad_expiries_due{job="metad", instance="a", kind="credential"}', values: "0x20" }
+    promql_expr_test:
+      - expr: count by (alertname, kind) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadExpiryDue", kind="invitation"}', value: 1 }

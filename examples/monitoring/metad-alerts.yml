@@ -30,6 +30,18 @@ groups:
           action: Start the missing voters, or replace them. A cluster of two needs a third.
           page: docs/operations/add-a-node.md
 
+      - alert: MetadGuestsLockedOut
+        # Each node reports the guests of all members, so the values must not be added.
+        expr: >-
+          max by (job, network) (sum by (job, instance, network) (metad_guests_refused))
+          and max by (job, network) (metad_guests_locked_out) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} hosts in the network {{ $labels.network }} of {{ $labels.job }} were served, and are now refused"
+          action: metadctl check health names the commonest reason. metadctl history shows the last changes.
+          page: docs/operations/incidents.md#guests-are-locked-out
+
       - alert: MetadNodeDown
         # Invited learners come and go. MetadInvitedLearnersAbsent covers them.
         expr: up{job=~"metad.*", invited!="true"} == 0
@@ -129,6 +141,16 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           action: Make a new one, and copy it to the node. No restart is needed.
           page: docs/operations/certificates.md#renew-them
+
+      - alert: MetadExpiryDue
+        # MetadCertificateExpires covers the certificates of the nodes.
+        expr: max by (job, kind) (metad_expiries_due{kind!="certificate"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "At least one {{ $labels.kind }} of {{ $labels.job }} expires soon or has expired"
+          action: metadctl check health names each, and says how to replace it.
+          page: docs/operations/monitoring.md#what-expires
 
       - alert: MetadClockWrong
         expr: abs(metad_clock_skew_seconds) > 1

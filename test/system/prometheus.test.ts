@@ -9,6 +9,7 @@ import { FULL_RESERVE, SmallDisk } from '../faults/causes/small-disk.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
+import { sendRaw } from '../harness/raw-socket.ts';
 import { ScriptProcess } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { install } from './debian.ts';
@@ -21,6 +22,7 @@ const TOKEN = '0f8fad5bd9cb469fa16570867728950e';
 const IDS = [1, 2, 3, 4];
 const LEARNER = 4;
 const VALUE = 'x'.repeat(128 * 1024);
+const GUESTS = [1, 2, 3].map((host) => [`web-${host}`, `10.0.0.${host}`] as const);
 
 const cluster = useCluster();
 let folder = '';
@@ -109,6 +111,10 @@ async function query(expression: string): Promise<readonly Series[]> {
   return answer.data.result;
 }
 
+async function readAsGuests(): Promise<void> {
+  for (const [, address] of GUESTS) await cluster.metadata(1, '/self', address);
+}
+
 /** Waits for an alert about a node. Its labels name the node's address or its id. */
 function raised(alert: string, id: number): Promise<unknown> {
   const instance = `127.0.0.1:${cluster.node(id).ports.manage}`;
@@ -152,17 +158,27 @@ describe('Prometheus', () => {
   });
 
   test('has data for each panel of the dashboard', async () => {
-    const { data } = cluster.client([1], { token: TOKEN });
+    const { data, hosts } = cluster.client([1], { token: TOKEN });
+    // Some panels need guests that were served and are now refused.
+    for (const [name, address] of GUESTS) await hosts.put(name, { addresses: [address], data: { name } });
+    await readAsGuests();
+    for (const [name] of GUESTS) await hosts.patch(name, { session: 'required' });
     const text = readFileSync(join(MONITORING, 'grafana-dashboard.json'), 'utf8');
-    const { panels } = JSON.parse(text) as { panels: { targets: { expr: string }[] }[] };
-    for (const { expr } of panels.flatMap(({ targets }) => targets)) {
+    const { panels } = JSON.parse(text) as { panels: { targets?: { expr: string }[] }[] };
+    for (const { expr } of panels.flatMap(({ targets }) => targets ?? [])) {
       const expression = expr.replaceAll('$job', 'metad').replaceAll('$__rate_interval', '10s');
       await waitUntil(async () => {
         await data.merge('/some', 'data');
-        await cluster.metadata(1, '/', '203.0.113.1');
+        await readAsGuests();
+        await sendRaw(cluster.node(1).ports.metadata, 'GET / HTTP/1.1\r\n\r\n');
         return (await query(expression)).length > 0;
       }, expression);
     }
+  });
+
+  test('reports the guests that are locked out', async () => {
+    const firing = 'ALERTS{alertname="MetadGuestsLockedOut", alertstate="firing", network="default"}';
+    await waitUntil(async () => (await query(firing)).length === 1, 'the alert');
   });
 
   test('reports a full disk, and the learner that falls behind for it', async () => {
