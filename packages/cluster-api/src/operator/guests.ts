@@ -9,7 +9,7 @@ import type { Fault } from './ailments.ts';
 import { printable } from './text.ts';
 
 const MAX_NAMED_NETWORKS = 10;
-/** Longer than a node waits for the other members. */
+/** Enough for one attempt in a large fleet. */
 const TIMEOUT_MS = 15_000;
 
 const SEE_REQUESTS = 'metadctl requests shows each refusal';

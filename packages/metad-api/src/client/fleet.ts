@@ -37,6 +37,9 @@ export interface FleetActivity {
   readonly silent: readonly SilentNode[];
 }
 
+/** Longer than a node waits for the other members. */
+const GUESTS_ATTEMPT_MS = 12_000;
+
 /** Many hosts at a glance: `manage.fleet`. A node of release 0.3.0 or older gives `notFound`. */
 export class Fleet {
   readonly #calls: ManageCalls;
@@ -57,7 +60,10 @@ export class Fleet {
 
   /** Counts the served and the refused guests of each network. The node asks all members. Up to release 0.4.0 it gives `notFound`. */
   async guests(options: CallOptions = {}): Promise<GuestCounts> {
-    const document = await this.#calls.ask({ method: 'GET', target: '/v1/guests' }, options);
+    const document = await this.#calls.ask(
+      { method: 'GET', target: '/v1/guests' },
+      { ...options, attemptTimeoutMs: GUESTS_ATTEMPT_MS },
+    );
     return expectDocument(document, isGuestCounts, 'the counts of guests');
   }
 
