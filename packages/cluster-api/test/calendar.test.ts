@@ -2,11 +2,11 @@ import type { Setting } from '@metad/kv-store';
 import { type SettingsReader, USES_SETTING } from '@metad/kv-store/internal';
 import { type Membership, nodeId } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
+import { dueExpiries, readCalendar } from '../src/api/routes/calendar.ts';
 import { issueAuthority, issueNode } from '../src/base/certificates/issue.ts';
 import type { Credentials } from '../src/base/certificates/sign.ts';
 import type { PortTls, TlsConfig } from '../src/base/config/tls.ts';
 import { invitationIdOf, KeyPair, newSecret } from '../src/base/invitations/key-pair.ts';
-import { dueExpiries, readCalendar } from '../src/node/checks/calendar.ts';
 import { type StoredInvitation, settingOfInvitation } from '../src/node/learners/invitations.ts';
 
 const DAY_MS = 86_400_000;

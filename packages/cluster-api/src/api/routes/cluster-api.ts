@@ -5,7 +5,6 @@ import type { Logger } from 'pino';
 import { GUARDED_PORTS } from '../../base/config/exposures.ts';
 import type { NodeConfig } from '../../base/config/node-config.ts';
 import { auditLog } from '../../base/process/audit-log.ts';
-import { sampleCalendar } from '../../node/checks/calendar.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import type { Connections } from '../server/connections.ts';
 import { RequestMetrics, sampleHttpBudgets } from '../server/metrics.ts';
@@ -68,7 +67,10 @@ export class ClusterApi {
 
   /** Adds the things that expire. */
   async sampleCalendar(sample: MetricRegistry): Promise<void> {
-    const { calendarOf } = await import('./node-status.ts');
+    const [{ calendarOf }, { sampleCalendar }] = await Promise.all([
+      import('./node-status.ts'),
+      import('./calendar.ts'),
+    ]);
     const { node, now } = this.#parts;
     if (!node.isStopped) sampleCalendar(sample, calendarOf(this.#parts, now() ?? Date.now()));
   }

@@ -2,8 +2,8 @@ import { storedCredentials } from '@metad/metad-api';
 import { findExposures } from '../../base/config/exposures.ts';
 import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
-import { type CalendarEntry, dueExpiries, readCalendar } from '../../node/checks/calendar.ts';
 import { faultTolerance, linksOf, trustedNodes } from '../../node/consensus/members.ts';
+import { type CalendarEntry, dueExpiries, readCalendar } from './calendar.ts';
 import type { ClusterParts } from './cluster-app.ts';
 import { type BigJson, metricsAnswer } from './openraft-json.ts';
 

@@ -7,8 +7,8 @@ import { quoteName } from '../../base/certificates/causes.ts';
 import { findCertificatesInUse } from '../../base/certificates/in-use.ts';
 import type { TlsConfig } from '../../base/config/tls.ts';
 import { invitationIdOf } from '../../base/invitations/key-pair.ts';
-import { INVITATION_SETTING, type StoredInvitation, stateOf } from '../learners/invitations.ts';
-import type { MetricRegistry } from '../metrics/metric-registry.ts';
+import { INVITATION_SETTING, type StoredInvitation, stateOf } from '../../node/learners/invitations.ts';
+import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 
 // The calendar has everything whose expiry would stop service. Signing keys are missing: voters replace them by themselves.
 
