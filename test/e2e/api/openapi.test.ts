@@ -101,6 +101,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/preview': [{ at: '?ip=10.0.0.1' }],
     'GET /v1/preview/{path}': [{ at: 'x?ip=10.0.0.1' }, { at: 'x?ip=nobody', status: 400 }],
     'GET /v1/fleet': [{}],
+    'GET /v1/guests': [{}],
     'GET /v1/activity': [{ at: '?ids=h-none' }, { status: 400 }],
     'GET /v1/readers': [{}, { at: '?cursor=x', status: 400 }],
     'GET /v1/readers/{path}': [{ at: 'x?limit=1' }],
