@@ -101,7 +101,7 @@ export class ModelGuests {
     const present = this.#truthAt(this.#node.replica.version());
     for (const [client, { guest, answers }] of [...after, ...present]) {
       const got = this.#gotBy(guest, client);
-      for (const path of this.#followedBy(guest))
+      for (const path of this.#followedBy(guest, client))
         for (const mark of marksIn(answers.get(path) ?? null, version))
           if (!got.some(({ values }) => has(values, mark)))
             lacks.push(`${client} at ${path} was never sent "${mark}"`);
@@ -109,7 +109,7 @@ export class ModelGuests {
     for (const [client, { guest, answers }] of after) {
       if (before.get(client)?.guest !== guest) continue;
       const since = this.#gotBy(guest, client).filter((one) => one.version >= version && one.values !== null);
-      for (const path of this.#followedBy(guest)) {
+      for (const path of this.#followedBy(guest, client)) {
         const [was = null, is = null] = [before.get(client)?.answers.get(path), answers.get(path)];
         if (was !== null && is === null) lacks.push(`${client} at ${path} is locked out`);
         if (was === null || is === null) continue;
@@ -128,15 +128,20 @@ export class ModelGuests {
     return lacks;
   }
 
-  /** Empty for a guest that is gone: no rollout lists it. */
-  #followedBy(guest: string): Set<string> {
+  /** The requests that a guest would repeat from this address. None for a guest that is gone: no rollout lists it. */
+  #followedBy(guest: string, client: string): Set<string> {
+    const addresses = this.#clients.filter((one) => this.#lives.get(one)?.guest === guest);
+    if (addresses.length > 0 && !addresses.includes(client)) return new Set();
+    const isFromHere = (one: Got): boolean => one.client === client || addresses.length === 1;
     const exists = this.#node.replica.state.read((view) => {
       if (guest.startsWith('h-')) return view.registry().hostsBy('id', guest, { limit: 1 }).length > 0;
-      const [client = '', kind] = guest.split(' ');
+      const [, kind] = guest.split(' ');
       const isThere = kind === 'own' || findRange(view.registry(), client) !== null;
       return isThere && this.#lives.get(client)?.guest === guest;
     });
-    return new Set(this.got.flatMap((one) => (exists && one.guest === guest ? one.path : [])));
+    return new Set(
+      this.got.flatMap((one) => (exists && one.guest === guest && isFromHere(one) ? one.path : [])),
+    );
   }
 
   /** Under the Metad API, an address is the same machine whatever its mapping. */

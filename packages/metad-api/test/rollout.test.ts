@@ -19,6 +19,17 @@ async function shop(...args: ConstructorParameters<typeof ObservedNode>) {
   return { node, change };
 }
 
+/** Lets something happen after the next look has begun, and before the other member answers. */
+function beforeSurvey({ replica }: ObservedNode, happen: () => Promise<unknown>): void {
+  const { survey } = replica as Replica;
+  const delayed = async (id: number, question: string) => {
+    Object.assign(replica, { survey });
+    await happen();
+    return survey?.(id, question);
+  };
+  Object.assign(replica, { survey: delayed });
+}
+
 test('sorts the hosts that a version concerns, whichever node they ask', async () => {
   const { node, change } = await shop();
   await node.write('PUT', '/v1/hosts/db', { addresses: ['10.0.0.9'] });
@@ -276,6 +287,12 @@ test('a write that is too large for the history is judged by its undo data, or e
   const lost = large('3', 1);
   expect(await node.states(lost)).toEqual({ a: 'behind', b: 'behind', c: 'idle' });
   expect((await node.rollout(lost)).exact).toBe(false);
+  for (const path of ['other', 'other2', 'roles/web/port']) {
+    await node.read(A, '/self');
+    await node.write('PUT', `/v1/data/${path}`, 'x');
+  }
+  await node.read(A, '/self');
+  expect((await node.states(lost)).a).toBe('delivered');
 });
 
 test('a host that was only sent a later value has not had the version, and one that was sent both has', async () => {
@@ -332,14 +349,9 @@ test('a response with a version that is newer than the look proves nothing', asy
   const { node, change } = await shop();
   await node.read(A, '/self', { at: 2 });
   const version = await change();
-  const { survey } = node.replica as Replica;
-  const undoFirst: Replica['survey'] = async (id, question) => {
-    Object.assign(node.replica, { survey });
-    await node.write('POST', '/v1/undo', { version });
-    await node.read(A, '/self', { at: 2 });
-    return (await survey?.(id, question)) ?? { type: 'silent', reason: '' };
-  };
-  Object.assign(node.replica, { survey: undoFirst });
+  beforeSurvey(node, () =>
+    node.write('POST', '/v1/undo', { version }).then(() => node.read(A, '/self', { at: 2 })),
+  );
   expect((await node.states(version)).a).toBe('behind');
 });
 
@@ -358,8 +370,75 @@ test('an older answer from a node that lags puts a host behind again', async () 
   await lagging.read(A, '/self');
   node.clock.advance(60_000);
   expect((await node.states(version)).a).toBe('behind');
+  await lagging.hold(`/self?wait=true&prev_version=${lagging.replica.version()}`, { client: A });
+  expect((await node.states(version)).a).toBe('behind');
   await node.read(A, '/self');
   expect((await node.states(version)).a).toBe('delivered');
+});
+
+test('a lease during the look hides no request', async () => {
+  const { node, change } = await shop();
+  await node.read(A, '/self', { at: 2 });
+  const version = await change();
+  beforeSurvey(node, () => node.write('DELETE', `/v1/hosts/a/addresses/${A}`));
+  expect((await node.states(version)).a).toBe('behind');
+});
+
+test.for([
+  [
+    'its key gets the target of another key',
+    'PATCH',
+    '/v1/hosts/a',
+    { mapping: { role: '/roles/db', db: '/roles/db' } },
+  ],
+  [
+    'a new address comes without the key',
+    'PUT',
+    '/v1/hosts/a',
+    { addresses: ['10.0.0.4'], mapping: { db: '/roles/db' } },
+  ],
+] as const)('a host is behind if %s', async ([, method, target, body]) => {
+  const { node } = await shop();
+  await node.write('PUT', '/v1/data/roles/db/port', '5432');
+  await node.write('PATCH', '/v1/hosts/a', { mapping: { role: '/roles/web', db: '/roles/db' } });
+  await node.read(A, '/self/role');
+  const version = await node.write(method, target, body);
+  for (const client of [A, '10.0.0.4']) await node.read(client, '/self/db');
+  expect((await node.states(version)).a).toBe('behind');
+});
+
+test('an address that leaves a range, or falls back into it, is behind', async () => {
+  const { node } = await shop();
+  await node.write('PUT', '/v1/ranges/10.0.8.0/24', { mapping: { role: '/roles/web' } });
+  await node.write('PUT', '/v1/mapping/10.0.8.2', { role: '/nodes/a' });
+  for (const client of ['10.0.8.1', '10.0.8.2']) await node.read(client, '/self/role');
+  const added = await node.write('PUT', '/v1/hosts/new', { addresses: ['10.0.8.1'] });
+  const removed = await node.write('DELETE', '/v1/mapping/10.0.8.2');
+  expect([await node.states(added), await node.states(removed)]).toEqual([
+    { new: 'behind' },
+    { '10.0.8.2': 'behind' },
+  ]);
+});
+
+test('after a restart, a new answer for /self proves a new mapping', async () => {
+  const { node } = await shop();
+  await node.write('PUT', '/v1/data/roles/db/port', '5432');
+  node.start(2);
+  const version = await node.write('PATCH', '/v1/hosts/a', { mapping: { role: '/roles/db' } });
+  expect(await node.states(version)).toEqual({ a: 'unknown' });
+  await node.read(A, '/self');
+  expect(await node.states(version)).toEqual({ a: 'delivered' });
+});
+
+test('a later address does not supersede boot files, and later files do', async () => {
+  const { node } = await shop();
+  const version = await node.addWeb('new', '10.0.0.4', { cloudInit: { 'user-data': 'one' } });
+  await node.write('PUT', '/v1/hosts/new/addresses/fd00::4');
+  await node.read('10.0.0.4', '/latest/meta-data');
+  expect(await node.states(version)).toEqual({ new: 'delivered' });
+  const later = await node.write('PATCH', '/v1/hosts/new', { cloudInit: { 'user-data': 'two' } });
+  await node.read('10.0.0.4', '/latest/user-data');
+  expect((await node.rollout(version)).supersededBy).toBe(later);
 });
 
 test('a lease changes no state, and a node without room for its requests leaves the host unknown', async () => {

@@ -49,7 +49,7 @@ export class PathEntry implements Manner {
   proxy: string | null = null;
   /** The answer was the same from this version up to `sentVersion`. */
   sameSince = 0;
-  /** One version for each of the last answers before that one, oldest first. */
+  /** The first version of each of the last answers before that one, oldest first. */
   earlierVersions = NO_VERSIONS;
   readonly method: string;
   readonly path: string;
@@ -88,10 +88,10 @@ export class PathEntry implements Manner {
     if (version <= sentVersion) return;
     this.sentVersion = version;
     if (cached !== null && cached.sameSince <= sentVersion) return;
-    this.sameSince = version;
     // Unlike a spread, this leaves no spare room in the list.
     if (sentVersion > 0)
-      this.earlierVersions = this.earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(sentVersion);
+      this.earlierVersions = this.earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(this.sameSince);
+    this.sameSince = version;
   }
 }
 

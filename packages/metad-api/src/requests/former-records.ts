@@ -4,10 +4,9 @@ import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/host-model';
 import type { ClientRecord } from './client-record.ts';
 
 /** The reads that a machine made from an address that it has lost. */
-export interface FormerRecord {
+interface FormerRecord {
   /** See `machineOf`. */
   readonly machine: string;
-  readonly serial: number;
   readonly record: ClientRecord;
 }
 
@@ -50,18 +49,16 @@ export function machinesBefore(
 export class FormerRecords {
   untracked: Untracked | null = null;
   readonly #maxRecords: number;
-  /** In the order of their serials. */
   readonly #all = new Set<FormerRecord>();
   readonly #byMachine = new Map<string, readonly FormerRecord[]>();
   #sweep = this.#all.values();
-  #serial = 0;
 
   constructor(maxRecords: number) {
     this.#maxRecords = maxRecords;
   }
 
-  all(): Iterable<FormerRecord> {
-    return this.#all;
+  of(machine: string): ClientRecord[] {
+    return this.#byMachine.get(machine)?.map(({ record }) => record) ?? [];
   }
 
   /** Copies the reads of the record's present owner. Returns false if there is no room. */
@@ -77,8 +74,7 @@ export class FormerRecords {
       );
     }
     if (this.#all.size >= this.#maxRecords) return false;
-    this.#serial += 1;
-    const former = { machine, serial: this.#serial, record };
+    const former = { machine, record };
     this.#all.add(former);
     this.#byMachine.set(machine, [...(this.#byMachine.get(machine) ?? []), former]);
     return true;

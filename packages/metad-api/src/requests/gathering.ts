@@ -86,12 +86,23 @@ export class Gathering {
     this.nodes = memberIds(members).map((id) => ({ id, ...NOT_ASKED }));
   }
 
-  /** At most `MAX_SURVEYED_CLIENTS` at a time are sent. A client without requests is missing from the result. */
-  async ofClients(clients: readonly string[]): Promise<Map<string, SeenClient>> {
+  /**
+   * A client without requests is missing from the result. The reads from addresses that `machines` have lost are under the names
+   * of those: see `FormerRecord`.
+   */
+  async ofClients(
+    clients: readonly string[],
+    machines: readonly string[] = [],
+  ): Promise<Map<string, SeenClient>> {
     const seen = new Map<string, SeenClient>();
-    for (let at = 0; at === 0 || at < clients.length; at += MAX_SURVEYED_CLIENTS) {
-      const part = clients.slice(at, at + MAX_SURVEYED_CLIENTS);
-      await this.#askAll({ type: 'clients', clients: part, from: 0 }, seen);
+    const [count, size] = [Math.ceil(clients.length / MAX_SURVEYED_CLIENTS), MAX_SURVEYED_CLIENTS];
+    // The machines go with the last clients, and after them.
+    const first = Math.max(0, count - 1);
+    for (let page = 0; page <= first || (page - first) * size < machines.length; page += 1) {
+      const partOf = (names: readonly string[], at: number) =>
+        at < 0 ? [] : names.slice(at * size, (at + 1) * size);
+      const parts = { clients: partOf(clients, page), machines: partOf(machines, page - first) };
+      await this.#askAll({ type: 'clients', ...parts, from: 0 }, seen);
     }
     return seen;
   }
@@ -99,11 +110,6 @@ export class Gathering {
   /** Each node lists its own addresses. Asking for them by name would tell a learner what other nodes have seen. */
   ofUnregistered(): Promise<Map<string, SeenClient>> {
     return this.#askAll({ type: 'unregistered', from: 0 }, new Map());
-  }
-
-  /** The reads from addresses that their machines have lost, by machine. See `FormerRecord`. */
-  ofFormer(): Promise<Map<string, SeenClient>> {
-    return this.#askAll({ type: 'clients', clients: [], former: true, from: 0 }, new Map());
   }
 
   latest(options: { readonly limit: number; readonly ofNobody: boolean }): Promise<Map<string, SeenClient>> {

@@ -15,6 +15,7 @@ const MAX_ANSWER_BYTES = 128 * 1024;
 
 const COUNT = z.int().min(0);
 const NAME = z.string().max(128);
+const MACHINE = z.string().max(512);
 const TEXT = z.string().max(MAX_TEXT_CHARACTERS);
 
 /** Release 0.4.0 neither asks for the `DETAILS` of requests, nor can it read them. */
@@ -26,8 +27,8 @@ const QUESTION = z.discriminatedUnion('type', [
     type: z.literal('clients'),
     clients: z.array(NAME).max(MAX_SURVEYED_CLIENTS),
     from: COUNT,
-    /** All `FormerRecord`s instead, from the serial `from` on. Release 0.4.0 would not answer a question of a new type. */
-    former: z.boolean().optional(),
+    /** Then the `FormerRecord`s of these machines. In this order, a record that loses its address meanwhile is not missed. */
+    machines: z.array(MACHINE).max(MAX_SURVEYED_CLIENTS).optional(),
   }),
   /** The records of addresses without a host, a mapping or rules, from the serial `from` on. */
   ASKING.extend({ type: z.literal('unregistered'), from: COUNT }),
@@ -62,7 +63,7 @@ const REQUEST = z.tuple([
 const RECORD = z.object({
   client: NAME,
   /** Only for a `FormerRecord`. */
-  machine: z.string().max(512).optional(),
+  machine: MACHINE.optional(),
   since: COUNT.optional(),
   requests: z.array(REQUEST).max(REQUEST_LIMITS.maxPaths),
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
@@ -122,13 +123,6 @@ function* fill(page: Page, question: Question, log: RequestLog): Steps<number | 
   if (question.type === 'latest') return yield* fillLatest(page, question, log);
   const meter = new StepMeter();
   const { from } = question;
-  if (question.type === 'clients' && question.former) {
-    for (const { machine, serial, record } of log.former.all()) {
-      if (serial >= from && !page.maybeAdd(record, { machine })) return serial;
-      if (meter.isFullWith(serial < from ? 0.1 : RECORD_LEAVES, 0)) yield;
-    }
-    return null;
-  }
   if (question.type === 'clients') {
     for (const [at, client] of question.clients.entries()) {
       const record = at < from ? null : log.find(client);
@@ -136,6 +130,14 @@ function* fill(page: Page, question: Question, log: RequestLog): Steps<number | 
       const hasAsked = record !== null && (record.size > 0 || record.forgotten !== null);
       if (hasAsked && !page.maybeAdd(record)) return at;
       if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
+    }
+    for (const [i, machine] of question.machines?.entries() ?? []) {
+      const at = question.clients.length + i;
+      // A page may end between them. Then the next one repeats some, which does no harm.
+      for (const record of at < from ? [] : log.former.of(machine)) {
+        if (!page.maybeAdd(record, { machine })) return at;
+        if (meter.isFullWith(RECORD_LEAVES, 0)) yield;
+      }
     }
     return null;
   }
@@ -220,8 +222,10 @@ function requestOf(entry: PathEntry, log: RequestLog, isDetailed: boolean): z.ou
   for (const one of open) {
     const current = Math.max(one.sentVersion, one.isCurrent ? settled : 0);
     if (current <= sent) continue;
-    if (sent > 0 && one.sentVersion !== sent) earlier = [...earlier, sent].slice(-MAX_EARLIER_VERSIONS);
-    [sent, sameSince] = [current, one.sentVersion || current];
+    const isNew = sent === 0 || one.sentVersion !== sent;
+    if (isNew && sent > 0) earlier = [...earlier, sameSince].slice(-MAX_EARLIER_VERSIONS);
+    if (isNew) sameSince = one.sentVersion || current;
+    sent = current;
   }
   const newest = Math.max(version, sent);
   const request: z.output<typeof REQUEST> = [

@@ -243,8 +243,9 @@ export class DeliveryCheck {
     this.#sends ??= this.#reads.flatMap((read) => {
       const { client, path, sentVersion, earlierVersions } = read;
       const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
-      // The earliest version stands for all at which the answer was the same.
-      return [Math.max(sameSince, Math.min(sentVersion, timeline.version)), ...(earlierVersions ?? [])]
+      // The last answer was the same at all versions between these two.
+      const ends = [timeline.version, last].map((end) => Math.max(sameSince, Math.min(sentVersion, end)));
+      return [...new Set([...ends, ...(earlierVersions ?? [])])]
         .filter((version) => version >= Math.max(timeline.version, read.since) && version <= last)
         .filter((version) => profiles.hasAddress(this.#machine, client, version))
         .map((version) => {

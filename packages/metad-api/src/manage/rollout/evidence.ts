@@ -18,24 +18,32 @@ const PAGE_VERSIONS = 64;
 export class Evidence {
   readonly #past: Past;
   readonly #gathering: Gathering;
-  readonly #former: ReadonlyMap<string, SeenClient>;
   /** Losses before this time don't count, and reads before it put no host behind. In ms since 1970. */
   readonly #activeSince: number;
   #endedIds: Set<string> | null = null;
   readonly #times = new Map<number, number>();
 
-  constructor(
-    past: Past,
-    gathering: Gathering,
-    options: { readonly former: ReadonlyMap<string, SeenClient>; readonly activeSince: number },
-  ) {
+  constructor(past: Past, gathering: Gathering, activeSince: number) {
     this.#past = past;
     this.#gathering = gathering;
-    this.#former = options.former;
-    this.#activeSince = options.activeSince;
+    this.#activeSince = activeSince;
   }
 
   readonly isActive = ({ open, time }: SeenRequest): boolean => open > 0 || time >= this.#activeSince;
+
+  /** Asks all members about these machines, for `of`. */
+  gather(machines: readonly Machine[]): Promise<ReadonlyMap<string, SeenClient>> {
+    const [clients, former]: [string[], string[]] = [[], []];
+    for (const machine of machines) {
+      const { name, host } = machine;
+      if (name !== null && host !== null) former.push(machineOf(name, host));
+      for (const client of machine.clients.keys()) {
+        clients.push(client);
+        if (!isKnownByName(machine, client)) former.push(client);
+      }
+    }
+    return this.#gathering.ofClients(clients, former);
+  }
 
   /** Leaves out the reads of earlier owners of its addresses. In doubt a read counts, which can only put the machine behind. */
   of(machine: Machine, seen: ReadonlyMap<string, SeenClient>): Known {
@@ -44,13 +52,10 @@ export class Evidence {
       for (const read of known?.requests ?? []) if (this.#isOwn(read, since)) reads.push(read);
       for (const lost of known?.forgotten ?? []) if (lost.version >= since) forgotten.push(lost);
     };
-    for (const [client, binding] of machine.clients) {
-      const isByName = isKnownByName(machine, client);
-      take(seen.get(client), isByName ? (binding?.since ?? 0) : 0);
-      if (!isByName) take(this.#former.get(client), 0);
-    }
+    for (const [client, binding] of machine.clients)
+      take(seen.get(client), isKnownByName(machine, client) ? (binding?.since ?? 0) : 0);
     const { name, host } = machine;
-    if (name !== null && host !== null) take(this.#former.get(machineOf(name, host)), 0);
+    if (name !== null && host !== null) take(seen.get(machineOf(name, host)), 0);
     return { reads, forgotten };
   }
 

@@ -62,17 +62,15 @@ export class Rollout {
     const candidates = new Candidates(this.#scan, past.timeline.isOpaque ? soughtAt(ROOT) : leaves);
     const found = yield* this.#findSubjects(candidates);
     const subjects = [...found.values()];
-    // This also names a node that does not answer, even if the version concerns nobody.
-    const former = yield* awaited(this.#gathering.ofFormer());
-    const evidence = new Evidence(past, this.#gathering, { former, activeSince: this.#options.activeSince });
-    for (let at = 0; at < subjects.length; at += MAX_SURVEYED_CLIENTS) {
+    const evidence = new Evidence(past, this.#gathering, this.#options.activeSince);
+    // At least once, so that a node that does not answer is always named.
+    for (let at = 0; at === 0 || at < subjects.length; at += MAX_SURVEYED_CLIENTS) {
       const machines: Machine[] = [];
       for (const subject of subjects.slice(at, at + MAX_SURVEYED_CLIENTS)) {
         machines.push(this.#machineOf(subject));
         if (this.#scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
       }
-      const names = machines.flatMap(({ clients }) => [...clients.keys()]);
-      const seen = yield* awaited(this.#gathering.ofClients(names));
+      const seen = yield* awaited(evidence.gather(machines));
       for (const machine of machines) yield* this.#judge(machine, { evidence, seen, range: null });
     }
     yield* this.#judgeRanges(candidates, evidence, found);
