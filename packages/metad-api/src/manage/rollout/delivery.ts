@@ -216,6 +216,7 @@ export class DeliveryCheck {
       transition: atFirst,
       look: { path, before: one, after },
     }));
+    if (timeline.isOpaque) return cases;
     const present = this.#profileAt(client, moments.present);
     const touchesLater = (): boolean =>
       [present, before].some((profile) =>

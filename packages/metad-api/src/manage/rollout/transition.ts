@@ -141,7 +141,8 @@ export class Transition implements DataChanges {
     // While the layers combine alike down to the request, its children don't depend on each other.
     const overlays = new Set<string>();
     for (const moment of [this.before, this.after, sentAt]) {
-      overlays.add(JSON.stringify(yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below)));
+      const found = yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below);
+      overlays.add(found.map(({ first }) => first).join());
       if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
     }
     if (overlays.size > 1) return null;
