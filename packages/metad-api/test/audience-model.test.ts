@@ -122,9 +122,10 @@ describe.for(WORLDS)('$name', (world) => {
           expect(listed?.state, `${client} at ${paths[i]}: ${before[i]} became ${after[i]}`).toBe('behind');
           behind += 1;
         }
+        // Here nobody repeats the request that a host has made from an earlier address.
         const lacking = (await node.rollout(version)).hosts.filter(
-          ({ state, reason }) =>
-            (state === 'behind' || state === 'unknown') && reason !== 'it has no address',
+          ({ state, host, address }) =>
+            (state === 'behind' || state === 'unknown') && (ownerOf(address ?? '')?.host ?? null) === host,
         );
         expect(lacking).toEqual([]);
         before = after;

@@ -177,3 +177,13 @@ test('a host without an address is a reader, also of its boot files, and page by
   ]);
   expect(await node.readers('/other')).toEqual([]);
 });
+
+test('finds a client with very many rules or keys among several pages of others', async () => {
+  const node = await shop();
+  const many = Array.from({ length: 300 }, (_, n) => `/other/${n}`);
+  for (let n = 0; n < 200; n += 1) await node.allow(`10.2.0.${n}`, '/none');
+  await node.allow('10.2.0.99', ...many, '/roles');
+  await node.write('PUT', '/v1/mapping/10.2.1.1', { ...many, role: '/roles/web' });
+  const names = (await node.readers('/roles/web/port')).map(nameOf);
+  expect(names.filter((name) => name?.startsWith('10.2.'))).toEqual(['10.2.0.99', '10.2.1.1']);
+});

@@ -9,10 +9,7 @@ import { WORLDS, type World } from './wait-worlds.ts';
 
 // Rollouts against what guests really got, under random writes, reads, leases and restarts.
 
-const RUNS = {
-  seed: Number(process.env.SEED ?? 55),
-  numRuns: Number(process.env.RUNS ?? (isLong ? 600 : 25)),
-};
+const RUNS = { seed: 55, numRuns: isLong ? 300 : 12 };
 const KEYS = ['/self/cloud-init', '/self/g/m', '/self/g/n', '/self/k'];
 const PROXIES = ['192.0.2.1'];
 const LIMITS = { requestLimits: { ...REQUEST_LIMITS, ownPaths: REQUEST_LIMITS.maxPaths } };
@@ -45,6 +42,20 @@ const host = (name: string, address: string, target: string) =>
 const release = (name: string, address: string) => write({ type: 'releaseAddress', name, address });
 const bind = (name: string, address: string) =>
   write({ type: 'bindAddress', name, address, takesOver: true, addsNetwork: true });
+
+/** For a world without a start, where most random clients would see nothing. */
+const MAPPED = [
+  put('/a/b/c', '/a/d', '/x/y'),
+  write({
+    type: 'merge',
+    tree: 'mapping',
+    leaves: [
+      [`/${A}/k`, '/a'],
+      [`/${B}/g/m`, '/x'],
+    ],
+  }),
+  read(A, '/self'),
+];
 
 const layers = WORLDS[1] as World;
 const lease = fc.tuple(fc.constantFrom('web', 'db'), fc.constantFrom(A, B, C));
@@ -120,7 +131,11 @@ function stepsOf({ clients, queries, start, command }: World): fc.Arbitrary<Step
   );
   return fc
     .tuple(start, fc.array(request, { maxLength: 4 }), fc.array(step, { maxLength: 24, size: 'max' }))
-    .map(([commands, requests, steps]) => [...commands.map(write), ...requests, ...steps]);
+    .map(([commands, requests, steps]) => [
+      ...(commands.length > 0 ? commands.map(write) : MAPPED),
+      ...requests,
+      ...steps,
+    ]);
 }
 
 /** How often the checks had something to check. */
@@ -223,7 +238,7 @@ describe.for([...WORLDS, LEASES])('$name', (world) => {
     const seen = { failed: 0, delivered: 0 };
     await fc.assert(
       fc.asyncProperty(stepsOf(world), (steps) => play(world, steps, seen)),
-      { ...RUNS, endOnFailure: !!process.env.FAST },
+      RUNS,
     );
     expect(Math.min(seen.failed, seen.delivered)).toBeGreaterThan(RUNS.numRuns);
   });

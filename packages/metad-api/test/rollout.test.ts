@@ -376,6 +376,14 @@ test('an older answer from a node that lags puts a host behind again', async () 
   expect((await node.states(version)).a).toBe('delivered');
 });
 
+test('a host that lacks a new mapping stays behind when another host takes its address', async () => {
+  const { node } = await shop();
+  await node.read(A, '/self');
+  const version = await node.write('POST', `/v1/mapping/${A}`, { more: '/roles/web' });
+  await node.write('PUT', `/v1/hosts/b/addresses/${A}?take_over=true`);
+  expect((await node.states(version)).a).toBe('behind');
+});
+
 test('a lease during the look hides no request', async () => {
   const { node, change } = await shop();
   await node.read(A, '/self', { at: 2 });

@@ -1,14 +1,20 @@
 import type Database from 'better-sqlite3';
+import type { AccessMode } from '../commands/command.ts';
 import { type Version, version } from '../commands/version.ts';
 
 /** `address`: the clients of hosts. `unnamed`: those that have a mapping or rules, and no host. */
 export type ClientKind = 'address' | 'unnamed';
 
 /**
- * The paths that decide what a client may read, as JSON: its rules as `[[path, mode], …]`, or without rules the values of its
- * mapping as `[value, …]`.
+ * The paths that decide what a client may read: its rules, or without rules the values of its mapping. Null if they are too many
+ * for a page.
  */
-export type GrantText = readonly [client: string, text: string];
+export type GrantPaths = readonly [
+  client: string,
+  items: readonly (string | readonly [path: string, mode: AccessMode])[] | null,
+];
+
+const MAX_LISTED_BYTES = 2048;
 
 /** Reads the mappings and rules of many clients quickly, without compiling them. Must run inside a transaction. */
 export class GrantTexts {
@@ -19,8 +25,8 @@ export class GrantTexts {
   }
 
   /** The first `limit` clients after `after`, in byte order. */
-  page(kind: ClientKind, { after, limit }: { readonly after: string; readonly limit: number }): GrantText[] {
-    return this.#statements.page.all(kind, after, limit);
+  page(kind: ClientKind, { after, limit }: { readonly after: string; readonly limit: number }): GrantPaths[] {
+    return JSON.parse(`[${this.#statements.page.get(kind, after, limit) ?? ''}]`);
   }
 
   /**
@@ -51,23 +57,26 @@ function mappingOf(client: string): string {
 
 function prepareStatements(db: Database.Database) {
   return {
+    // One text is cheaper than a row for each client. The aggregate takes the rows in the order of a subquery with a limit.
     page: db
-      .prepare<[kind: string, after: string, limit: number], GrantText>(
-        `SELECT name, coalesce(
-           (SELECT rules FROM rules WHERE host = name), (SELECT json_group_array(value) FROM ${mappingOf('name')}))
-         FROM registry WHERE kind = ? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER)`,
+      .prepare<[kind: string, after: string, limit: number], string | null>(
+        `SELECT group_concat(concat('[', json_quote(name), ',', coalesce(
+           (SELECT iif(octet_length(rules) > ${MAX_LISTED_BYTES}, 'null', rules) FROM rules WHERE host = name),
+           (SELECT iif(sum(octet_length(value)) > ${MAX_LISTED_BYTES}, 'null', json_group_array(value))
+            FROM ${mappingOf('name')})), ']'))
+         FROM (SELECT name FROM registry WHERE kind = +? AND name > ? ORDER BY name LIMIT CAST(? AS INTEGER))`,
       )
-      .raw(),
+      .pluck(),
     lastHost: db
       .prepare<[after: string, offset: number], string>(
         "SELECT name FROM registry WHERE kind = 'host' AND name > ? ORDER BY name LIMIT 1 OFFSET CAST(? AS INTEGER)",
       )
       .pluck(),
-    // Inside a string, these quotes would be escaped.
+    // Only a grant that waits for an address has this member. Inside a string, the quotes would be escaped.
     unbound: db
       .prepare<[after: string, last: string], string>(
         `SELECT name FROM registry WHERE kind = 'host' AND name > ? AND name <= ?
-           AND (instr(value, '"addresses":[]') OR instr(value, '"next":[')) ORDER BY name`,
+           AND value GLOB '*"mapping":*' ORDER BY name`,
       )
       .pluck(),
     has: db

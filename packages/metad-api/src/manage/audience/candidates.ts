@@ -30,6 +30,9 @@ export function soughtAt(path: string): Sought {
   };
 }
 
+/** Rules, or without rules the values of a mapping. */
+type Items = readonly (string | readonly [path: string, mode: AccessMode])[];
+
 /** Fills about one step. */
 const PAGE_CLIENTS = 128;
 const PAGE_HOSTS = 1024;
@@ -61,13 +64,12 @@ export class Candidates {
     const { view, meter } = this.#scan;
     for (let last: string | undefined = after; last !== undefined; ) {
       const page = view.grants().page(kind, { after: last, limit: PAGE_CLIENTS });
-      for (const [client, text] of page) {
-        const items: readonly (string | [string, AccessMode])[] = JSON.parse(text);
-        const isCandidate =
-          items.some((item) => this.#mayOpen(item)) && (yield* this.#isAllowed(text, items));
+      for (const [client, listed] of page) {
+        const items = listed ?? itemsOf(view.effects().grant(client));
+        const isCandidate = items.some((item) => this.#mayOpen(item)) && (yield* this.#isAllowed(items));
         const goesOn = visit(client, isCandidate);
         if (goesOn !== true && !(yield* decided(goesOn))) return;
-        if (meter.isFullWith(TEXT_LEAVES, text.length)) yield;
+        if (meter.isFullWith(TEXT_LEAVES + items.length / 2, 0)) yield;
       }
       last = page[PAGE_CLIENTS - 1]?.[0];
     }
@@ -114,7 +116,7 @@ export class Candidates {
     }
   }
 
-  #mayOpen(item: string | readonly [path: string, mode: AccessMode]): boolean {
+  #mayOpen(item: Items[number]): boolean {
     if (typeof item === 'string')
       return targetsOf(item).some((one) => this.#sought.mayBeIn(canonicalPath(one)));
     const [path, mode] = item;
@@ -122,7 +124,8 @@ export class Candidates {
     return mode === 1 && this.#sought.mayBeIn(wildcard < 0 ? path : path.slice(0, wildcard) || ROOT);
   }
 
-  *#isAllowed(text: string, items: readonly (string | readonly [string, AccessMode])[]): Steps<boolean> {
+  *#isAllowed(items: Items): Steps<boolean> {
+    const text = JSON.stringify(items);
     const known = this.#known.get(text);
     if (known !== undefined) return known;
     const rules = items.flatMap((item) => (typeof item === 'string' ? [] : { path: item[0], mode: item[1] }));
@@ -137,8 +140,12 @@ export class Candidates {
   }
 }
 
+function itemsOf({ mapping, rules }: Grant): Items {
+  return rules?.map(({ path, mode }) => [path, mode] as const) ?? mapping.map(([, value]) => value);
+}
+
 /** The grants that wait for an address of this host. */
-export function unboundGrants(host: HostRecord | null | undefined): Grant[] {
+function unboundGrants(host: HostRecord | null | undefined): Grant[] {
   const next = host?.next?.map(([, grant]) => grant) ?? [];
   return host?.parked ? [host.parked, ...next] : next;
 }

@@ -57,8 +57,14 @@ export class PastProfiles {
 
   /** `client` may be an address that the host did not have at that moment. It then sees what a new one would. */
   profileAt(machine: Machine, client: string, moment: Moment): ClientProfile {
-    if (this.isSteady(machine, client)) return this.#scan.profileOf(client);
     const { name, host } = machine;
+    const { view } = this.#scan;
+    if (name !== null && host !== null && this.isSteady(machine, client)) {
+      // This is the way of nearly all hosts, so it reads nothing twice.
+      const boot = bootOf({ files: () => view.registry().files(name), host: () => host }, name, client);
+      return this.#share(view.effects().grant(client), boot === null ? {} : { boot });
+    }
+    if (this.isSteady(machine, client)) return this.#scan.profileOf(client);
     const earlier = this.#earlier([client], moment);
     if (name === null || !isKnownByName(machine, client)) {
       const grant = earlier.grant(client);

@@ -30,6 +30,11 @@ interface Subject {
   readonly clients: Map<string, Binding | undefined>;
 }
 
+interface Batch {
+  readonly machines: readonly Machine[];
+  readonly answers: Promise<ReadonlyMap<string, SeenClient>>;
+}
+
 type Who = Pick<RolloutHost, 'host' | 'address' | 'range'>;
 
 /** Of two findings about one machine, the higher one counts. */
@@ -64,16 +69,30 @@ export class Rollout {
     const subjects = [...found.values()];
     const evidence = new Evidence(past, this.#gathering, this.#options.activeSince);
     // At least once, so that a node that does not answer is always named.
-    for (let at = 0; at === 0 || at < subjects.length; at += MAX_SURVEYED_CLIENTS) {
-      const machines: Machine[] = [];
-      for (const subject of subjects.slice(at, at + MAX_SURVEYED_CLIENTS)) {
-        machines.push(this.#machineOf(subject));
-        if (this.#scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
-      }
-      const seen = yield* awaited(evidence.gather(machines));
+    let batch: Batch | null = yield* this.#ask(subjects.slice(0, MAX_SURVEYED_CLIENTS), evidence);
+    for (let at = MAX_SURVEYED_CLIENTS; batch !== null; at += MAX_SURVEYED_CLIENTS) {
+      const { machines, answers } = batch;
+      const seen = yield* awaited(answers);
+      // The members work on the next ones meanwhile.
+      batch =
+        at < subjects.length
+          ? yield* this.#ask(subjects.slice(at, at + MAX_SURVEYED_CLIENTS), evidence)
+          : null;
       for (const machine of machines) yield* this.#judge(machine, { evidence, seen, range: null });
     }
     yield* this.#judgeRanges(candidates, evidence, found);
+  }
+
+  *#ask(subjects: readonly Subject[], evidence: Evidence): Steps<Batch> {
+    const machines: Machine[] = [];
+    for (const subject of subjects) {
+      machines.push(this.#machineOf(subject));
+      if (this.#scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    }
+    const answers = evidence.gather(machines);
+    // The scan may be given up before it waits for them.
+    void Promise.allSettled([answers]);
+    return { machines, answers };
   }
 
   /** Whether the version may have changed data. */
@@ -108,8 +127,10 @@ export class Rollout {
       if ((isOwn || this.#hasData || hasRanges) && isServed()) yield* addClient(client);
       if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
     }
+    // A host that has changed since may have had an address whose mapping or rules the version has changed.
+    const mayHaveLost = this.#hasData || [...profiles.clients.values()].includes(true);
     for (const [name, isOwn] of profiles.hosts) {
-      if ((isOwn || this.#hasData) && view.registry().row('host', name) !== undefined) addHost(name);
+      if ((isOwn || mayHaveLost) && view.registry().row('host', name) !== undefined) addHost(name);
       if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
     }
     const lockouts = this.#lockouts;
