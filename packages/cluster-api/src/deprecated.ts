@@ -149,7 +149,7 @@ async function send(port: Port, { path, ...question }: Question): Promise<Incomi
     const reason =
       error instanceof SharedKeyError
         ? 'the token would be sent unencrypted; check that it is the cluster token, or use https:// or --insecure'
-        : (error instanceof AggregateError ? error.errors : [error]).map(reasonOf).join(', ');
+        : reasonOf(error);
     throw new CommandError(`${originOf(port)} cannot be reached: ${reason}`);
   }
 }

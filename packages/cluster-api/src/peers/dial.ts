@@ -6,6 +6,7 @@ import {
 } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { parseDialAddress } from '../base/config/address.ts';
+import { reasonOf } from '../base/process/reason.ts';
 import { type Connection, connect, type Ways } from '../base/tls/connect.ts';
 import { ASK, CHALLENGE, SignedRequest } from './handshake/cluster-token.ts';
 import { printable, readRefusal, TOKEN_ADVICE } from './handshake/handshake.ts';
@@ -76,7 +77,7 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
   }
   const open = (ways: Ways, proceed: (connection: Connection) => void): void => {
     close = connect(target, ways, (outcome) => {
-      if (outcome instanceof Error) finish(failed(printable(outcome.message)));
+      if (outcome instanceof Error) finish(failed(printable(reasonOf(outcome))));
       else proceed(outcome);
     });
   };
@@ -84,7 +85,7 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
     const asked = httpRequest({ ...target, path: '/', headers, createConnection: () => socket });
     const destroy = (): void => void asked.destroy();
     asked.on('error', (error) => {
-      if (close === destroy) finish(failed(printable(error.message)));
+      if (close === destroy) finish(failed(printable(reasonOf(error))));
     });
     asked.end();
     close = destroy;

@@ -67,6 +67,8 @@ export class PeerLink {
   #answering = 0;
   /** The same for its calls for tokens, which must not crowd out its writes. */
   #signing = 0;
+  /** The same for its surveys and its calls for the status. */
+  #telling = 0;
   #closed = false;
   #closeReason: string | null = null;
   #closeTimer: NodeJS.Timeout | null = null;
@@ -206,7 +208,8 @@ export class PeerLink {
   /** The dialling end switches to the newer link last, so only it knows that no further call will come. */
   #endIfRetired(): void {
     if (this.#retireTimer === null || this.direction !== 'dialled') return;
-    if (this.#calls.size + this.#tokenCalls.size + this.#answering + this.#signing === 0) this.end(REPLACED);
+    const asked = this.#calls.size + this.#tokenCalls.size + this.#statusCalls.size + this.#surveys.size;
+    if (asked + this.#answering + this.#signing + this.#telling === 0) this.end(REPLACED);
   }
 
   /** Closes the connection after its queue is sent, or after `closeTimeoutMs`. */
@@ -372,17 +375,21 @@ export class PeerLink {
         this.#tokenCalls.settle(frame.id, frame.outcome);
         return;
       case 'statusCall':
-        void this.#options.handlers
-          .status?.()
-          .then((text) => this.#sendIfRoom({ type: 'statusAnswer', id: frame.id, text }));
+        void this.#tell(this.#options.handlers.status?.(), (text) => ({
+          type: 'statusAnswer',
+          id: frame.id,
+          text,
+        }));
         return;
       case 'statusAnswer':
         this.#statusCalls.settle(frame.id, frame.text);
         return;
       case 'surveyCall':
-        void this.#options.handlers
-          .survey?.(frame.question)
-          .then((outcome) => this.#sendIfRoom({ type: 'surveyAnswer', id: frame.id, outcome }));
+        void this.#tell(this.#options.handlers.survey?.(frame.question), (outcome) => ({
+          type: 'surveyAnswer',
+          id: frame.id,
+          outcome,
+        }));
         return;
       case 'surveyAnswer':
         this.#surveys.settle(frame.id, frame.outcome);
@@ -431,6 +438,13 @@ export class PeerLink {
       id,
       outcome: signed ?? unsigned('this node signs no token now'),
     });
+  }
+
+  async #tell<T>(answer: Promise<T> | undefined, frameOf: (answer: T) => PeerFrame): Promise<void> {
+    if (answer === undefined) return;
+    this.#telling += 1;
+    this.#sendIfRoom(frameOf(await answer));
+    this.#telling -= 1;
   }
 
   async #outcomeOf(call: Call): Promise<CallOutcome> {
