@@ -181,10 +181,11 @@ test("a report gets into the log without the learner's tag, ticket and author", 
   expect(decodeCommand(logged)).toMatchObject({ operations: [report], author: '', idempotencyKey: '' });
 });
 
-test('a report that is sent many times at once gets into the log once', async () => {
+test('a report that is sent many times succeeds each time, and gets into the log once', async () => {
   const [{ link }, report] = [await reporter(), await newReport()];
   const [before] = await stateOfVoters(cluster, [1]);
   const outcomes = await link.callAtOnce(Array.from({ length: 20 }, () => proposal(report)));
-  expect(outcomes.filter((outcome) => outcome?.type === 'done')).toHaveLength(1);
+  expect(outcomes.filter((outcome) => outcome?.type === 'done')).toHaveLength(20);
+  expect(await link.call(proposal(report)), 'a later repeat').toMatchObject({ type: 'done' });
   expect(await stateOfVoters(cluster, [1])).toMatchObject([{ logEnd: (before?.logEnd ?? 0) + 1 }]);
 });

@@ -117,6 +117,7 @@ export class NodeParts {
     this.#replicated = {
       read: (look) => this.state.read(look),
       membership: () => store.state.membership,
+      applied: () => store.state.applied,
       now: () => this.clocks.now() ?? Date.now(),
       execute: (call) => this.router.execute(call),
     };

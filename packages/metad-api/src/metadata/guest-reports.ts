@@ -143,9 +143,11 @@ export class GuestReports {
         writeOf([{ type: 'addReport', address, tenure, instanceId, part, value }]),
       );
       if (outcome.type === 'refused' && outcome.reason === 'forbidden') return NOT_PASSED_ON;
-      // The reasons describe the cluster, which is none of a guest's business.
-      if (outcome.type !== 'applied') return unavailable('the report may not be stored; send it again');
+      // The report may be stored whatever the outcome: a leader of release 0.4.0 refuses the repeat of a learner.
       stored = this.#readStored(request, reporter, part);
+      // The reasons describe the cluster, which is none of a guest's business.
+      if (outcome.type !== 'applied' && stored.type === 'ok' && stored.value === null)
+        return unavailable('the report may not be stored; send it again');
     }
     if (stored.type === 'problem') return stored.problem;
     if (stored.value === null) return unavailable('the report was reset; send it again');

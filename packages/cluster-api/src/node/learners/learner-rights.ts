@@ -1,7 +1,7 @@
 import { encodeCommand, type StateView, writeOf } from '@metad/kv-store';
 import type { ReportCommand } from '@metad/kv-store/internal';
 import { isStoredReport, readReporter, type TokenOrder } from '@metad/metad-api/internal';
-import type { Message, NodeId } from '@metad/raft-core';
+import { EMPTY_MEMBERSHIP, type Message, type NodeId } from '@metad/raft-core';
 import type { LinkHandlers } from '../../peers/link.ts';
 import type { PeerHandlers } from '../../peers/transport.ts';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
@@ -15,7 +15,10 @@ import { readInvitation } from './invitations.ts';
 import type { Replicated } from './replicated.ts';
 
 export interface RightsOptions {
-  readonly node: Pick<Node, 'state' | 'receive' | 'sendCommitIndex'>;
+  readonly node: Pick<
+    Node,
+    'state' | 'version' | 'isStopped' | 'receive' | 'readBarrier' | 'sendCommitIndex'
+  >;
   readonly state: Replicated;
   readonly admissions: Pick<Admissions, 'release'>;
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
@@ -31,7 +34,7 @@ export class LearnerRights implements LinkHandlers {
   readonly #learner: NodeId;
   readonly #options: RightsOptions;
   /** The reports that are proposed and not applied yet. The state would still call their repeats due. */
-  readonly #openReports = new Set<string>();
+  readonly #openReports = new Map<string, Promise<CallOutcome>>();
   #reads = { second: 0, count: 0 };
 
   constructor(learner: NodeId, options: RightsOptions) {
@@ -66,26 +69,40 @@ export class LearnerRights implements LinkHandlers {
     return refuse({ type: 'forbidden', message: 'an invited learner may not do this' });
   }
 
-  /** The command is built anew. A learner's tag could make another node take this entry for its own write. */
+  /**
+   * The command is built anew. A learner's tag could make another node take this entry for its own write. Without a tag the
+   * learner can't find the entry in its log, and sends the report again after a fail-over. So a repeat is `done` as well.
+   */
   async #addReport({ address, tenure, instanceId, part, value }: GuestReport): Promise<CallOutcome> {
-    const { node, state, leaderCalls } = this.#options;
+    const { node, state } = this.#options;
     if (!this.#may('reports'))
       return refuse({ type: 'forbidden', message: 'the invitation of this learner does not allow reports' });
+    if (!isStoredReport(part, value)) return refuse(NOT_DUE);
     const report = { type: 'addReport', address, tenure, instanceId, part, value } as const;
-    const name = `${part} ${address}`;
-    if (
-      this.#openReports.has(name) ||
-      !isStoredReport(part, value) ||
-      !state.read((view) => isDue(view, report))
-    )
-      return refuse({ type: 'conflict', message: 'no guest can send this report now' });
-    this.#openReports.add(name);
-    const outcome = await leaderCalls.executeForwarded({
-      type: 'propose',
-      command: encodeCommand(writeOf([report])),
-    });
-    this.#openReports.delete(name);
-    node.sendCommitIndex();
+    const judge = () => state.read((view) => standingOf(view, report));
+    // A new leader, or a former one, may have applied less than the learner.
+    if (judge() !== 'due' && ((await node.readBarrier()).type !== 'ready' || node.isStopped))
+      return refuse({ type: 'forwardToLeader', leader: null });
+    const standing = judge();
+    if (standing === 'due') return this.#proposeOnce(report);
+    if (standing === 'foreign') return refuse(NOT_DUE);
+    // The learner compares the stored report with that of its guest, as every node does.
+    const result = { type: 'applied', version: node.version } as const;
+    return { type: 'done', logId: state.applied(), result, membership: EMPTY_MEMBERSHIP };
+  }
+
+  #proposeOnce(report: GuestReport): Promise<CallOutcome> {
+    const { node, leaderCalls } = this.#options;
+    const name = `${report.part} ${report.address}`;
+    const outcome =
+      this.#openReports.get(name) ??
+      leaderCalls
+        .executeForwarded({ type: 'propose', command: encodeCommand(writeOf([report])) })
+        .finally(() => {
+          this.#openReports.delete(name);
+          node.sendCommitIndex();
+        });
+    this.#openReports.set(name, outcome);
     return outcome;
   }
 
@@ -127,9 +144,14 @@ const NO_TOKENS: TokenOutcome = {
 
 type GuestReport = Extract<ReportCommand, { type: 'addReport' }>;
 
-/** Whether the report would be stored. Any other must not get into the log. */
-function isDue(view: StateView, { address, tenure, instanceId, part }: GuestReport): boolean {
+const NOT_DUE = { type: 'conflict', message: 'no guest can send this report now' } as const;
+
+/** Only a report that is due may get into the log. A foreign one is not from the machine that has the address. */
+function standingOf(
+  view: StateView,
+  { address, tenure, instanceId, part }: GuestReport,
+): 'due' | 'reported' | 'foreign' {
   const reporter = readReporter(view, address);
-  if (reporter?.tenure !== tenure || reporter.instanceId !== instanceId) return false;
-  return view.registry().report(reporter.host)?.[part] === undefined;
+  if (reporter?.tenure !== tenure || reporter.instanceId !== instanceId) return 'foreign';
+  return view.registry().report(reporter.host)?.[part] === undefined ? 'due' : 'reported';
 }

@@ -1,5 +1,5 @@
 import { type ContentCommand, encodeCommand, type StateView, writeOf } from '@metad/kv-store';
-import type { StoredMembership } from '@metad/raft-core';
+import type { LogId, StoredMembership } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 
 /** The state of this node, for the code that looks after invited learners in the consensus thread. */
@@ -7,6 +7,8 @@ export interface Replicated {
   read<T>(look: (view: StateView) => T): T;
   /** The last one that `read` has applied. */
   membership(): StoredMembership;
+  /** The last entry that `read` has applied. */
+  applied(): LogId;
   /** The cluster's time. */
   now(): number;
   /** Sends a call to the leader, which may be this node. */
