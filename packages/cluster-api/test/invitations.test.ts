@@ -35,7 +35,16 @@ describe('the text of an invitation', () => {
     expect(parseInvitation(`\ufeff  ${TEXT.replace(/.{60}/g, '$&\r\n')}\n`)).toEqual(INVITATION);
   });
 
+  test('is found in each output of member invite', () => {
+    const outputs = [
+      `${TEXT}\n\nThis is the invitation 0123456789ab.\n`,
+      JSON.stringify({ invitation: TEXT, uses: 1 }),
+    ];
+    for (const output of outputs) expect(parseInvitation(output)).toEqual(INVITATION);
+  });
+
   test.for([
+    [`${TEXT}\n${TEXT}`, 'incomplete or mistyped'],
     ['', 'contains no invitation'],
     ['metad_a-token-of-a-credential', 'contains no invitation'],
     [TEXT.slice(0, -1), 'incomplete or mistyped'],

@@ -1,6 +1,7 @@
 import { StoreError } from '@metad/kv-store';
 import { CommanderError } from 'commander';
 import { FileError } from '../base/process/file-error.ts';
+import { withoutSecrets } from '../base/process/hidden-secrets.ts';
 import { reasonOf } from '../base/process/reason.ts';
 import { CommandError, EXIT } from './command/command-error.ts';
 import type { ProgramOptions } from './command/manage-command.ts';
@@ -31,7 +32,7 @@ function report(error: unknown, isInterrupted: boolean): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
   if (isInterrupted) process.stderr.write('metadctl: interrupted\n');
   else if (error instanceof CommandError || error instanceof FileError || error instanceof StoreError) {
-    process.stderr.write(`metadctl: ${withoutControls(reasonOf(error))}\n`);
+    process.stderr.write(`metadctl: ${withoutControls(withoutSecrets(reasonOf(error)))}\n`);
   } else throw error;
   return error instanceof CommandError ? error.exitCode : EXIT.failed;
 }

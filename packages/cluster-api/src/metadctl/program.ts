@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { withoutSecrets } from '../base/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../base/process/program.ts';
 import { addDeprecatedCommands } from '../deprecated.ts';
 import { readersCommand } from './audience/readers.ts';
@@ -62,7 +63,8 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     .helpCommand(false)
     .addHelpText('after', '\nFor the options of a command, run metadctl COMMAND --help.')
     .configureOutput({
-      outputError: (text, write) => write(withoutControls(text).replace(/^error: /, 'metadctl: ')),
+      outputError: (text, write) =>
+        write(withoutControls(withoutSecrets(text)).replace(/^error: /, 'metadctl: ')),
     })
     .exitOverride();
 

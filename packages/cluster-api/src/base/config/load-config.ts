@@ -1,3 +1,4 @@
+import { hasInvitation, withoutTokens } from '../process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../process/program.ts';
 import { readConfigFile } from './file.ts';
 import { type Flags, helpText, readFlags } from './flags.ts';
@@ -41,8 +42,9 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
 
   const sources = [flags, readEnvironment(env), ...fileSource(flags, env)];
   const given = firstOfEach(sources);
+  const misplaced = takeInvitations(given);
   const reports = [...sources, checkOriginal(given)];
-  const errors = reports.flatMap((report) => report.errors);
+  const errors = [...misplaced, ...reports.flatMap((report) => report.errors)];
   const warnings = [
     ...reports.flatMap((report) => report.warnings),
     ...describeMissingUnits(given),
@@ -55,7 +57,7 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   const valid = parsed.data ?? SETTINGS.parse(rawSettings(given));
   const checked = checkTogether(valid, (name) => given.get(name)?.origin ?? 'default');
   // Defaults in place of invalid settings would cause misleading messages.
-  if (parsed.success) {
+  if (parsed.success && misplaced.length === 0) {
     warnings.push(...checked.warnings);
     errors.push(...checked.errors);
   }
@@ -77,6 +79,16 @@ function fileSource(flags: Flags, env: NodeJS.ProcessEnv): Source[] {
 
 function firstOfEach(sources: readonly Source[]): Map<string, Given> {
   return new Map(sources.toReversed().flatMap((source) => [...source.given]));
+}
+
+/** Removes the settings whose value is an invitation, and returns an error for each. */
+function takeInvitations(given: Map<string, Given>): string[] {
+  const misplaced = [...given].filter(([, { value }]) => hasInvitation(JSON.stringify(value)));
+  for (const [name] of misplaced) given.delete(name);
+  return misplaced.map(
+    ([name, { origin }]) =>
+      `${name} (${origin}): this is an invitation; save it in a file, and start with --invitation_file FILE`,
+  );
 }
 
 function rawSettings(given: ReadonlyMap<string, Given>): Record<string, unknown> {
@@ -101,7 +113,7 @@ export function refusal(
   const lines = errors.map((error) => `  ${error}\n`).join('');
   const asides = warnings.map((warning) => `metad: warning: ${warning}\n`).join('');
   const output = `${asides}metad: ${head}:\n${lines}For all settings, run metad --help.\n`;
-  return { type: 'exit', code: USAGE_EXIT_CODE, output };
+  return { type: 'exit', code: USAGE_EXIT_CODE, output: withoutTokens(output) };
 }
 
 const PREFIX = 'METAD_';

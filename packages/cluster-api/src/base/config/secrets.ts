@@ -1,4 +1,5 @@
 import { readFileSync, type Stats, statSync } from 'node:fs';
+import { withoutTokens } from '../process/hidden-secrets.ts';
 import { reasonOf } from '../process/reason.ts';
 import type { Check } from './rules.ts';
 import { isToken, TOKEN_FORM } from './values.ts';
@@ -95,7 +96,8 @@ export function readTokenFile(file: string): readonly string[] | string {
   try {
     text = readFileSync(file, 'utf8');
   } catch (error) {
-    return `cannot read the file: ${reasonOf(error)}`;
+    if (withoutTokens(file) === file) return `cannot read the file: ${reasonOf(error)}`;
+    return 'cannot read the file: this looks like a token; save it in a file, and give the name of that file';
   }
   const tokens = text.trim().split(/\s*\n\s*/);
   if (tokens.length <= MAX_TOKENS && tokens.every(isToken)) return tokens;

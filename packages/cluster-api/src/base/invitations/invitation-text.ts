@@ -10,6 +10,7 @@ export type Invitation = z.output<typeof INVITATION>;
 
 /** By it people and secret scanners recognise an invitation. */
 const PREFIX = 'metad_invitation_';
+const WORD = new RegExp(`${PREFIX}[\\w-]+`, 'g');
 const CHECKSUM_CHARS = 8;
 export const MAX_INVITATION_BYTES = 64 * 1024;
 
@@ -18,18 +19,28 @@ export function formatInvitation(invitation: Invitation): string {
   return `${PREFIX}${body}${checksumOf(body)}`;
 }
 
-/** Ignores white space, which editors and mails add. Returns what is wrong with any other text, without quoting it. */
+/**
+ * Ignores white space, which editors and mails add, and what else `metadctl member invite` prints. Returns what is wrong with
+ * any other text, without quoting it.
+ */
 export function parseInvitation(given: string): Invitation | string {
-  const text = given.replace(/\s/g, '');
-  if (!text.startsWith(PREFIX))
+  const joined = given.replace(/\s/g, '');
+  if (!joined.includes(PREFIX))
     return 'it contains no invitation; save the output of metadctl member invite -o value';
-  const body = text.slice(PREFIX.length, -CHECKSUM_CHARS);
-  if (!text.endsWith(checksumOf(body))) return 'the invitation is incomplete or mistyped; copy it again';
+  const [word, ...others] = given.match(WORD) ?? [];
+  const body = bodyOf(joined) ?? (word !== undefined && others.length === 0 ? bodyOf(word) : null);
+  if (body === null) return 'the invitation is incomplete or mistyped; copy it again';
   try {
     return INVITATION.parse(JSON.parse(Buffer.from(body, 'base64url').toString()));
   } catch {
     return "this release can't read the invitation; use the release that the voters run";
   }
+}
+
+/** Null unless the text is one whole invitation. */
+function bodyOf(text: string): string | null {
+  const body = text.slice(PREFIX.length, -CHECKSUM_CHARS);
+  return text.startsWith(PREFIX) && text.endsWith(checksumOf(body)) ? body : null;
 }
 
 function checksumOf(body: string): string {
