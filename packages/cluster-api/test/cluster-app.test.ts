@@ -61,6 +61,7 @@ function app(clusterToken: string | null = null) {
         caughtUp,
         showsLastState: false,
         isRemoved: false,
+        refusal: null,
         waitsFor: null,
         lackOfRoom: null,
         quarantine,

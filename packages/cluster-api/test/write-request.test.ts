@@ -81,6 +81,7 @@ beforeEach(async () => {
         caughtUp: true,
         showsLastState: false,
         isRemoved: false,
+        refusal: null,
         waitsFor: null,
         lackOfRoom: null,
         quarantine: null,

@@ -122,7 +122,8 @@ describe('nothing changes', () => {
     const first = await member.link(addr());
     onTestFinished(() => first.close());
     expect(await (await begin(member)).say({ run: 'second' })).toEqual({
-      type: 'later',
+      type: 'final',
+      isCopy: true,
       reason: expect.stringContaining(`another process has a link as node ${member.id}`),
     });
     expect(await first.after()).toBe('open');

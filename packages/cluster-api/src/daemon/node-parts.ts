@@ -209,6 +209,7 @@ export class NodeParts {
 
   /** Looks after the invited learners, or after this node's membership as one. */
   startLearners(): void {
+    this.#ownMembership?.start();
     this.#learnersTicker = setInterval(() => {
       try {
         if (!this.node.isStopped) (this.#ownMembership ?? this.learners).tick();

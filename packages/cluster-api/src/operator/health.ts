@@ -23,7 +23,7 @@ import {
   spareVoters,
 } from './cluster-view.ts';
 import { findExpiryFaults } from './expiries.ts';
-import { findInvitedFaults } from './invited.ts';
+import { findInvitedFaults, findRefusedFaults } from './invited.ts';
 import { formatBytes } from './text.ts';
 
 export interface Finding extends Partial<Fault> {
@@ -179,7 +179,7 @@ export function warningsOf(view: ClusterView, ofGuests: readonly Fault[] = []): 
     ...ofGuests.map((fault) => warningOf('guests', fault)),
     ...(unread === null ? [] : [warningOf('current', unread)]),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
-    ...findInvitedFaults(view).map((fault) => warningOf('learners', fault)),
+    ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
     ...findExpiryFaults(view).map((fault) => warningOf('expiry', fault)),
   ];
 }

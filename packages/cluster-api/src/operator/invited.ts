@@ -1,6 +1,6 @@
 import { type Ailment, BAD_DISK, FAR_BEHIND, type Fault, hasWrongClock, STUCK } from './ailments.ts';
 import { type ClusterView, hasCaughtUp, type InvitedMember, listNodes } from './cluster-view.ts';
-import { formatSpan } from './text.ts';
+import { formatSpan, printable } from './text.ts';
 
 /** One way in which an invited learner can be unwell. Its texts quote nothing that a learner says, so many share one line. */
 interface Trouble {
@@ -64,6 +64,24 @@ export function findInvitedFaults(view: ClusterView): Fault[] {
     if (group === undefined) return [];
     const fault = `${group.length} of ${countInvited(view)} ${trouble.name}: ${listNodes(group)}`;
     return [{ fault, remedy: trouble.remedy }];
+  });
+}
+
+const MAX_REFUSED_NAMES = 7;
+const MAX_REASONS = 5;
+
+/** One fault for each reason for which the voters refuse learners that run. */
+export function findRefusedFaults({ members }: ClusterView): Fault[] {
+  const refused = members.flatMap(({ status }) => status?.refused_learners ?? []);
+  return [...Map.groupBy(refused, ({ reason }) => reason)].slice(0, MAX_REASONS).map(([reason, group]) => {
+    const names = [...new Set(group.map(({ id, name }) => `node ${id} on ${name}`))];
+    const more = names.length > MAX_REFUSED_NAMES ? ` and ${names.length - MAX_REFUSED_NAMES} more` : '';
+    return {
+      fault: printable(
+        `the cluster refuses ${names.slice(0, MAX_REFUSED_NAMES).join(', ')}${more}: ${reason}`,
+      ),
+      remedy: 'follow that advice, or stop metad there. A refused learner serves nothing',
+    };
   });
 }
 

@@ -64,6 +64,7 @@ export type {
   InvitedLearner,
   ManagedCluster,
   NewInvitation,
+  RefusedLearner,
   Silence,
 } from './managed-cluster.ts';
 export type {

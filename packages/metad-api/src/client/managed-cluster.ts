@@ -73,6 +73,8 @@ export interface ClusterStatus {
   readonly strays?: readonly { readonly id: number; readonly host: string }[] | null;
   /** The members that joined by an invitation. */
   readonly invited?: ById<InvitedLearner> | null;
+  /** The invited learners that this node has refused in the last seconds, up to 32. Nodes up to release 0.4.0 don't report it. */
+  readonly refused_learners?: readonly RefusedLearner[] | null;
   /** The things that expire soon or have expired, up to 20 of each kind. Nodes up to release 0.4.0 don't report it. */
   readonly expiries?: readonly Expiry[] | null;
   /** The members that gave no status. Only the node that answers `members` has it. */
@@ -98,6 +100,15 @@ export type InvitedLearner = {
   readonly absent_ms: number | null;
   /** The leader removes it after an absence of this length. Null: never. */
   readonly remove_after_ms: number | null;
+};
+
+/** An invited learner that runs, and that the cluster refuses. */
+export type RefusedLearner = {
+  readonly id: number;
+  /** `HOSTNAME@ADDRESS` */
+  readonly name: string;
+  /** The words that its own `/ready` and its log have. */
+  readonly reason: string;
 };
 
 /** Why a member gave no status. */

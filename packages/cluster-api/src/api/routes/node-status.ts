@@ -69,6 +69,7 @@ export function metricsOf({
     health: {
       ...healthOf({ ...parts, node, store }, currentConfig()),
       invited: parts.learners.describe(),
+      refused_learners: parts.learners.links.refused.list(),
       expiries: dueExpiries(calendarOf({ node, state: reader, currentConfig }, time), time),
     },
   });

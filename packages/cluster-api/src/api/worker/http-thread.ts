@@ -314,7 +314,7 @@ export class HttpThread {
 
 function replicaStatus(node: Node): ReplicaStatus {
   const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfRoom, quarantine } = node.state;
-  const removal = isRemoved ? (node.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
+  const removal = isRemoved ? (node.state.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
   const { membership } = node.status().membership;

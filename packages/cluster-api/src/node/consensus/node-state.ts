@@ -24,6 +24,8 @@ export interface NodeState {
   readonly showsLastState: boolean;
   /** Whether this node knows that it was removed from its cluster. It still listens, so that it can be added again. */
   readonly isRemoved: boolean;
+  /** Why the cluster refuses this invited learner, which then counts as removed. null: it does not, or a leader is known. */
+  readonly refusal: string | null;
   /** Why this empty node has no cluster yet, and what to do. null: it has one, or waits to be added. */
   readonly waitsFor: string | null;
   /** Why the disk has no room for the entries of the leader. null: it has room. */
@@ -53,6 +55,8 @@ export class StateTracker {
   #current: NodeState;
   /** Ticks without a leader, while this node has not caught up. */
   #leaderlessTicks = 0;
+  /** The cluster's last refusal of this invited learner. Any voter may be stale, so only a later read barrier ends it. */
+  #refusal: { readonly reason: string } | null = null;
   #stopped = false;
 
   constructor(options: StateTrackerOptions) {
@@ -65,6 +69,7 @@ export class StateTracker {
       caughtUp: false,
       showsLastState: false,
       isRemoved: false,
+      refusal: null,
       waitsFor: null,
       lackOfRoom: null,
       quarantine: null,
@@ -78,11 +83,6 @@ export class StateTracker {
   /** See {@link Removal.isLeftBehind}. */
   get isLeftBehind(): boolean {
     return this.#removal.isLeftBehind;
-  }
-
-  /** See {@link Removal.refusal}. */
-  get refusal(): string | null {
-    return this.#removal.refusal;
   }
 
   /** Calls `listener` after each change. */
@@ -103,7 +103,7 @@ export class StateTracker {
   tick(): void {
     const { lastStateTicks, hasState } = this.#options;
     const { caughtUp, leader } = this.#current;
-    if (caughtUp) return;
+    if (caughtUp || this.#refusal !== null) return;
     this.#leaderlessTicks = leader === null ? this.#leaderlessTicks + 1 : 0;
     const isTooLong = lastStateTicks > 0 && this.#leaderlessTicks === lastStateTicks;
     if (isTooLong && hasState()) this.#change({ showsLastState: true });
@@ -112,9 +112,10 @@ export class StateTracker {
   /** Called after each turn of the loop. */
   update(place: RaftPlace, lackOfRoom: string | null): void {
     const { role, term, leader } = place;
-    const isRemoved = this.#removal.isIn(place);
+    const refusal = leader === null ? (this.#refusal?.reason ?? null) : null;
+    const isRemoved = refusal !== null || this.#removal.isIn(place);
     const caughtUp = this.#current.caughtUp && !isRemoved;
-    this.#change({ role, term, leader, isRemoved, lackOfRoom, caughtUp });
+    this.#change({ role, term, leader, isRemoved, refusal, lackOfRoom, caughtUp });
   }
 
   /** See {@link Removal.learn}. */
@@ -123,7 +124,8 @@ export class StateTracker {
   }
 
   learnRefusal(reason: string): void {
-    this.#removal.refusal = reason;
+    this.#refusal = { reason };
+    this.#change({ leader: null, isRemoved: true, refusal: reason, caughtUp: false, showsLastState: false });
   }
 
   /** See {@link Removal.learnOtherCluster}. */
@@ -160,8 +162,11 @@ export class StateTracker {
   /** This node can't know what it lacks until a read barrier has succeeded. */
   async #catchUp(): Promise<void> {
     while (!this.#stopped && !this.#current.caughtUp) {
+      const refusal = this.#refusal;
       const barrier = await this.#options.readBarrier();
-      if (barrier.type === 'ready' && !this.#stopped) this.#change({ caughtUp: true, showsLastState: false });
+      if (barrier.type !== 'ready' || this.#stopped || refusal !== this.#refusal) continue;
+      this.#refusal = null;
+      this.#change({ caughtUp: true, showsLastState: false });
     }
   }
 }
@@ -177,6 +182,8 @@ function describeChange(last: NodeState, next: NodeState): string {
   if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node has a cluster now';
   if (next.lackOfRoom !== null && last.lackOfRoom === null) return `falls behind: ${next.lackOfRoom}`;
   if (next.lackOfRoom === null && last.lackOfRoom !== null) return 'the disk has room again';
+  if (next.refusal !== null && next.refusal !== last.refusal)
+    return 'serves nothing until the cluster admits it';
   if (last.isRemoved !== next.isRemoved)
     return next.isRemoved ? 'removed from the cluster' : 'a member again';
   if (last.leader !== next.leader) return next.leader === null ? 'no leader' : `node ${next.leader} leads`;
@@ -207,8 +214,6 @@ export function removalMessage(node: NodeId, isLeftBehind = false): string {
  * A node that a restore has left behind counts as removed, too. Its data would never be current again.
  */
 export class Removal {
-  /** Why the cluster has refused this invited learner. It counts as removed until it hears a leader again. */
-  refusal: string | null = null;
   #without: LogId = ZERO_LOG_ID;
   /** The members at whose addresses another cluster has answered, since this node last had a leader. */
   readonly #foreign = new Set<NodeId>();
@@ -229,8 +234,6 @@ export class Removal {
   }
 
   isIn({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
-    if (leader !== null) this.refusal = null;
-    if (this.refusal !== null) return true;
     if (leader !== null && this.#foreign.size > 0) this.#foreign.clear();
     const areForeign = (voters: readonly NodeId[]) =>
       2 * voters.filter((voter) => this.#foreign.has(voter)).length > voters.length;

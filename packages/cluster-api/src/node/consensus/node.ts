@@ -133,11 +133,6 @@ export class Node {
     return this.#state.isLeftBehind;
   }
 
-  /** See {@link Removal.refusal}. */
-  get refusal(): string | null {
-    return this.#state.refusal;
-  }
-
   /** Whether the node has ended, by a request or a fault. */
   get isStopped(): boolean {
     return this.#loop.isStopped;

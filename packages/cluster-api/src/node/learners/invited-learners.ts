@@ -63,6 +63,7 @@ export class InvitedLearners {
       rosters: () => rosters.all,
       admit: (claim) => this.#admit(claim),
       isMember: (learner, key) => state.membership().membership.nodes.get(learner)?.instance === key,
+      leads: () => node.state.role === 'leader',
       handlersFor: (learner) => new LearnerRights(learner, { ...options, admissions: this.admissions }),
       onEvent: (event) => {
         if (event.type === 'linkOpened') node.reportReconnected(event.node);

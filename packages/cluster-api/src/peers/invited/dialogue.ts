@@ -26,10 +26,13 @@ export const LEARNER = z.object({
   name: z.string().regex(/^[\w.-]{1,63}$/),
   invitation: PROOF.nullable(),
 });
-/** 4. From the voter. A `final` refusal is the cluster's: no other voter would admit the learner. */
+/**
+ * 4. From the voter. A `final` refusal is the cluster's: no other voter would admit the learner, or the leader serves another
+ * process with its key. `isCopy`: such a process runs, and has a link with this voter.
+ */
 export const VERDICT = z.union([
   z.object({ type: z.literal('admitted') }),
-  z.object({ type: z.enum(['final', 'later']), reason: z.string() }),
+  z.object({ type: z.enum(['final', 'later']), reason: z.string(), isCopy: z.boolean().optional() }),
 ]);
 export type Verdict = z.output<typeof VERDICT>;
 

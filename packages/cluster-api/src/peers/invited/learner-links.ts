@@ -24,6 +24,7 @@ import {
   VOTER,
 } from './dialogue.ts';
 import { acceptEncrypted, decline, type Encrypted, isFromLearner } from './encrypt.ts';
+import { RefusedLearners } from './refused-learners.ts';
 
 export interface LearnerLinksOptions {
   readonly identity: () => PeerIdentity;
@@ -35,6 +36,7 @@ export interface LearnerLinksOptions {
   readonly admit: (claim: LearnerClaim) => Promise<Verdict>;
   /** Whether the learner with this id and key is a member. */
   readonly isMember: (node: NodeId, key: string) => boolean;
+  readonly leads: () => boolean;
   readonly handlersFor: (node: NodeId) => LinkHandlers;
   readonly onEvent: (event: PeerEvent) => void;
 }
@@ -51,9 +53,12 @@ const LIMITS: PeerLimits = {
 const MAX_HANDSHAKES = 64;
 const MAX_HANDSHAKES_PER_ADDRESS = 32;
 const MAX_LINE_BYTES = 4096;
+/** A process that takes longer to answer may be dead. */
+const RIVAL_TIMEOUT_MS = 1_500;
 
 /** A voter's end of the links with invited learners. */
 export class LearnerLinks implements LearnerPort {
+  readonly refused = new RefusedLearners();
   readonly #options: LearnerLinksOptions;
   readonly #links = new Map<NodeId, PeerLink>();
   /** The connections without a link, with the addresses of their clients. */
@@ -165,23 +170,36 @@ export class LearnerLinks implements LearnerPort {
       level: levels.known,
     };
     const admission = await this.#options.admit(claim);
+    const isCopy = admission.type === 'admitted' && (await this.#hasRunningRival(peer));
     if (!connection.socket.writable) return false;
-    const verdict = admission.type === 'admitted' ? this.#judgeLink(peer) : admission;
+    const verdict = admission.type === 'admitted' ? this.#judgeLink(peer, isCopy) : admission;
     dialogue.say(VERDICT, verdict);
     if (verdict.type === 'admitted') {
+      this.refused.forget(peer.node);
       this.#open(peer, connection, remote).start(dialogue.handOver());
       return true;
     }
     connection.socket.end();
+    if (verdict.type === 'final' || verdict.isCopy)
+      this.refused.note({ id: peer.node, name: claim.label, reason: verdict.reason });
     this.#report(peer.node, remote, verdict.reason);
     return false;
   }
 
-  #judgeLink({ node, instance, run }: PeerIdentity): Verdict {
+  /** Whether another process with this key answers. Its link alone proves nothing: that outlasts a power failure by seconds. */
+  async #hasRunningRival({ node, run }: PeerIdentity): Promise<boolean> {
+    const link = this.#links.get(node);
+    return link !== undefined && link.peer.run !== run && (await link.askStatus(RIVAL_TIMEOUT_MS)) !== null;
+  }
+
+  #judgeLink({ node, instance, run }: PeerIdentity, isCopy: boolean): Verdict {
     if (!this.#options.isMember(node, instance)) return { type: 'later', reason: 'it was removed meanwhile' };
     if ((this.#links.get(node)?.peer.run ?? run) === run) return { type: 'admitted' };
     const reason = `another process has a link as node ${node}; give each learner a data directory that was empty at its first start`;
-    return { type: 'later', reason };
+    if (!isCopy) return { type: 'later', reason };
+    // Two copies may each have links with some voters. The leader's choice counts, or both would be refused.
+    const type = this.#options.leads() ? 'final' : 'later';
+    return { type, reason: `this node is a copy of a running learner: ${reason}`, isCopy };
   }
 
   #open(peer: PeerIdentity, { socket, protocol }: Encrypted, remote: string): PeerLink {

@@ -21,6 +21,7 @@ export interface VoterLinksOptions {
   readonly invitation: KeyPair | null;
   /** `HOST:PORT` to dial besides those of the roster, while a voter has no link. */
   readonly addresses: readonly string[];
+  readonly hasCaughtUp: () => boolean;
   readonly onEvent: (event: PeerEvent) => void;
   /** Reports why a dial has failed, or with null that it has succeeded. */
   readonly onDial: (addr: string, problem: string | null) => void;
@@ -130,7 +131,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     const voter = await greetVoter(connection, trust);
     if (this.#links.has(voter.peer.node)) return conclude('refused');
     const verdict = await voter.introduce(self, key, this.#invitation);
-    if (verdict.type === 'later') throw new Error(verdict.reason);
+    if (verdict.type === 'later' && !(verdict.isCopy && this.#isOutside())) throw new Error(verdict.reason);
     if (verdict.type !== 'admitted') {
       conclude('refused');
       this.#closeAll('the cluster has refused this node');
@@ -143,6 +144,11 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     // Must come first: the link processes data that has already arrived, which may close it again.
     conclude('linked');
     this.#open(voter, connection, addr);
+  }
+
+  /** A copy can get to a restarted follower first. That must not stop the learner that serves. */
+  #isOutside(): boolean {
+    return this.#links.size === 0 && !this.#options.hasCaughtUp();
   }
 
   #open({ peer, handOver }: GreetedVoter, { socket, protocol }: Encrypted, remote: string): void {
