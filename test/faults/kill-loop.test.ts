@@ -8,6 +8,7 @@ import { compilePreload } from './causes/preload.ts';
 import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 import { WallClocks } from './causes/wall-clocks.ts';
 import { KillLoop, SHORT_LOG } from './kill-loop.ts';
+import { LearnerGuests } from './load/learner-guests.ts';
 
 // Runs in the short pass, and by `npm run faults`. The other files here and in test/e2e test each kind of fault alone.
 
@@ -15,6 +16,7 @@ const seed = Number(process.env.FAULTS_SEED ?? 1);
 const ROUND_LIMIT_MS = 120_000;
 
 const cluster = useCluster();
+const guests = new LearnerGuests(cluster, useCluster());
 const network = new PeerNetwork();
 let clocks: WallClocks | null = null;
 
@@ -47,6 +49,7 @@ test(`${rounds} rounds of faults under load, seed ${seed}`, {
   const loop = new KillLoop({
     cluster,
     network,
+    guests,
     rounds,
     clocks,
     seed,

@@ -9,6 +9,7 @@ import { datingError, type WallClocks } from './causes/wall-clocks.ts';
 import { agreedContent, compareDigests } from './load/agreement.ts';
 import { Clients } from './load/clients.ts';
 import { History } from './load/history.ts';
+import type { LearnerGuests } from './load/learner-guests.ts';
 import { allowReader } from './load/requests.ts';
 import { Totals } from './load/totals.ts';
 import { VersionReader } from './load/version-reader.ts';
@@ -20,6 +21,8 @@ export interface KillLoopOptions {
   /** Three nodes behind `network`, with SHORT_LOG. */
   readonly cluster: Cluster;
   readonly network: PeerNetwork;
+  /** None of their requests may fail while a quorum is left. */
+  readonly guests: LearnerGuests;
   /** Small disks, for the faults that fill them. */
   readonly disks?: ReadonlyMap<number, SmallDisk>;
   /** The kinds of faults to choose from. */
@@ -62,7 +65,7 @@ export class KillLoop {
   }
 
   async run(): Promise<Totals> {
-    const { cluster, rounds, kinds, onRound } = this.#options;
+    const { cluster, guests, rounds, kinds, onRound } = this.#options;
     await this.#prepare();
     let order: Fault[] = [];
     for (let round = 1; round <= rounds; round += 1) {
@@ -75,12 +78,14 @@ export class KillLoop {
       onRound?.(`round ${round}, ${name}: ${Math.round(performance.now() - started)} ms`);
     }
     for (const id of cluster.ids) this.tally.readLog(cluster.process(id).log);
+    this.tally.readLog(guests.log);
     return this.tally;
   }
 
   async #prepare(): Promise<void> {
-    const { cluster } = this.#options;
+    const { cluster, guests } = this.#options;
     await allowReader(cluster.node(1));
+    await guests.join();
     for (let leaf = 0; leaf < BALLAST.leaves; leaf += 1) {
       const value = `${leaf}`.repeat(BALLAST.chars / `${leaf}`.length);
       await cluster.write(1, `ballast/${leaf}`, value);
@@ -89,26 +94,17 @@ export class KillLoop {
   }
 
   async #round(round: number, name: Fault): Promise<void> {
-    const { cluster, network, disks = new Map(), seed, maxFaultMs } = this.#options;
+    const { cluster, guests, seed } = this.#options;
     const keys = Array.from({ length: KEYS_PER_ROUND }, (_, key) => `round-${round}/${key}`);
     const nodes = cluster.ids.map((id) => cluster.node(id));
     const history = new History();
     const clients = new Clients({ nodes, keys, history, seed: seed + round });
     const reader = new VersionReader({ nodes, path: `/round-${round}`, seed: seed + round });
     try {
-      await this.#underLoad(clients);
-      this.#setClocks();
-      await sleep(this.#random.below(MAX_QUIET_MS));
-      await causeFault(name, {
-        cluster,
-        network,
-        disks,
-        random: this.#random,
-        tally: this.tally,
-        maxFaultMs,
-      });
-      for (const id of cluster.ids) await cluster.ready(id);
-      await this.#underLoad(clients);
+      const { served, failures } = await guests.during(() => this.#suffer(name, clients));
+      if (keepsMajority(name) && failures.length > 0) throw new Error(`${name}: ${failures.join('\n')}`);
+      this.tally.guestsServed += served;
+      this.tally.guestsFailed += failures.length;
     } finally {
       await Promise.all([clients.stop(), reader.stop()]);
     }
@@ -117,6 +113,16 @@ export class KillLoop {
     this.tally.rounds += 1;
     this.tally.versionReads += reader.answers;
     this.tally.add(clients, keepsMajority(name));
+  }
+
+  async #suffer(name: Fault, clients: Clients): Promise<void> {
+    const { cluster, network, disks = new Map(), maxFaultMs } = this.#options;
+    await this.#underLoad(clients);
+    this.#setClocks();
+    await sleep(this.#random.below(MAX_QUIET_MS));
+    await causeFault(name, { cluster, network, disks, random: this.#random, tally: this.tally, maxFaultMs });
+    for (const id of cluster.ids) await cluster.ready(id);
+    await this.#underLoad(clients);
   }
 
   /** Makes one clock wrong, and corrects the others. */

@@ -6,6 +6,7 @@ import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { untilHighestLevel } from './feature-level.ts';
 import { Failovers } from './leaders/failovers.ts';
 import { Guests } from './leaders/guests.ts';
+import { Reporters } from './leaders/reporters.ts';
 import { whileWatched } from './leaders/watchers.ts';
 import { startInvited, startLearner } from './learner.ts';
 import { allowReader } from './load/requests.ts';
@@ -23,6 +24,7 @@ const random = new Random(seed);
 const cluster = useCluster();
 const network = new PeerNetwork();
 const guests = new Guests(cluster);
+const reporters = new Reporters(cluster);
 
 afterAll(() => network.close());
 
@@ -46,7 +48,13 @@ async function round(name: string, { cause, repair }: LeaderFault, totals: Failo
   const through = cluster.ids.filter((id) => id !== leader);
   const term = async () => (await cluster.metrics(LEARNER)).Ok.current_term;
   const before = { term: await term(), tokens: guests.tokens };
-  const moreClients = await Promise.all(through.map((id) => guests.client(id)));
+  // Several at the invited learner, so that the fault finds one of its reports between the commit and the response.
+  const reportAt = [...through, INVITED, INVITED, INVITED].map((id) => cluster.node(id));
+  await reporters.reinstall(reportAt);
+  const moreClients = [
+    ...(await Promise.all(through.map((id) => guests.client(id)))),
+    ...reportAt.map((node) => () => reporters.post(node)),
+  ];
   let faultAt = 0;
   let exchanges: StrictLoad['exchanges'] = [];
   await whileWatched({ cluster, through, key: `${name}/watched` }, () =>
@@ -69,6 +77,7 @@ async function round(name: string, { cause, repair }: LeaderFault, totals: Failo
     exchanges,
     faultAt,
     tokens: guests.tokens - before.tokens,
+    reports: await reporters.verify(),
     terms: (await term()) - before.term,
   });
 }

@@ -19,13 +19,13 @@ export async function startLearner(
   await cluster.ready(id);
 }
 
-/** Invites a learner and waits until it is ready. `network` knows it by `name`. It may pass on requests for tokens. */
+/** Invites a learner and waits until it is ready. `network` knows it by `name`. It may pass on reports and requests for tokens. */
 export async function startInvited(
   cluster: Cluster,
   name: number,
   { flags, network }: { readonly flags: readonly string[]; readonly network: PeerNetwork },
 ): Promise<void> {
-  const { invitation } = await cluster.client([1]).cluster.invite({ tokens: true });
+  const { invitation } = await cluster.client([1]).cluster.invite({ reports: true, tokens: true });
   const { dataDir } = await cluster.addInvited(name, invitation, ...flags);
   openLearnerKey(dataDir);
   network.alias(cluster.idOf(name), name);

@@ -4,9 +4,9 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import type { Client } from '../load/strict-clients.ts';
 
 /** So many that no host reaches its rate limit. */
-const HOSTS = 100;
+export const HOSTS = 100;
 
-const addressOf = (host: number): string => `10.0.0.${host + 1}`;
+export const addressOf = (host: number): string => `10.0.0.${host + 1}`;
 
 /** Hosts that ask for identity tokens. */
 export class Guests {

@@ -19,6 +19,9 @@ export class Totals {
   reads = 0;
   /** Local reads that pass on versions. */
   versionReads = 0;
+  /** Requests to the invited learner. They may fail only without a quorum. */
+  guestsServed = 0;
+  guestsFailed = 0;
   /**
    * The longest time without an acknowledged write: in all rounds, and in rounds in which a majority always
    * ran.
@@ -56,6 +59,7 @@ export class Totals {
         `${this.partitions} partitions, ${this.fullDisks} full disks, ${this.lostDisks} lost disks`,
       `writes: ${this.acknowledged} acknowledged, ${this.unknown} unknown, ${this.refused} refused`,
       `reads: ${this.reads} linearizable, ${this.versionReads} local with a passed-on version`,
+      `requests to the invited learner: ${this.guestsServed} served, ${this.guestsFailed} failed without a quorum`,
       `snapshots: ${this.snapshotsTaken} taken, ${this.snapshotsInstalled} installed; ${this.compactions} compactions`,
       `the longest time without an acknowledged write: ${Math.round(this.longestGapMs)} ms, ` +
         `and ${Math.round(this.longestGapWithMajorityMs)} ms while a majority ran`,
