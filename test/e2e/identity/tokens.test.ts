@@ -225,6 +225,22 @@ test('a learner asks the next voter when one is gone', async () => {
   expect(await issuer.signer(4).metricsText()).toContain('metad_identity_forwards_total{outcome="failed"} 2');
 });
 
+test('a learner waits for the end of an election before it asks the next voter', async () => {
+  const issuer = await LocalIssuer.open([1, 2, 3]);
+  issuer.asked = 4;
+  let isElecting = true;
+  const whileElecting = async () =>
+    isElecting ? ({ type: 'unavailable', message: 'too late' } as const) : ({ type: 'ready' } as const);
+  for (const voter of [1, 2, 3]) issuer.views.set(voter, { readBarrier: whileElecting });
+  issuer.views.set(4, {
+    readBarrier: () => {
+      isElecting = false;
+      return whileElecting();
+    },
+  });
+  expect(await issuer.status()).toBe(200);
+});
+
 test('a host is limited over all its addresses, and others are not', async () => {
   const issuer = await LocalIssuer.open();
   await issuer.port.write('PUT', '/v1/hosts/web/addresses/10.0.0.9');

@@ -107,7 +107,9 @@ export class Signer implements TokenSigner {
     if (voters[0] === self) return await this.#signHere(order);
     const claims = this.#readClaims(order);
     if (claims.type === 'problem') return claims;
-    for (const voter of voters.slice(0, MAX_ATTEMPTS)) {
+    for (const [attempt, voter] of voters.slice(0, MAX_ATTEMPTS).entries()) {
+      // An election can outlast the time limits of all attempts. So wait for it here, as long as a voter would.
+      if (attempt > 0 && (await this.#passBarrier()).type !== 'ready') break;
       const outcome = await (voter === self ? this.#signHere(order) : this.#forward(voter, order));
       if (outcome.type === 'ok' || outcome.problem.reason !== 'unavailable') return outcome;
     }
