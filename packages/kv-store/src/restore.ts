@@ -23,6 +23,7 @@ import {
   syncDirectory,
   syncFile,
 } from './files/durable-file.ts';
+import { SCRATCH_PRAGMAS } from './files/pragmas.ts';
 import { decoding, namingFile, StoreError } from './files/store-error.ts';
 import { LogStore } from './log/log-store.ts';
 import type { NodeIdentity } from './log/node-identity.ts';
@@ -118,7 +119,7 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
 }
 
 /** A crash needs no rollback, as the file has no valid name before it is synced. */
-const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: ['journal_mode = OFF', 'synchronous = OFF'] };
+const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: SCRATCH_PRAGMAS };
 
 function replaceSettings(db: Database.Database, { settings = () => [] }: RestorePlan): void {
   const before = db.prepare<[], Setting>('SELECT name, value FROM settings ORDER BY name').raw().all();

@@ -1,4 +1,5 @@
 import type Database from 'better-sqlite3';
+import { setPragmas } from './pragmas.ts';
 
 /**
  * The row that `wal_checkpoint` returns: whether another connection blocked it, all pages of the log, and moved pages.
@@ -18,7 +19,7 @@ export class Checkpoints {
 
   constructor(db: Database.Database) {
     // On macOS, fsync leaves data in the drive's cache, and the log is overwritten after a checkpoint. Other systems ignore this.
-    db.pragma('checkpoint_fullfsync = ON');
+    setPragmas(db, 'checkpoint_fullfsync = ON');
     this.#look = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw();
     // PASSIVE does not wait: pages that readers still need stay in the log.
     this.#move = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(PASSIVE)').raw();

@@ -1,6 +1,7 @@
 import { assert } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { createPrivately } from './durable-file.ts';
+import { type Pragma, setPragmas } from './pragmas.ts';
 import { namingFile, REBUILD_ADVICE, StoreError } from './store-error.ts';
 
 /** A kind of database file. */
@@ -28,7 +29,7 @@ export interface ConnectionOptions {
   /** Maximum wait for another connection's lock (0 = don't wait). */
   readonly busyTimeoutMs: number;
   /** Executed in this order when the file is opened. */
-  readonly pragmas: readonly string[];
+  readonly pragmas: readonly Pragma[];
 }
 
 /** Larger files are not checked when they are opened, as that would delay the start. */
@@ -44,7 +45,7 @@ export function openForWriting(
     createPrivately(file);
     const db = new Database(file, { timeout: options.busyTimeoutMs });
     try {
-      for (const pragma of options.pragmas) db.pragma(pragma);
+      setPragmas(db, ...options.pragmas);
       db.transaction(() => createOrCheck(db, file, format)).immediate();
       quickCheck(db, file);
     } catch (error) {
@@ -66,7 +67,7 @@ export function openForReading(
     () => {
       const db = new Database(file, { readonly: true, fileMustExist: true, timeout: options.busyTimeoutMs });
       try {
-        for (const pragma of options.pragmas) db.pragma(pragma);
+        setPragmas(db, ...options.pragmas);
         checkFormat(db, file, format);
       } catch (error) {
         db.close();
@@ -80,7 +81,7 @@ export function openForReading(
 
 /** Limits the pages that a connection keeps in memory. Undefined: the limit stays. */
 export function limitCache(db: Database.Database, bytes: number | undefined): void {
-  if (bytes !== undefined) db.pragma(`cache_size = -${Math.ceil(bytes / 1024)}`);
+  if (bytes !== undefined) setPragmas(db, `cache_size = -${Math.ceil(bytes / 1024)}`);
 }
 
 function createOrCheck(db: Database.Database, file: string, format: FileFormat): void {
@@ -90,8 +91,7 @@ function createOrCheck(db: Database.Database, file: string, format: FileFormat):
     upgrade(db, format);
   } else {
     db.exec(format.ddl);
-    db.pragma(`application_id = ${format.applicationId}`);
-    db.pragma(`user_version = ${format.version}`);
+    setPragmas(db, `application_id = ${format.applicationId}`, `user_version = ${format.version}`);
   }
   const table = db.prepare<[string], 1>('SELECT 1 FROM sqlite_schema WHERE name = ?');
   for (const [name, sql] of Object.entries(format.additions)) if (table.get(name) === undefined) db.exec(sql);
@@ -106,7 +106,7 @@ function upgrade(db: Database.Database, format: FileFormat): void {
     assert(step !== undefined, () => `no upgrade of ${format.title} from format ${version}`);
     db.exec(step);
   }
-  db.pragma(`user_version = ${format.version}`);
+  setPragmas(db, `user_version = ${format.version}`);
 }
 
 function checkFormat(db: Database.Database, file: string, format: FileFormat): void {

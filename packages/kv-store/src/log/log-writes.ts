@@ -2,6 +2,7 @@ import { assert, type Entry, type HardState, type LogId, type LogIndex } from '@
 import type Database from 'better-sqlite3';
 import { type Version, version } from '../commands/version.ts';
 import type { Checkpoints } from '../files/checkpoint.ts';
+import { setPragmas } from '../files/pragmas.ts';
 import { encodeEntry } from './entry-codec.ts';
 import type { LogStatements } from './log-schema.ts';
 import { encodeIdentity, type NodeIdentity, type PeerDisks } from './node-identity.ts';
@@ -131,7 +132,7 @@ export function vacuumLog(db: Database.Database, checkpoints: Checkpoints, clear
   // A full disk may have stopped the purge.
   db.exec('DELETE FROM entry WHERE idx <= (SELECT compacted_index FROM hard_state)');
   // Otherwise SQLite would copy the entries to a file outside the data directory.
-  db.pragma('temp_store = MEMORY');
+  setPragmas(db, 'temp_store = MEMORY');
   db.exec('VACUUM');
   const isTruncated = checkpoints.truncate();
   assert(isTruncated, 'the log has no other connection');

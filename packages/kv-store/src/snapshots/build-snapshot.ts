@@ -4,6 +4,7 @@ import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/state-schema.ts';
 import { inNewLayout, type TableDefinition } from '../apply/table-layout.ts';
 import { openForReading } from '../files/database.ts';
 import { PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
+import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { namingFile } from '../files/store-error.ts';
 import {
   type SnapshotManifest,
@@ -47,18 +48,19 @@ const maxUnsyncedBytes = 4 * 1024 * 1024;
 /** Number of rows that are copied at once. */
 const chunkRows = 500;
 
-/** A crash needs no rollback, as the unfinished copy is removed. */
-const COPY_PRAGMAS = ['journal_mode = OFF', 'synchronous = OFF', 'cache_size = -2048'];
-
 /** Copies all rows in the order of their keys, so the new file has no free pages. */
 function copyState({ stateFile, to, converts }: SnapshotPlan, rest: () => void): void {
   // Created here, as SQLite would not make it private.
   const handle = openSync(to, 'wx', PRIVATE_FILE);
   const db = new Database(to);
   try {
-    for (const pragma of COPY_PRAGMAS) db.pragma(pragma);
-    db.pragma(`application_id = ${STATE_FORMAT.applicationId}`);
-    db.pragma(`user_version = ${STATE_FORMAT.version}`);
+    // A crash needs no rollback, as the unfinished copy is removed.
+    setPragmas(db, ...SCRATCH_PRAGMAS, 'cache_size = -2048');
+    setPragmas(
+      db,
+      `application_id = ${STATE_FORMAT.applicationId}`,
+      `user_version = ${STATE_FORMAT.version}`,
+    );
     db.prepare('ATTACH ? AS source').run(stateFile);
     const sync = gradualSync(handle);
     db.transaction(() => {

@@ -6,6 +6,7 @@ import { checkKnownLevel, decodePosition, type PositionRow, READ_ANY_POSITION } 
 import { MANIFEST_TABLE, STATE_FORMAT } from '../apply/state-schema.ts';
 import type { Version } from '../commands/version.ts';
 import { checkPages, type FileFormat, openForReading } from '../files/database.ts';
+import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { decoding, isSystemError, namingFile, StoreError } from '../files/store-error.ts';
 
 /**
@@ -63,8 +64,7 @@ export function sealSnapshot(file: string, { cluster }: SnapshotOrigin): void {
   const db = new Database(file, { fileMustExist: true });
   try {
     // A crash needs no rollback, as the unfinished snapshot is removed.
-    db.pragma('journal_mode = OFF');
-    db.pragma('synchronous = OFF');
+    setPragmas(db, ...SCRATCH_PRAGMAS);
     db.exec(CREATE_MANIFEST);
     const insert = `INSERT INTO ${MANIFEST_TABLE} SELECT 1, ?, feature_level, ?, ? FROM state`;
     db.prepare(insert).run(SNAPSHOT_FORMAT, cluster, placeholder);

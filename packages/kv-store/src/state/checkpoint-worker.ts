@@ -1,6 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';
 import { Checkpoints } from '../files/checkpoint.ts';
+import { setPragmas } from '../files/pragmas.ts';
 import { namingFile } from '../files/store-error.ts';
 import { runJob } from '../files/worker.ts';
 import type { CheckpointTask } from './state-checkpoints.ts';
@@ -12,9 +13,9 @@ const MAX_ROUNDS = 3;
 function open(file: string): Checkpoints {
   return namingFile(file, () => {
     const db = new Database(file, { fileMustExist: true, timeout: 5000 });
-    db.pragma('synchronous = NORMAL');
+    setPragmas(db, 'synchronous = NORMAL');
     // While this connection waited for a reader, the writer would have to wait as well.
-    db.pragma('busy_timeout = 0');
+    setPragmas(db, 'busy_timeout = 0');
     return new Checkpoints(db);
   });
 }

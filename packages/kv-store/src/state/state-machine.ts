@@ -34,6 +34,7 @@ import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
 import { DatabaseSize, type FileRoom } from '../files/database-size.ts';
 import { syncFile, syncFileAsync } from '../files/durable-file.ts';
+import { setPragmas } from '../files/pragmas.ts';
 import { StickyError } from '../files/sticky-error.ts';
 import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
@@ -138,7 +139,7 @@ export class StateMachine {
       const { busyTimeoutMs, pragmas } = STATE_WORKER_CONNECTION;
       const db = new Database(file, { fileMustExist: true, timeout: busyTimeoutMs });
       try {
-        for (const pragma of pragmas) db.pragma(pragma);
+        setPragmas(db, ...pragmas);
         return new StateMachine(file, db, limits, true);
       } catch (error) {
         db.close();
