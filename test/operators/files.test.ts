@@ -152,6 +152,42 @@ test.for(['10.2.0.5', 'DHCP'])("a table does not take another network's host by 
   expect(await site.manage('/v1/hosts/db')).toMatchObject({ networks: ['blue'] });
 });
 
+test('a table warns before it gives a host to what may be another machine', async () => {
+  const site = await Site.open();
+  const apply = async (addresses: string) =>
+    warningsIn(await site.must(`apply ${tableOf(site, `VM,IP\ndb,${addresses}\n`)} --yes`));
+  expect(await apply('10.2.0.5')).toEqual([]);
+  expect(await apply('10.2.0.5 10.2.0.6')).toEqual([]);
+  expect(await apply('10.3.0.5')).toEqual([
+    expect.stringMatching(/csv:2: db exists with 10.2.0.5, .* another machine/),
+  ]);
+});
+
+test('each host that several rows make gets its warning', async () => {
+  const site = await Site.open();
+  const rows = Array.from({ length: 24 }, (_, at) => `vm${at % 12},10.2.0.${at + 1}`);
+  const output = await site.must(`apply ${tableOf(site, `VM,IP\n${rows.join('\n')}`)} --dry-run`);
+  expect(warningsIn(output)).toEqual(Array(12).fill(expect.stringContaining('become the one host')));
+});
+
+test('hosts lose an address that turns out to be shared, and keep the others', async () => {
+  const site = await Site.open();
+  await site.must('host add a 10.2.0.5 172.18.0.1', 'host add b 10.2.0.6 172.19.0.1');
+  const table = tableOf(site, 'VM,IP\na,10.2.0.5 172.18.0.1\nb,172.19.0.1\nc?,172.18.0.1 172.19.0.1\n');
+  await site.must(`apply ${table} --skip-invalid --yes`);
+  expect(await site.manage('/v1/hosts/a')).toMatchObject({ addresses: ['10.2.0.5'] });
+  expect(await site.manage('/v1/hosts/b')).toMatchObject({ addresses: ['10.2.0.6'] });
+});
+
+test('the plan shows the names that it makes', async () => {
+  const site = await Site.open();
+  const table = tableOf(site, 'VM,IP,Tenant\ndb,10.2.0.5,Red\x9b Ltd\ndb,10.3.0.5,blue\n');
+  const apply = `apply ${table} --name-prefix-column tenant --fix-names --yes`;
+  expect(await site.must(apply)).toContain('hosts.csv:2: "Red\\u{9b} Ltd-db" becomes Red-Ltd-db\n');
+  expect(await site.read('10.3.0.5', '/self/node/tenant')).toBe('blue');
+  expect(await site.must(apply)).toBe('Nothing to change.\n');
+});
+
 test('two tenants load inventories with the same addresses', async () => {
   const site = await Site.open();
   for (const network of ['red', 'blue'])

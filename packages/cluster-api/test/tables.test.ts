@@ -13,7 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 function read(content: string | Buffer, flags?: SourceFlags) {
   const file = join(folder, 't.csv');
   writeFileSync(file, content);
-  const { hosts, data, warnings, columns } = readDefinition(file, flags);
+  const { hosts, data, warnings, merges, columns, fixedNames } = readDefinition(file, flags);
   const dataOf = (name: string) =>
     [...data.values].flatMap(([path, value]) =>
       path.startsWith(`/nodes/${name}/`) ? `${path.slice(`/nodes/${name}/`.length)}=${value}` : [],
@@ -21,8 +21,9 @@ function read(content: string | Buffer, flags?: SourceFlags) {
   const short = (text: string) => text.replace(`${folder}/`, '');
   return {
     hosts: [...hosts].map(([name, { addresses = [] }]) => [name, ...addresses, ...dataOf(name)].join(' ')),
-    warnings: warnings.map(short),
+    warnings: [...warnings, ...[...merges.values()].map(({ warning }) => warning)].map(short),
     columns: columns.map(short),
+    fixedNames: fixedNames.map(short),
   };
 }
 
@@ -140,9 +141,122 @@ test('options choose the columns and the network', () => {
 });
 
 test('an invalid row can be left out, and leaves nothing behind', () => {
-  const text = 'name,ip,os\na,10.2.0.5,x\nb,10.2.0.6 10.2.0.5,y\nc c,10.2.0.7,z\nd,10.2.0.6,w';
+  const text = 'name,ip,os\na,10.2.0.5,x\nb,10.2.0.6 10.2.0,y\nc c,10.2.0.7,z\nd,10.2.0.8,w';
   expect(read(text, { skip_invalid: true })).toMatchObject({
-    hosts: ['a 10.2.0.5 os=x', 'd 10.2.0.6 os=w'],
-    warnings: [expect.stringMatching(/:3: .*also in line 2.*left out/), expect.stringMatching(/:4: "c c"/)],
+    hosts: ['a 10.2.0.5 os=x', 'd 10.2.0.8 os=w'],
+    warnings: [expect.stringMatching(/:3: "10.2.0" .*left out/), expect.stringMatching(/:4: "c c"/)],
   });
+});
+
+const BARE = { data_column: ['none'] };
+
+test.each<[string, RegExp]>([
+  [
+    'Name,IP,Tenant\napp,10.2.0.5,red\napp,10.3.0.5,blue',
+    /:3: app has the tenant "blue" here, but "red" in line 2/,
+  ],
+  ['Name,IP,Site\napp,10.2.0.5,n\napp,10.2.0.6,\napp,10.2.0.5,s', /:4: app has the site "s" here/],
+  ['VM,IP,VM UUID\napp,,42-a\napp,10.2.0.5,42-b', /:3: app has the vm uuid/],
+  ['VM,IP,Host\napp,10.2.0.5,kvm-a\napp,10.2.0.6,kvm-\x9b', /:3: app has the host "kvm-\\u\{9b\}"/],
+  ['Name,IP,VRF,Interface\napp,10.2.0.5,red,eth0\napp,10.3.0.5,blue,eth0', /:3: "eth0" of app has the vrf/],
+  [
+    'Name,IP,Assigned,Interface\napp,10.2.0.5,7,eth0\napp,10.3.0.5,9,eth0',
+    /:3: "eth0" of app has the assigned/,
+  ],
+  ['name,ip,cluster\napp,10.2.0.5,a\n\nCluster,VM,IP\nb,app,10.2.0.6', /:5: app has the cluster/],
+  ['name,ip,tenant\napp,10.2.0.999,red\napp,10.3.0.5,blue', /:3: app has the tenant/],
+])('two machines with one name never become a host: %j', (text, cause) => {
+  for (const flags of [{}, BARE]) {
+    expect(() => read(text, flags)).toThrow(cause);
+    expect(() => read(text, flags)).not.toThrow('--data-column');
+    const { hosts } = read(`${text}\n\nname,address\ndb,10.9.0.1`, { ...flags, skip_invalid: true });
+    expect(hosts).toEqual(['db 10.9.0.1']);
+  }
+});
+
+test('a conflict of stored data leaves out all rows of the name', () => {
+  const text = 'name,ip,kunde\napp,10.2.0.5,rot\napp,10.3.0.5,blau\ndb,10.2.0.6,';
+  expect(() => read(text)).toThrow('if these are two machines, give each its own name');
+  expect(read(text, { skip_invalid: true }).hosts).toEqual(['db 10.2.0.6']);
+});
+
+test.each<[string, RegExp]>([
+  ['name,ip\napp,10.2.0.5\napp,10.3.0.5', /:3: 2 rows from line 2 on become the one host app; if they are/],
+  ['name,ip,site,site\napp,10.2.0.5,n,North\napp,10.3.0.5,n,North', /one host app; if/],
+  ['name,ip,kunde\napp,10.2.0.5,rot\napp,10.3.0.5,blau', /although they differ in "kunde";/],
+  ['name,ip,id,tenant\napp,10.2.0.5,1,red\napp,10.3.0.5,2,', /differ in "tenant", "id";/],
+  ['name,ip,vrf,interface\napp,10.2.0.5,prod,eth0\napp,10.3.0.5,oob,bmc', /differ in "vrf", "interface";/],
+])('rows become one host only with a warning: %j', (text, warning) => {
+  expect(read(text, BARE)).toMatchObject({
+    hosts: ['app 10.2.0.5 10.3.0.5'],
+    warnings: [expect.stringMatching(warning)],
+  });
+});
+
+test('a copy of a row needs no warning', () => {
+  expect(read('name,ip\napp,10.2.0.5\napp,10.2.0.5')).toMatchObject({
+    hosts: ['app 10.2.0.5'],
+    warnings: [],
+  });
+});
+
+test('rows with one UUID need no warning', () => {
+  const text = 'VM,IP,MAC,VM UUID\napp,10.2.0.5,02:01,42-a\napp,10.3.0.5,02:02,42-a';
+  expect(read(text, BARE)).toMatchObject({ hosts: ['app 10.2.0.5 10.3.0.5'], warnings: [] });
+});
+
+test("NetBox's text for a missing name is no name", () => {
+  expect(read('Name,IP\nUnnamed device,10.2.0.5\napp,10.2.0.6', { fix_names: true })).toMatchObject({
+    hosts: ['app 10.2.0.6'],
+    warnings: ['t.csv:2: left out this row, which has no name'],
+  });
+});
+
+test('columns before the name tell machines apart', () => {
+  const flags = { ...BARE, name_prefix_column: ['Tenant'] };
+  const text = 'Name,IP,Tenant\napp,10.2.0.5,red\napp,10.3.0.5,blue\napp,10.4.0.5,\n';
+  expect(read(text, flags)).toMatchObject({
+    hosts: ['red-app 10.2.0.5', 'blue-app 10.3.0.5', 'app 10.4.0.5'],
+    columns: [expect.stringContaining('names from "Tenant", "Name";')],
+  });
+  expect(() => read(`${text}red-app,10.5.0.5,`, flags)).toThrow(
+    ':5: "red-app" and "red" with "app" in line 2 would both be named red-app',
+  );
+});
+
+test('no host gets an address that several machines have', () => {
+  const text = 'name,ip\na,10.2.0.5 172.18.0.1\nb,172.18.0.1/16 10.2.0.6 10.2.0.9\nc,172.18.0.1\nd?,10.2.0.9';
+  expect(() => read(text)).toThrow(/:3: the address 172.18.0.1 is also in line 2; keep one/);
+  expect(read(text, { skip_invalid: true })).toMatchObject({
+    hosts: ['a 10.2.0.5', 'b 10.2.0.6', 'c'],
+    warnings: [
+      't.csv:3: the address 172.18.0.1 is also in line 2; no host gets it',
+      expect.stringContaining('"d?" is invalid'),
+      't.csv:5: the address 10.2.0.9 is also in line 3; no host gets it',
+      't.csv:4: c has no address of its own in the table',
+    ],
+  });
+});
+
+test('names can be fixed', () => {
+  const text = 'name,ip\nMail server,10.2.0.5\n(Café) - 2/b,10.2.0.6\nok--1,10.2.0.7\nSpare 1,\n';
+  expect(() => read(text)).toThrow('With --fix-names, it becomes Mail-server;');
+  expect(read(text, { fix_names: true })).toMatchObject({
+    hosts: ['Mail-server 10.2.0.5', 'Cafe-2-b 10.2.0.6', 'ok--1 10.2.0.7', 'Spare-1'],
+    fixedNames: [
+      't.csv:2: "Mail server" becomes Mail-server',
+      't.csv:3: "(Café) - 2/b" becomes Cafe-2-b',
+      't.csv:5: "Spare 1" becomes Spare-1',
+    ],
+  });
+  for (const name of ['Сервер 1', '???', '(10.2.0.8)'])
+    expect(() => read(`${text}${name},10.2.0.8`, { fix_names: true })).toThrow(`:6: "${name}" is invalid`);
+});
+
+test.each(['Mail/server', 'Mail-server'])('a fixed name must not collide with %s', (name) => {
+  const text = `name,ip\nMail server,10.2.0.5\n${name},10.2.0.6\ndb,10.2.0.7`;
+  expect(() => read(text, { fix_names: true })).toThrow(
+    `:3: "${name}" and "Mail server" in line 2 would both be named Mail-server`,
+  );
+  expect(read(text, { fix_names: true, skip_invalid: true }).hosts).toEqual(['db 10.2.0.7']);
 });

@@ -37,6 +37,14 @@ export class Definition {
   readonly origins = new Origins(this.data);
   /** For the plan: the meaning of the columns of each table. */
   readonly columns: string[] = [];
+  /** The hosts that come from a table, which identifies a machine only by its name. */
+  readonly tableHosts = new Set<string>();
+  /** By name: the hosts that several rows make. Each could be two machines. `isPlain`: only their addresses differ. */
+  readonly merges = new Map<string, { readonly warning: string; readonly isPlain: boolean }>();
+  /** For the plan: the names that `--fix-names` has changed. */
+  readonly fixedNames: string[] = [];
+  /** A table lists these addresses for several machines, so none of its hosts has them. */
+  readonly shared = new Set<string>();
   /** By path: cells before their spaces were removed. A cluster with this value already matches the table. */
   readonly untrimmed = new Map<string, string>();
   /** The place of each address in a row that was left out. */

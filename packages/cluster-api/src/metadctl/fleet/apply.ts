@@ -29,7 +29,15 @@ export interface SourceFlags extends TableFlags {
   readonly format?: 'json' | 'yaml' | 'csv';
 }
 
-const TABLE_FLAGS = ['name_column', 'address_column', 'data_column', 'network', 'skip_invalid'] as const;
+const TABLE_FLAGS = [
+  'name_column',
+  'name_prefix_column',
+  'address_column',
+  'data_column',
+  'network',
+  'skip_invalid',
+  'fix_names',
+] as const;
 const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
 /** How often a plan is made again without a part getting through. */
 const MAX_ATTEMPTS = 5;
@@ -50,7 +58,7 @@ export function readDefinition(source: string, flags: SourceFlags = {}): Definit
   }
   const flag = TABLE_FLAGS.find((one) => flags[one] !== undefined);
   if (flag !== undefined && definition.columns.length === 0)
-    throw new CommandError(`--${flag.replace('_', '-')} is for tables, and ${name} has none`, EXIT.usage);
+    throw new CommandError(`--${flag.replaceAll('_', '-')} is for tables, and ${name} has none`, EXIT.usage);
   // With --prune, a wrong folder or a truncated file would remove everything.
   if (definition.isEmpty) {
     const causes = definition.warnings.slice(0, 1).map((warning) => `; ${warning}`);
@@ -84,10 +92,12 @@ export async function apply(
   } = await previewPlan(plan, definition, flags).catch((error: unknown) => {
     throw explain(error, [], session.signal.aborted);
   });
-  const { columns } = definition;
-  const describe = () => [...columns.map(printable), describePlan(plan, changes, flags)].join('\n');
+  const { columns, fixedNames } = definition;
+  const describe = () =>
+    [...describeTables(definition, flags), describePlan(plan, changes, flags)].join('\n');
   if (session.output === 'table' && changes.length > 0) session.print(describe());
   if (session.output === 'table' && forecast.reach !== undefined) session.print(formatForecast(forecast));
+  warnOf(plan.warnings, session);
   warnOf(foreseen, session);
   const writes = changes.length > 0 && !flags.dry_run;
   if (writes && !flags.yes) {
@@ -101,7 +111,7 @@ export async function apply(
     results.flatMap((result) => result.warnings ?? []),
   ).slice(reported.length);
   warnOf(late, session);
-  const warnings = [...definition.warnings, ...foreseen, ...late];
+  const warnings = [...definition.warnings, ...plan.warnings, ...foreseen, ...late];
   session.show(
     {
       version: versions.at(-1) ?? null,
@@ -110,6 +120,7 @@ export async function apply(
       ...forecast,
       warnings,
       ...(columns.length > 0 && { columns }),
+      ...(fixedNames.length > 0 && { fixedNames }),
     },
     {
       table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, writes)),
@@ -128,6 +139,13 @@ function warnOf(warnings: readonly string[], { warn }: ManageSession): void {
   warnings.slice(0, MAX_SHOWN.beforeWrite).forEach(warn);
   const left = warnings.length - MAX_SHOWN.beforeWrite;
   if (left > 0) warn(`… and ${plural(left, 'more warning')}; --dry-run -o json lists all`);
+}
+
+function describeTables({ columns, fixedNames }: Definition, flags: ApplyFlags): string[] {
+  const shown = fixedNames.slice(0, flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite);
+  const left = fixedNames.length - shown.length;
+  const rest = left > 0 ? [`  … and ${plural(left, 'more name')}; --dry-run -o json lists all`] : [];
+  return [...columns, ...shown, ...rest].map(printable);
 }
 
 function describePlan({ parts }: Plan, changes: readonly Difference[], flags: ApplyFlags): string {

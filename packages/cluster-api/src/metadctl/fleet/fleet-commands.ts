@@ -65,6 +65,12 @@ export function applyCommand(options: ProgramOptions): Command {
       ]),
     )
     .option('--name_column <heading>', 'Column of a table with the names of the hosts')
+    .option(
+      '--name_prefix_column <heading>',
+      'Start each name with this column of a table, such as the tenant (repeatable)',
+      collect(String),
+    )
+    .option('--fix_names', 'Make valid host names of those in a table: "Mail server" becomes Mail-server')
     .option('--address_column <heading>', 'Column of a table with addresses (repeatable)', collect(String))
     .option(
       '--data_column <heading>',

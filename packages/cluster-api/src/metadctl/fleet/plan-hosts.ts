@@ -27,6 +27,8 @@ export type HostStep = Step & { readonly creates?: string };
 
 /** Plans hosts, and the addresses without one. */
 export class HostPlanner {
+  /** Complete after `plan`. */
+  readonly warnings: string[] = [];
   readonly #definition: Definition;
   readonly #present: Present;
   readonly #options: HostOptions;
@@ -68,6 +70,8 @@ export class HostPlanner {
       }
     for (const [name, host] of hosts) {
       const step = this.#planHost(name, host);
+      this.#warnOfMerge(name, host);
+      this.#warnOfOtherMachine(name, host);
       if (step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
     }
     for (const address of addresses.keys()) {
@@ -153,7 +157,8 @@ export class HostPlanner {
       : { name, clients: [], record, isEarlier: false, conditions: [unchanged('host', `/${name}`, false)] };
     const start = record ? undefined : fromStored(unruledGrant(name));
     const edit = (grant: Grant) => withParts(grant, wanted);
-    const addresses = wanted.addresses ?? record?.addresses.filter((one) => !this.#claims.has(one)) ?? [];
+    const isKept = (address: string) => !this.#claims.has(address) && !this.#definition.shared.has(address);
+    const addresses = wanted.addresses ?? record?.addresses.filter(isKept) ?? [];
     const clients = addresses.map((address) => {
       const present =
         before.clients.find((one) => one.address === address) ??
@@ -196,6 +201,24 @@ export class HostPlanner {
     };
   }
 
+  /** `host list` repeats the row for each address. Such rows merge nothing if the host has these addresses already. */
+  #warnOfMerge(name: string, { addresses = [] }: HostDefinition): void {
+    const merge = this.#definition.merges.get(name);
+    if (merge === undefined) return;
+    const isKnown = merge.isPlain && addresses.every((one) => this.#owners.get(one)?.name === name);
+    if (!isKnown) this.warnings.push(merge.warning);
+  }
+
+  /** Another table, such as another tenant's, may have used this name for another machine. */
+  #warnOfOtherMachine(name: string, { addresses }: HostDefinition): void {
+    if (!this.#definition.tableHosts.has(name) || addresses === undefined) return;
+    const present =
+      this.#present.hosts.get(name)?.addresses.filter((one) => !this.#definition.shared.has(one)) ?? [];
+    if (present.length === 0 || present.some((one) => addresses.includes(one))) return;
+    const text = `${name} exists with ${present[0]}, and keeps none of its addresses; if this row is another machine, it would read that host's data, so give it its own name`;
+    this.warnings.push(this.#definition.origins.locate(`hosts/${name}`, text));
+  }
+
   /** Puts a host into the network of its table. Tenants use the same names, so one of another network may be another machine. */
   #enterNetwork({ network, addresses }: HostDefinition, record: ManagedHost | null): HostSettings {
     if (network === undefined) return {};
@@ -204,7 +227,7 @@ export class HostPlanner {
     if (record !== null && !this.#options.takesOver)
       this.#refuse(
         record.name,
-        `${record.name} exists in the network ${record.networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}`,
+        `${record.name} exists in the network ${record.networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}, if it is the same machine`,
       );
     return addresses === undefined ? { networks: [network] } : {};
   }

@@ -35,6 +35,7 @@ export type Refused = Pick<Step, 'differences' | 'subject'>;
 export interface Plan {
   readonly version: number;
   readonly parts: readonly Part[];
+  readonly warnings: readonly string[];
 }
 
 /** Compares a definition with the cluster. Throws a CommandError if they conflict. */
@@ -61,10 +62,8 @@ export async function makePlan(
       hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && prunedRecords.size > 0),
   };
   const present = await readPresent(interest, session);
-  const records = [
-    ...new HostPlanner(definition, present, { prune: pruned, takesOver: options.takesOver }).plan(),
-    ...planRanges(definition, present, prunedRecords),
-  ];
+  const planner = new HostPlanner(definition, present, { prune: pruned, takesOver: options.takesOver });
+  const records = [...planner.plan(), ...planRanges(definition, present, prunedRecords)];
   const dataAt = await planData(definition, present, paths, session);
   const stepsAt = (depth: number) => withData(records, dataAt(depth));
   let steps = stepsAt(2);
@@ -75,7 +74,11 @@ export async function makePlan(
   }
   const batches = partsOf(steps).map((part) => batchPart(part, session));
   const { written, removed } = planNetworks(definition, present, prunedRecords, session);
-  return { version: present.version, parts: [...written, ...batches, ...removed] };
+  return {
+    version: present.version,
+    parts: [...written, ...batches, ...removed],
+    warnings: planner.warnings,
+  };
 }
 
 function batchPart(steps: readonly Step[], session: ManageSession): Part {

@@ -6,6 +6,7 @@ import { addressTexts, bare, cellText, hasAddress, keyOf } from './cells.ts';
 /** The headings that the user has chosen. */
 export interface ColumnFlags {
   readonly name_column?: string;
+  readonly name_prefix_column?: readonly string[];
   readonly address_column?: readonly string[];
   readonly data_column?: readonly string[];
 }
@@ -24,6 +25,8 @@ export interface Table {
 /** Positions in a row. */
 export interface Columns {
   readonly name: number;
+  /** Their cells come before the name. */
+  readonly prefixes: readonly number[];
   readonly addresses: readonly number[];
   readonly data: readonly number[];
   /** Those of `data` that have addresses under a heading for addresses, although the user has not chosen so. */
@@ -52,7 +55,7 @@ const MORE_ADDRESSES = /^(?:(?:primary|secondary)?ip(?:v[46])?(?:addr|address(?:
 
 const MAX_LISTED = 40;
 
-function wordOf(heading: string): string {
+export function wordOf(heading: string): string {
   return heading.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '');
 }
 
@@ -105,15 +108,16 @@ class Chooser {
   }
 
   choose(): Columns {
-    const { name_column, address_column, data_column } = this.#flags;
+    const { name_column, name_prefix_column = [], address_column, data_column } = this.#flags;
     const name = name_column === undefined ? this.#findName() : this.#chosen(name_column);
+    const prefixes = name_prefix_column.map((one) => this.#chosen(one));
     const addresses = address_column?.map((one) => this.#chosen(one)) ?? this.#findAddresses();
     const data =
       data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
       this.#all.filter((at) => at !== name && !addresses.includes(at));
     const keys = this.#headings.map(keyOf);
     const alike = Map.groupBy(keys, (key) => key);
-    for (const at of [name, ...addresses, ...data])
+    for (const at of [name, ...prefixes, ...addresses, ...data])
       if (alike.get(keys[at] ?? '')?.length !== 1)
         this.#fail(`the column ${JSON.stringify(keys[at])} occurs twice; rename one`);
     const odd = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);
@@ -121,7 +125,7 @@ class Chooser {
       this.#fail(`the column ${JSON.stringify(odd)} can't be a path; use names such as zone or disk/size`);
     const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
     const doubtful = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
-    return { name, addresses, data, doubtful };
+    return { name, prefixes, addresses, data, doubtful };
   }
 
   #chosen(heading: string): number {

@@ -1,0 +1,34 @@
+import { isHostName } from '../grants/names.ts';
+import { type Columns, type Row, textAt } from './columns.ts';
+
+/** A row, with the header of its table and the host that it names. */
+export interface NamedRow extends Row {
+  readonly header: Row;
+  readonly columns: Columns;
+  /** Empty if the row names no host. Can be invalid. */
+  readonly name: string;
+}
+
+/** NetBox writes this for all devices without a name. */
+const UNNAMED = 'Unnamed device';
+
+/** The filled cells that make the name of a row, in their order. */
+export function namePartsOf(row: Row, { prefixes, name }: Columns): string[] {
+  if (['', UNNAMED].includes(textAt(row, name))) return [];
+  return [...prefixes, name].map((at) => textAt(row, at)).filter((part) => part !== '');
+}
+
+/**
+ * Drops accents, and puts hyphens for spaces and punctuation. Returns the text unchanged if it is a valid name, or if that
+ * makes none. Other letters are never dropped, as the rest would not tell the machine.
+ */
+export function fixName(text: string): string {
+  if (isHostName(text)) return text;
+  const fixed = text
+    .normalize('NFKD')
+    .replace(/[\p{M}\p{Cf}]/gu, '')
+    .split(/[^\p{L}\p{N}_.]+/u)
+    .filter((word) => word !== '')
+    .join('-');
+  return isHostName(fixed) ? fixed : text;
+}
