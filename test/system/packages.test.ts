@@ -1,6 +1,6 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { buildImage } from './image.ts';
@@ -37,6 +37,19 @@ async function expectService(metadctl: string): Promise<void> {
   `);
   expect(output).toMatch(/\/node\/role\tweb\n$/);
   expect(await terminals.run('curl -fsS http://127.0.0.1:9611/console/')).toContain('./console.js');
+}
+
+/** Starts three nodes, writes through the first, and reads from the last. */
+async function expectCluster(bin: string): Promise<void> {
+  const members = [1, 2, 3].map((id) => `${id}=127.0.0.1:2100${id}`).join();
+  for (const id of [1, 2, 3])
+    await terminals.start(
+      `cd ${folder}; ${bin}/metad --id ${id} --data_dir data-${id} --initial_cluster ${members} \\
+        --listen :808${id - 1} --listen_manage 127.0.0.1:961${id} --listen_cluster 127.0.0.1:2100${id}`,
+    );
+  await terminals.run(UNTIL_READY);
+  await expectService(`${bin}/metadctl`);
+  await terminals.untilSuccess('curl -fsS http://127.0.0.1:8082/self/node/role');
 }
 
 test('each package has a checksum', async () => {
@@ -98,16 +111,35 @@ test("the npm packages serve the README's example, which has types", async () =>
   await terminals.start(`node ${folder}/example.ts`, ' 2.4.1');
 });
 
-test.each([
-  ['globally', '--global --prefix .', 'bin'],
-  ['in a project', '', 'node_modules/.bin'],
-])('npm installs from a Git URL %s', async (_, flags, bin) => {
-  await sh(
-    `cd ${folder}; echo {} > package.json; env -u npm_config_local_prefix npm install ${flags} git+file://${ROOT}`,
-  );
-  await terminals.start(`cd ${folder}; ${bin}/metad --id 1 --listen :8080`);
-  await terminals.run(UNTIL_READY);
-  await expectService(`${folder}/${bin}/metadctl`);
+describe.each([11, 12])('npm %i', (major) => {
+  /** Runs commands of the page with this npm. `-g` installs into the test's folder. */
+  async function withNpm(commands: string): Promise<void> {
+    const version = await sh(
+      `cd ${folder}; unset "\${!npm_config_local@}" "\${!npm_package@}"
+      npm install --silent --global --prefix npm npm@${major}
+      export PATH=$PWD/npm/bin:$PATH npm_config_prefix=$PWD
+      echo {} > package.json
+      bash -ec "$1" >&2
+      npm --version`,
+      commands,
+    );
+    expect(version).toMatch(new RegExp(`^${major}\\.`));
+  }
+
+  test('installs the tarballs, which run a cluster', async () => {
+    await withNpm(`cp ${RELEASE}/*.tgz .; ${commandsIn(INSTALL, '## With npm').join('')}`);
+    await sh(`cd ${folder}; node --eval "import('metad-client')"`);
+    await expectCluster(`${folder}/bin`);
+  });
+
+  test.each([
+    ['globally', ' -g ', 'bin'],
+    ['into a project', ' ', 'node_modules/.bin'],
+  ])('installs from a Git URL %s, which runs a cluster', async (_, flag, bin) => {
+    const [command = ''] = commandsIn(INSTALL, '## From a Git URL');
+    await withNpm(command.replace(' -g ', flag).replace('/path/to/metad', ROOT));
+    await expectCluster(`${folder}/${bin}`);
+  });
 });
 
 test('the container image runs as documented', async () => {
