@@ -7,6 +7,8 @@ imagePullSecrets: []
 settings: {}
 # The name of a Secret whose files all nodes get in /etc/metad/extra, for settings such as `neutron_secret_file`.
 extraSecret: ""
+# true: pods name no user and no group, because the platform assigns them, as OpenShift does. Choose before the installation.
+platformAssignsIds: false
 
 # The Service for the metadata port.
 guests:
@@ -14,10 +16,19 @@ guests:
   type: ClusterIP
   port: 80
   annotations: {}
+  # The port on each Kubernetes node, for NodePort and LoadBalancer. Without it, Kubernetes chooses one.
+  nodePort: null
+  # For LoadBalancer: the only subnets that may connect, such as 10.0.0.0/16.
+  loadBalancerSourceRanges: []
+  # How long a pod stays ready and serves after its deletion, so that a load balancer can notice. Then it drains for 5 seconds more.
+  # Without it: 30 for LoadBalancer, otherwise 0.
+  preStopSeconds: null
 
 voters:
   # A change adds or removes no member: see docs/operations/kubernetes.md.
   count: 3
+  # Voters spread over at least this many machines, or stay Pending. Without it, each has its own. Set 1 for a trial on one machine.
+  minMachines: null
   # The name of a Secret with ca.crt, cluster-token, manage-token, and node-N.crt and node-N.key for each voter.
   secret: metad-voters
   # Kubernetes can't change these two after the installation. An empty class is the default one.
@@ -34,6 +45,11 @@ voters:
   nodeSelector: {}
   tolerations: []
   affinity: {}
+  priorityClassName: ""
+  podAnnotations: {}
+  # Each key replaces that of the chart, which runs as user and group 65532, and meets the standard `restricted`.
+  podSecurityContext: {}
+  securityContext: {}
 
 # Their number is not a value. It starts at 1, and belongs to `kubectl scale` or an autoscaler.
 learners:
@@ -47,3 +63,7 @@ learners:
   nodeSelector: {}
   tolerations: []
   affinity: {}
+  priorityClassName: ""
+  podAnnotations: {}
+  podSecurityContext: {}
+  securityContext: {}

@@ -1,17 +1,21 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { parse } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { commandsIn } from './document.ts';
 import { unpackImage } from './image.ts';
+import { DEAD } from './kubernetes/api.ts';
 import { Cluster, PROGRAMS } from './kubernetes/cluster.ts';
+import { addMachine, START_SCHEDULER, STOP_SCHEDULER } from './kubernetes/scheduler.ts';
 import { ROOT, sh } from './shell.ts';
 
 const CHART = join(ROOT, 'examples/helm');
 const PAGE = 'docs/operations/kubernetes.md';
 const LIMIT_MS = 5 * 60_000;
+/** OpenShift gives a pod such ids. The learners run with them. */
+const ASSIGNED_IDS = '{runAsUser: 1000710000, runAsGroup: 0, fsGroup: 1000710000}';
 
 async function needs(...programs: readonly string[]): Promise<ReturnType<typeof skipFor>> {
   const missing = await sh(
@@ -35,6 +39,11 @@ describe('the chart', await needs('helm'), () => {
     ['voters.storage=10', /voters.storage/],
     ['voters.directory=../x', /voters.directory/],
     ['guests.type=ExternalName', /guests.type.*must be one of/],
+    ['guests.nodePort=30080', /guests.nodePort needs guests.type/],
+    ['guests.loadBalancerSourceRanges[0]=10.0.0.0/8', /loadBalancerSourceRanges needs guests.type/],
+    ['guests.type=LoadBalancer,guests.loadBalancerSourceRanges[0]=10.0.0.1', /loadBalancerSourceRanges/],
+    ['guests.preStopSeconds=30s', /guests.preStopSeconds/],
+    ['voters.minMachines=0', /voters.minMachines/],
     ['learners.replicas=5', /learners.*replicas.* not allowed/],
     ['learners.secret=metad-voters', /learners must not get the keys of the voters/],
     ['learners.secret=a,extraSecret=metad-voters', /learners must not get the keys of the voters/],
@@ -46,6 +55,44 @@ describe('the chart', await needs('helm'), () => {
     const output = await sh(`! helm template ${CHART} --set image=metad --set ${value} 2>&1`);
     expect(output).toMatch(message);
   });
+
+  /** The pods of the learners and of the voters. */
+  async function podsWith(values: string) {
+    const manifests = await sh(`helm template ${CHART} --set image=metad,learners.secret=a,${values}`);
+    const pods = parseAllDocuments(manifests).flatMap((one) => one.toJS().spec.template?.spec ?? []);
+    expect(pods).toHaveLength(2);
+    return pods;
+  }
+
+  test.each([
+    ['guests.type=ClusterIP', undefined, 60],
+    ['guests.type=LoadBalancer', 30, 90],
+    ['guests.type=LoadBalancer,guests.preStopSeconds=0', undefined, 60],
+    ['guests.type=NodePort,guests.preStopSeconds=120', 120, 180],
+  ])('with %s, a deleted pod has time to serve and to stop', async (values, hook, grace) => {
+    for (const { containers, terminationGracePeriodSeconds } of await podsWith(values))
+      expect([containers[0].lifecycle?.preStop.sleep.seconds, terminationGracePeriodSeconds]).toEqual([
+        hook,
+        grace,
+      ]);
+  });
+
+  test('can leave the ids to the platform', async () => {
+    const pods = await podsWith('platformAssignsIds=true');
+    expect(JSON.stringify(pods)).not.toMatch(/runAsUser|runAsGroup|"fsGroup"/);
+    for (const pod of pods) expect(pod.securityContext).toMatchObject({ runAsNonRoot: true });
+  });
+
+  test('a security context replaces only its keys, and only for its role', async () => {
+    const [learner, voter] = await podsWith(
+      'voters.securityContext.readOnlyRootFilesystem=false,voters.podSecurityContext.fsGroup=0',
+    );
+    expect(voter.securityContext).toEqual({ ...learner.securityContext, fsGroup: 0 });
+    expect(voter.containers[0].securityContext).toEqual({
+      ...learner.containers[0].securityContext,
+      readOnlyRootFilesystem: false,
+    });
+  });
 });
 
 // One story: each test continues with the cluster of the one before it.
@@ -56,7 +103,13 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
 
   const run = async (script: string): Promise<string> => (await cluster.run(script)).trim();
   const follow = (heading: string): Promise<string> =>
-    run(commandsIn(PAGE, heading).join('').replace('--remove_after 15m', '--remove_after 20s'));
+    run(
+      commandsIn(PAGE, heading)
+        .join('')
+        .replace('--remove_after 15m', '--remove_after 20s')
+        .replace('--timeout 2m', '--timeout 5s')
+        .replace('{secret: metad-learners}', `{secret: metad-learners, podSecurityContext: ${ASSIGNED_IDS}}`),
+    );
   const until = (script: string, output: string): Promise<boolean> =>
     waitUntil(
       async () => {
@@ -127,6 +180,34 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     rmSync(folder, { recursive: true });
   });
 
+  test('the scheduler puts no two voters on one machine, also in a drain, unless minMachines allows it', async () => {
+    const kubectl = 'kubectl --namespace spread';
+    const helm =
+      'helm upgrade --install metad examples/helm --namespace spread --create-namespace --set image=metad';
+    const placed = `${kubectl} get pods -o jsonpath='{range .items[*]}{.spec.nodeName}{.status.conditions[0].reason}{"\\n"}{end}' | sort | xargs`;
+    const removePods = `${kubectl} delete pods --force --wait=false`;
+    await run(`${['a', 'b', 'c', 'control'].map(addMachine).join('')}
+      kubectl taint node control node-role.kubernetes.io/control-plane:NoSchedule
+      ${START_SCHEDULER}
+      ${helm}`);
+    await until(placed, 'a b c');
+    // A controller that does not run here adds this taint to a cordoned node.
+    const cordon = 'kubectl taint node c node.kubernetes.io/unschedulable:NoSchedule';
+    await run(`${cordon}; ${removePods} --field-selector spec.nodeName=c`);
+    await until(`${placed} | grep -o Unschedulable`, 'Unschedulable');
+    await run(`${cordon}-`);
+    await until(placed, 'a b c');
+
+    await run(`kubectl delete node b c; ${helm} --set voters.minMachines=1`);
+    await until(
+      `${removePods} --selector "controller-revision-hash!=$(${kubectl} get statefulset metad -o jsonpath='{.status.updateRevision}')" > /dev/null; ${placed}`,
+      'a a a',
+    );
+    await run(
+      `${STOP_SCHEDULER}; helm uninstall metad --namespace spread; ${removePods} --all; kubectl delete node a control`,
+    );
+  });
+
   test('voters start in a namespace that enforces "restricted"', async () => {
     await follow('## Start a cluster');
     await untilMembers({ learners: 0 });
@@ -137,13 +218,27 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
   });
 
   test('the API server accepts the other values too', async () => {
-    const place = { nodeSelector: { disk: 'ssd' }, tolerations: [{ operator: 'Exists' }] };
+    const place = {
+      nodeSelector: { disk: 'ssd' },
+      tolerations: [{ operator: 'Exists' }],
+      priorityClassName: 'urgent',
+      podAnnotations: { scrape: 'yes' },
+      podSecurityContext: { supplementalGroups: [4242] },
+      securityContext: { runAsUser: 4343 },
+    };
     const term = { topologyKey: 'rack', labelSelector: {} };
     const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
     const values = {
       image: 'metad',
       imagePullSecrets: ['registry'],
-      guests: { type: 'NodePort', port: 8080, annotations: { internal: 'true' } },
+      platformAssignsIds: true,
+      guests: {
+        type: 'LoadBalancer',
+        port: 8080,
+        annotations: { internal: 'true' },
+        nodePort: 30080,
+        loadBalancerSourceRanges: ['10.7.0.0/16'],
+      },
       voters: { ...place, affinity, count: 7, storageClass: 'fast' },
       learners: { ...place, affinity, secret: 'invitation' },
     };
@@ -152,6 +247,9 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
         kubectl create --dry-run=server --warnings-as-errors -f - -o json`);
     for (const text of ['"ssd"', '"Exists"', '"rack"', '"registry"', '"internal"', '"fast"', '7=other-7.'])
       expect(accepted).toContain(text);
+    for (const text of ['"nodePort": 30080', '"10.7.0.0/16"']) expect(accepted).toContain(text);
+    for (const text of ['"urgent"', '"scrape"', ' 4242\n', '"runAsUser": 4343'])
+      expect(accepted.split(text), `${text} for both roles`).toHaveLength(3);
   });
 
   test("the Service keeps a guest's address, and would not with the default policy", async () => {
@@ -182,6 +280,13 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     );
   });
 
+  test('a learner runs with the ids that it is given', async () => {
+    const pod = await run(pods('learner', 'metadata.name'));
+    expect(await run(`ps -o uid:10=,gid:1= --ppid $(pgrep --parent $(cat pods/${pod}/pid))`)).toBe(
+      '1000710000 0',
+    );
+  });
+
   test('a killed container is the same learner afterwards, and a lost pod is removed', async () => {
     const before = await members();
     const pod = await run(pods('learner', 'metadata.name'));
@@ -195,6 +300,20 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     expect(await run(`cat pods/metad-?/log | grep -c '"event":"absent"'`)).toBe('1');
   });
 
+  test('a deleted voter serves for longer than a load balancer needs to notice', async () => {
+    const address = await run("kubectl get pod metad-3 -o jsonpath='{.status.podIP}'");
+    const serving = `kubectl get endpointslices --selector kubernetes.io/service-name=metad \\
+      -o jsonpath='{.items[*].endpoints[?(@.addresses[0]=="${address}")].conditions.serving}'`;
+    const seconds = await run(`
+      kubectl delete pod metad-3 --wait=false > /dev/null
+      SECONDS=0
+      while [ "$(${serving})" = true ] && ${CURL} --fail -o /dev/null http://${address}:8080/self; do sleep 1; done
+      echo $SECONDS`);
+    // Three health checks of 8 seconds.
+    expect(Number(seconds)).toBeGreaterThan(24);
+    await untilMembers({ learners: 1 });
+  });
+
   test('a rolling upgrade fails no write and no read, and keeps the number that an autoscaler set', async () => {
     const [autoscale = ''] = /kubectl autoscale .*/.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? [];
     await run(autoscale);
@@ -203,6 +322,7 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
       kubectl delete hpa metad-learners
       kubectl create secret generic neutron --from-literal secret=$(openssl rand -hex 32)
       sed -i 's/^image: .*/image: metad:next/' my-values.yaml
+      sed -i 's/^guests:/&\\n  preStopSeconds: 1/' my-values.yaml # the later tests need not wait
       echo 'extraSecret: neutron' >> my-values.yaml
       echo 'settings: {neutron_secret_file: /etc/metad/extra/secret, max_leaves: 1000000, xff: true}' >> my-values.yaml`);
     // Each request has a new connection through a Service, and is never repeated.
@@ -283,9 +403,10 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     await untilMembers({ learners: 1 });
   });
 
-  test('a voter that lost its volume is replaced', async () => {
+  test('a voter that lost its machine and its volume is replaced', async () => {
     const claim = "kubectl get pvc data-metad-3 -o jsonpath='{.metadata.uid}'";
     const before = await run(claim);
+    await run(`kubectl annotate pod metad-3 ${DEAD}=`);
     await follow('## Replace a voter that lost its volume');
     await untilMembers({ learners: 1 });
     expect(await run(claim)).not.toBe(before);

@@ -19,22 +19,20 @@ app.kubernetes.io/component: learner
 {{- $values := .root.Values -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-terminationGracePeriodSeconds: 60
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  # Otherwise each start would open the data directory to the group.
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
+terminationGracePeriodSeconds: {{ include "metad.preStopSeconds" .root | add 60 }}
+{{- /* With another fsGroupChangePolicy, each start would open the data directory to the group. */}}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- if not $values.platformAssignsIds }}
+{{- $context = merge $context (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) }}
+{{- end }}
+securityContext: {{ include "metad.override" (list $context .role.podSecurityContext) }}
 {{- with $values.imagePullSecrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
-{{- range $name, $value := pick .role "nodeSelector" "tolerations" "affinity" }}
+{{- range $name, $value := pick .role "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
 {{- with $value }}
 {{ $name }}: {{ toJson . }}
 {{- end }}
@@ -60,10 +58,14 @@ args:
   - {{ printf "--%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
   {{- end }}
 {{- end }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
+{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+securityContext: {{ include "metad.override" (list $context .role.securityContext) }}
+{{- with include "metad.preStopSeconds" .root | int }}
+# A longer drain time would not do: a draining node fails its readiness probe, and then kube-proxy sends it nothing.
+lifecycle:
+  preStop:
+    sleep: { seconds: {{ . }} }
+{{- end }}
 resources: {{ toJson .role.resources }}
 volumeMounts:
   - { name: data, mountPath: /data }
@@ -85,10 +87,23 @@ livenessProbe:
   failureThreshold: 6
 {{- end }}
 
+{{/* A cloud's load balancer sends to a machine until several of its health checks have failed. */}}
+{{- define "metad.preStopSeconds" -}}
+{{- $guests := .Values.guests -}}
+{{- kindIs "invalid" $guests.preStopSeconds | ternary (eq $guests.type "LoadBalancer" | ternary 30 0) $guests.preStopSeconds -}}
+{{- end }}
+
+{{/* Takes two maps. Returns the first as JSON, with the keys of the second. */}}
+{{- define "metad.override" -}}
+{{- $result := first . -}}
+{{- range $key, $value := last . }}{{ $_ := set $result $key $value }}{{ end -}}
+{{- toJson $result -}}
+{{- end }}
+
 {{- define "metad.env" -}}
 - { name: METAD_LISTEN, value: ":8080" }
 - { name: METAD_LISTEN_MANAGE, value: ":9611" }
-# A stopping pod serves until the Services have dropped it. So it needs no preStop hook.
+# A stopping pod serves until kube-proxy has dropped it.
 - { name: METAD_DRAIN_TIME, value: 5s }
 {{- end }}
 

@@ -17,6 +17,9 @@ spec:
   template:
     metadata:
       labels: {{- include "metad.learnerLabels" . | nindent 8 }}
+      {{- with $learners.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       {{- include "metad.pod" (dict "root" . "role" $learners) | nindent 6 }}
         # Each pod is a new member. A restarted container is the same one.

@@ -1,4 +1,10 @@
 {{- $guests := .Values.guests }}
+{{- if and $guests.nodePort (eq $guests.type "ClusterIP") }}
+{{- fail "guests.nodePort needs guests.type NodePort or LoadBalancer" }}
+{{- end }}
+{{- if and $guests.loadBalancerSourceRanges (ne $guests.type "LoadBalancer") }}
+{{- fail "guests.loadBalancerSourceRanges needs guests.type LoadBalancer" }}
+{{- end }}
 # For guests: voters and learners that are ready.
 apiVersion: v1
 kind: Service
@@ -14,9 +20,17 @@ spec:
   # metad knows a guest by its address. The default policy would replace it with that of a Kubernetes node.
   externalTrafficPolicy: Local
   {{- end }}
+  {{- with $guests.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{- include "metad.labels" . | nindent 4 }}
   ports:
-    - { name: metadata, port: {{ $guests.port }}, targetPort: metadata }
+    - name: metadata
+      port: {{ $guests.port }}
+      targetPort: metadata
+      {{- with $guests.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
 ---
 # For operators and programs: voters that are ready.
 apiVersion: v1

@@ -20,6 +20,9 @@ spec:
   template:
     metadata:
       labels: {{- include "metad.voterLabels" . | nindent 8 }}
+      {{- with $voters.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       {{- include "metad.pod" (dict "root" . "role" $voters) | nindent 6 }}
       topologySpreadConstraints:
@@ -27,6 +30,8 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
+          # A drained or lost machine no longer counts. Without a minimum, its voter would join another one, and stay there.
+          minDomains: {{ $voters.minMachines | default $voters.count }}
           labelSelector:
             matchLabels: {{- include "metad.voterLabels" . | nindent 14 }}
         - topologyKey: topology.kubernetes.io/zone

@@ -5,6 +5,10 @@ import { z } from 'zod';
 export const API_SERVER = 'https://127.0.0.1:6443';
 export const TOKEN = 'admin-of-the-test';
 export const NODE = 'node-1';
+/** Only pods of this namespace run. */
+export const NAMESPACE = 'metad';
+/** With this annotation, a pod behaves as if its machine had died. */
+export const DEAD = 'test/dead';
 /** Pods reach their node and its DNS server here. */
 export const GATEWAY = '10.244.0.1';
 
@@ -21,7 +25,7 @@ const PROBE = z.strictObject({
 });
 export type Probe = z.infer<typeof PROBE>;
 
-/** Strict, so that the chart can't use a field that the stand-in ignores, such as a lifecycle hook. */
+/** Strict, so that the chart can't use a field that the stand-in ignores, such as a hook that runs a command. */
 const CONTAINER = z.strictObject({
   name: z.string(),
   image: z.string(),
@@ -42,6 +46,9 @@ const CONTAINER = z.strictObject({
     readOnlyRootFilesystem: z.literal(true),
     capabilities: z.strictObject({ drop: z.tuple([z.literal('ALL')]) }),
   }),
+  lifecycle: z
+    .strictObject({ preStop: z.strictObject({ sleep: z.strictObject({ seconds: z.number() }) }) })
+    .optional(),
   startupProbe: PROBE,
   livenessProbe: PROBE,
   readinessProbe: PROBE,
@@ -58,6 +65,7 @@ export const POD = z.object({
     namespace: z.string(),
     uid: z.string(),
     labels: STRINGS,
+    annotations: STRINGS.default({}),
     deletionGracePeriodSeconds: z.number().optional(),
   }),
   spec: z.object({

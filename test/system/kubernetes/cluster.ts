@@ -14,6 +14,7 @@ export const PROGRAMS = [
   'kube-apiserver',
   'kube-controller-manager',
   'kube-proxy',
+  'kube-scheduler',
 ];
 
 /** The node, and a machine beside it in the namespace `guest`. Packets for an address without a pod vanish. */

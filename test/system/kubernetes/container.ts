@@ -34,10 +34,13 @@ export class Container {
     return this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
-  /** Sends SIGTERM to the container's first process, and kills it after the grace period. */
+  /** Runs the preStop hook, sends SIGTERM to the container's first process, and kills it after the grace period. */
   async stop(graceSeconds: number): Promise<void> {
+    const hookSeconds = this.#pod.spec.containers[0].lifecycle?.preStop.sleep.seconds ?? 0;
+    const graceEnded = sleep(graceSeconds * 1000);
+    await Promise.race([this.ended, graceEnded, sleep(hookSeconds * 1000)]);
     await sh(`kill -TERM $(pgrep --parent ${this.#process.pid}) || true`);
-    await Promise.race([this.ended, sleep(graceSeconds * 1000)]);
+    await Promise.race([this.ended, graceEnded]);
     await this.kill();
   }
 

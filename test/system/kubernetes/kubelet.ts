@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { call, list, NODE, POD, type Pod } from './api.ts';
+import { call, DEAD, list, NAMESPACE, NODE, POD, type Pod } from './api.ts';
 import { Container } from './container.ts';
 import { connect, disconnect, prepareVolumes, writeEntry } from './sandbox.ts';
 
@@ -31,7 +31,8 @@ async function run(pod: Pod): Promise<void> {
   const tell = (method: string, part: string, body: object) =>
     call(method, path + part, body).catch(console.log);
   const grace = (): number | undefined => pods.get(uid)?.metadata.deletionGracePeriodSeconds;
-  const isWanted = (): boolean => pods.has(uid) && grace() === undefined;
+  const isDead = (): boolean => pods.get(uid)?.metadata.annotations[DEAD] !== undefined;
+  const isWanted = (): boolean => pods.has(uid) && grace() === undefined && !isDead();
   let volumes: Map<string, string> | undefined;
   for (; volumes === undefined; await sleep(POLL_MS)) {
     if (!isWanted()) return;
@@ -44,21 +45,30 @@ async function run(pod: Pod): Promise<void> {
   await connect(address);
   const command = writeEntry(pod, address, volumes);
   let container = new Container(pod, address, command);
-  for (let restartCount = 0, reported = ''; isWanted(); await sleep(POLL_MS)) {
+  let [restartCount, reported] = [0, ''];
+  const report = async (): Promise<void> => {
     const status = statusOf(pod, { address, container, restartCount });
     if (JSON.stringify(status) !== reported) await tell('PATCH', '/status', { metadata: { uid }, status });
     reported = JSON.stringify(status);
+  };
+  for (; isWanted(); await sleep(POLL_MS)) {
+    await report();
     if (container.isRunning) continue;
     await sleep(RESTART_PAUSE_MS);
     container = new Container(pod, address, command);
     restartCount++;
   }
   // A pod that is deleted by force ends like one whose machine fails: nobody hears of it.
-  if (grace()) await container.stop(grace() ?? 0);
+  const isConfirmed = !isDead();
+  if (grace() && isConfirmed) {
+    void container.stop(grace() ?? 0);
+    // The readiness probe goes on while a pod stops.
+    for (; container.isRunning; await sleep(POLL_MS)) await report();
+  }
   await disconnect(address);
   await container.kill();
   takenAddresses.delete(address);
-  await tell('DELETE', '', { gracePeriodSeconds: 0, preconditions: { uid } });
+  if (isConfirmed) await tell('DELETE', '', { gracePeriodSeconds: 0, preconditions: { uid } });
 }
 
 function statusOf(
@@ -78,6 +88,8 @@ function statusOf(
 
 for (; ; await sleep(POLL_MS)) {
   const known = pods;
-  pods = new Map((await list('/api/v1/pods', POD)).map((pod) => [pod.metadata.uid, pod]));
+  pods = new Map(
+    (await list(`/api/v1/namespaces/${NAMESPACE}/pods`, POD)).map((pod) => [pod.metadata.uid, pod]),
+  );
   for (const [uid, pod] of pods) if (!known.has(uid)) void run(pod);
 }
