@@ -4,57 +4,29 @@ import { beforeAll, describe, expect, onTestFailed, test } from 'vitest';
 import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL, CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
+import { BOOT_LIMIT_MS, HYPERVISOR, Lan, PAGE, ROUTER } from './hypervisor.ts';
 import { Machines } from './machines.ts';
-import { RELEASE, ROOT, sh } from './shell.ts';
+import { ROOT, sh } from './shell.ts';
 
 // The page runs on the machine of an operator. The hypervisor is a container with systemd and libvirt's daemon, on a LAN
 // without a way out.
 
-const PAGE = 'docs/operations/libvirt.md';
-const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
-const OPERATOR = '10.0.0.9';
-const HYPERVISOR = '10.0.0.21';
-/** It only answers ARP. */
-const ROUTER = '10.0.0.254';
 const IMAGES = '/var/lib/libvirt/images';
-/** An emulated machine takes minutes to boot. */
-const BOOT_LIMIT_MS = 10 * 60_000;
 
 const PACKAGES = `
   ${APT_INSTALL} libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ifupdown bridge-utils procps isc-dhcp-client
   ${APT_INSTALL} --download-only haproxy nftables dnsmasq-base
 `;
 
-/** The hypervisor that the page begins with. In a container, libvirt can make neither cgroups nor device files. */
-const PLAIN_BRIDGE = `
-  cat > /etc/network/interfaces.d/br0 << END
-auto br0
-iface br0 inet static
-  address ${HYPERVISOR}/24
-  bridge_ports eth0
-  bridge_fd 0
-  pre-up ip address flush eth0
-END
-  printf 'cgroup_controllers = []\\nnamespaces = []\\n' >> /etc/libvirt/qemu.conf
-`;
-
-const STAND_INS = readFileSync(join(ROOT, 'test/system/stand-ins.sh'), 'utf8');
+/** In a container, libvirt can make neither cgroups nor device files. */
+const IN_CONTAINER = `printf 'cgroup_controllers = []\\nnamespaces = []\\n' >> /etc/libvirt/qemu.conf`;
 
 let machines: Machines;
-const operate = (commands: string): Promise<string> => machines.run(OPERATOR, commands);
-const remotely = (ssh: string, shell: string, script: string): Promise<string> =>
-  operate(`ssh -o ConnectTimeout=20 ${ssh} '${shell} -ec "$(cat)"' << 'SCRIPT'\n${script}\nSCRIPT`);
-const onHypervisor = (script: string): Promise<string> =>
-  remotely(`root@${HYPERVISOR}`, 'bash', STAND_INS + script);
+let lan: Lan;
+const operate = (commands: string): Promise<string> => lan.operate(commands);
+const onHypervisor = (script: string): Promise<string> => lan.onHypervisor(script);
 const inGuest = (address: string, script: string): Promise<string> =>
-  remotely(`-o UserKnownHostsFile=known_hosts debian@${address}`, 'sudo bash', script);
-
-/** Runs the blocks of a section, and returns the output of the last. */
-async function follow(heading: string, adapt = (commands: string): string => commands): Promise<string> {
-  let output = '';
-  for (const commands of commandsIn(PAGE, heading)) output = await operate(adapt(commands));
-  return output;
-}
+  lan.remotely(`-o UserKnownHostsFile=known_hosts debian@${address}`, 'sudo bash', script);
 
 /** The only changes to the page's domain: no hardware support, and an image without a boot loader. */
 function emulated(commands: string): string {
@@ -64,45 +36,34 @@ function emulated(commands: string): string {
     .replace('</os>', `${kernel}<cmdline>root=/dev/vda rw console=ttyS0</cmdline></os>`);
 }
 
-async function untilHypervisorIsUp(): Promise<void> {
-  const state = (): Promise<string> => onHypervisor('systemctl is-system-running --wait || true');
-  await waitUntil(async () => /running|degraded/.test(await state()), 'the hypervisor', BOOT_LIMIT_MS);
-}
-
 beforeAll(async () => {
   machines = await Machines.connect(PACKAGES);
   return () => machines.stop();
 });
 
 beforeAll(async () => {
-  for (const address of [...NODES, OPERATOR, HYPERVISOR, ROUTER]) await machines.add(address);
-  for (const node of NODES) {
-    await machines.run(node, 'systemctl mask libvirtd');
-    machines.start(node);
-  }
+  lan = new Lan(machines);
+  await lan.build('br0');
   await install('e2fsprogs');
   const guest = await debianRoot('trixie', CLOUD_IMAGE);
   await sh(`
-    cp ${RELEASE}/*_amd64.deb ${machines.rootOf(OPERATOR)}/root
     cd ${machines.rootOf(HYPERVISOR)}${IMAGES}
     cp ${guest}/vmlinuz ${guest}/initrd.img .
     mkfs.ext4 -d ${guest} disk 2G
   `);
   await machines.run(
     HYPERVISOR,
-    `cd ${IMAGES}; qemu-img convert -O qcow2 disk debian.qcow2; rm disk; ${PLAIN_BRIDGE}`,
+    `cd ${IMAGES}; qemu-img convert -O qcow2 disk debian.qcow2; rm disk; ${IN_CONTAINER}`,
   );
-  machines.start(HYPERVISOR);
-  await untilHypervisorIsUp();
-  for (const commands of commandsIn('docs/operations/start-a-cluster.md')) await operate(commands);
-  await follow('## Set up the hypervisor');
+  await lan.start();
+  await lan.follow('## Set up the hypervisor');
 });
 
 test('a VM boots from its user-data', async () => {
   onTestFailed(async () =>
     console.log(await onHypervisor('journalctl -u metad-guests@br0 -u haproxy -u libvirtd')),
   );
-  expect(await follow('## Boot a VM', emulated)).toMatch(/\nWORKERS=4$/);
+  expect(await lan.follow('## Boot a VM', emulated)).toMatch(/\nWORKERS=4$/);
   const [hostname, result = ''] = (
     await inGuest(
       '10.0.0.13',
@@ -116,8 +77,8 @@ test('a VM boots from its user-data', async () => {
   });
 });
 
-test("a second VM that takes the first one's addresses gets nothing, unless its filter is removed", async () => {
-  await follow('## Boot a VM', (commands) =>
+test("a second VM that takes the first one's addresses gets nothing, also without libvirt's filter", async () => {
+  await lan.follow('## Boot a VM', (commands) =>
     emulated(commands)
       .replaceAll('web-3', 'web-4')
       .replaceAll(/(?<=[.:])13\b/g, '14'),
@@ -152,9 +113,15 @@ test("a second VM that takes the first one's addresses gets nothing, unless its 
        ip netns delete twin`,
     );
   const nothing = '(TimeoutError: timed out|OSError: .* No route to host)';
-  expect(await ask()).toMatch(new RegExp(`^own: web-4\nIP: ${nothing}\nIP and MAC: ${nothing}\n$`));
+  const onlyItsOwn = new RegExp(`^own: web-4\nIP: ${nothing}\nIP and MAC: ${nothing}\n$`);
+  expect(await ask()).toMatch(onlyItsOwn);
 
   await onHypervisor('virsh nwfilter-binding-delete vm-web-4');
+  expect(await ask()).toMatch(onlyItsOwn);
+
+  await onHypervisor(`
+    nft add element bridge metad macs '{ "vm-web-4" . 52:54:00:00:00:13 }'
+    nft add element bridge metad addresses '{ "vm-web-4" . 10.0.0.13 }'`);
   expect(await ask()).toBe('own: web-4\nIP: web-3\nIP and MAC: web-3\n');
   await onHypervisor('virsh destroy web-4; virsh undefine web-4');
 });
@@ -162,7 +129,8 @@ test("a second VM that takes the first one's addresses gets nothing, unless its 
 describe('on the bridge', () => {
   const GUEST_MAC = '52:54:00:00:00:15';
   const OUTSIDER_MAC = '52:54:00:00:00:17';
-  const WITHOUT_FILTER = 'virsh --quiet nwfilter-binding-delete vm-rogue > /dev/null';
+  const WITHOUT_FILTERS =
+    'for port in vm-guest vm-rogue; do virsh --quiet nwfilter-binding-delete $port > /dev/null; done';
   const WITHOUT_RULES = 'nft flush table bridge metad; nft flush table ip metad';
   const NAME_AT_NODE = `curl -sf --max-time 3 -H 'X-Metad-Network: lan' -H 'X-Forwarded-For: 10.0.0.15' \
     http://10.0.0.1/latest/meta-data/local-hostname`;
@@ -171,6 +139,7 @@ describe('on the bridge', () => {
   const withMachines = (script: string): Promise<string> =>
     onHypervisor(`
       trap 'unplug guest vm-guest; unplug rogue vm-rogue; unplug outsider vnet9; nft -f /etc/metad-guests/rules.nft' EXIT
+      reserve br0 ${GUEST_MAC} 10.0.0.15; reserve br0 52:54:00:00:00:16 10.0.0.16
       plug guest br0 vm-guest ${GUEST_MAC} 10.0.0.15; filter vm-guest ${GUEST_MAC} 10.0.0.15
       plug rogue br0 vm-rogue 52:54:00:00:00:16 10.0.0.16; filter vm-rogue 52:54:00:00:00:16 10.0.0.16
       plug outsider br0 vnet9 ${OUTSIDER_MAC} 10.0.0.17
@@ -182,25 +151,22 @@ describe('on the bridge', () => {
     await waitUntil(() => withMachines('ask guest'), 'the host');
   });
 
-  /** Each has the guard to remove, and a script whose last command succeeds if the attempt does. */
-  const ATTEMPTS: readonly (readonly [string, string, string])[] = [
+  /** The last command of each script succeeds if the attempt does. */
+  const ATTEMPTS: readonly (readonly [string, string])[] = [
     [
       'a guest sends IPv6',
-      WITHOUT_FILTER,
       `sniff outsider 'ip6 saddr fd00::16'
        ip -n rogue address add fd00::16/64 dev eth0 nodad; knock rogue '[fd00::17]'
        sniffed outsider`,
     ],
     [
       "a guest claims the router's address by ARP",
-      WITHOUT_FILTER,
       `sniff guest 'ether saddr 52:54:00:00:00:16 arp saddr ip ${ROUTER}'
        ip -n rogue address add ${ROUTER} dev eth0; knock rogue 10.0.0.15 --interface ${ROUTER}
        sniffed guest`,
     ],
     [
       'a guest listens for flooded responses',
-      WITHOUT_RULES,
       `sniff rogue 'tcp sport 80'
        bridge link set dev vm-guest learning off; bridge fdb flush dev br0 brport vm-guest dynamic
        ask guest > /dev/null
@@ -208,28 +174,24 @@ describe('on the bridge', () => {
     ],
     [
       'a guest sends DHCP replies to the LAN',
-      WITHOUT_RULES,
       `sniff outsider 'udp dport 68'
        on rogue bash -c 'echo > /dev/udp/10.0.0.17/68'; knock rogue 10.0.0.17
        sniffed outsider`,
     ],
     [
       'another machine sends DHCP replies to a guest',
-      WITHOUT_RULES,
       `sniff guest 'udp dport 68'
        on outsider bash -c 'echo > /dev/udp/10.0.0.15/68'; knock outsider 10.0.0.15
        sniffed guest`,
     ],
     [
       'another machine claims the metadata address by ARP',
-      WITHOUT_RULES,
       `sniff guest 'ether saddr ${OUTSIDER_MAC} arp saddr ip 169.254.169.254'
        ip -n outsider address add 169.254.169.254 dev eth0; knock outsider 10.0.0.15 --interface 169.254.169.254
        sniffed guest`,
     ],
     [
       'another machine sends packets from the metadata address',
-      WITHOUT_RULES,
       `sniff guest 'ether saddr ${OUTSIDER_MAC} ip saddr 169.254.169.254'
        ip -n outsider neighbour add 10.0.0.15 lladdr ${GUEST_MAC} dev eth0
        ip -n outsider address add 169.254.169.254 dev eth0; knock outsider 10.0.0.15 --interface 169.254.169.254
@@ -237,19 +199,16 @@ describe('on the bridge', () => {
     ],
     [
       "another machine takes the namespace's MAC address",
-      WITHOUT_RULES,
       `ip -n outsider link set eth0 address 02:00:a9:fe:a9:fe; knock outsider 10.0.0.15
        bridge fdb show brport vnet9 | grep -q 02:00:a9:fe:a9:fe`,
     ],
     [
       "another machine asks the namespace from a guest's address",
-      WITHOUT_RULES,
       `ip -n outsider address add 10.0.0.15 dev eth0
        [ "$(ask outsider --interface 10.0.0.15)" = guest ]`,
     ],
     [
       "another machine reports to the namespace blindly, from a guest's address",
-      WITHOUT_RULES,
       `on br0 nft flush ruleset; sniff br0 'ether saddr ${OUTSIDER_MAC} tcp dport 80'
        ip -n outsider neighbour add 169.254.169.254 lladdr 02:00:a9:fe:a9:fe dev eth0
        ip -n outsider address add 10.0.0.15 dev eth0; knock outsider 169.254.169.254 --interface 10.0.0.15
@@ -257,7 +216,6 @@ describe('on the bridge', () => {
     ],
     [
       "a machine behind the hypervisor's NAT poses as the proxy",
-      WITHOUT_RULES,
       `ip link set vnet9 nomaster; ip address add 192.168.122.1/24 dev vnet9
        ip -n outsider address flush eth0; ip -n outsider address add 192.168.122.2/24 dev eth0
        ip -n outsider route replace default via 192.168.122.1
@@ -267,11 +225,11 @@ describe('on the bridge', () => {
     ],
   ];
 
-  test.each(ATTEMPTS)('%s: only without the guard', async (_, removeGuard, attempt) => {
+  test.each(ATTEMPTS)('%s: only without the rules', async (_, attempt) => {
     const outcome = (before = ''): Promise<string> =>
-      withMachines(`${before}\n${attempt} && echo succeeded || echo stopped`);
+      withMachines(`${WITHOUT_FILTERS}\n${before}\n${attempt} && echo succeeded || echo stopped`);
     expect(await outcome()).toBe('stopped\n');
-    expect(await outcome(removeGuard)).toBe('succeeded\n');
+    expect(await outcome(WITHOUT_RULES)).toBe('succeeded\n');
   });
 
   test('neither headers nor a request to a node give a machine the data of another', async () => {
@@ -287,7 +245,7 @@ describe('on the bridge', () => {
     const seen = await withMachines(`
       sniff outsider 'udp dport 67'
       lease rogue 2 || true; sniffed outsider && echo guest
-      ip link set vm-rogue down name vnet8 up
+      ip link set vm-rogue down name vnet8 address fe:00:00:00:00:01 up; /etc/metad-guests/pin-guests.sh
       lease rogue 2 || true; sniffed outsider && echo other
       ip link set vnet8 down name vm-rogue`);
     expect(seen).toBe('other\n');
@@ -320,7 +278,7 @@ describe('tenants whose subnets overlap', () => {
   const NAMES = "echo $(ask red-db) $(ask blue-db) $(ask red-db -H 'X-Metad-Network: blue')";
 
   test('get their own data at the same address', async () => {
-    await follow('## Tenants whose subnets overlap');
+    await lan.follow('## Tenants whose subnets overlap');
     expect(await withGuests(NAMES)).toBe('red-db blue-db red-db\n');
   });
 
@@ -352,7 +310,7 @@ describe('tenants whose subnets overlap', () => {
   test('are served after a reboot of the hypervisor, and so is the VM', async () => {
     const boot = await inGuest('10.0.0.13', 'sync; cat /proc/sys/kernel/random/boot_id');
     await machines.powerCycle(HYPERVISOR);
-    await untilHypervisorIsUp();
+    await lan.untilHypervisorIsUp();
     expect(await withGuests(NAMES)).toBe('red-db blue-db red-db\n');
     const state = await waitUntil(
       () => inGuest('10.0.0.13', 'cat /run/cloud-init/result.json /proc/sys/kernel/random/boot_id'),
