@@ -539,6 +539,9 @@ test('a later version whose changes are not kept makes the result inexact, and l
   await node.read(B, '/self');
   expect(await node.states(version)).toEqual({ a: 'delivered', b: 'unknown', c: 'idle' });
   expect(await node.rollout(version)).toMatchObject({ exact: false, unkept });
+  large('3');
+  await node.read(C, '/self');
+  expect(await node.states(unkept)).toEqual({ a: 'behind', b: 'delivered', c: 'unknown' });
 });
 
 test('a member answers for many hosts in several pages', async () => {

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { versionOf } from '../../harness/http.ts';
@@ -155,4 +156,15 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
 test('a removed member takes its requests with it', async () => {
   await ok(`member remove ${cluster.idOf(LEARNER)}`);
   expect(await ok(`rollout ${version}`)).toMatch(/^unknown +web-1 .*a node was removed/m);
+});
+
+test('after a restore, the rollout of an earlier version names that of the restore', async () => {
+  const backup = join(cluster.scratch('backup'), 'backup.db');
+  await ok(`backup ${backup}`);
+  await cluster.add(3);
+  await cluster.start(3, '--restore', backup);
+  const unkept = versionOf(await cluster.metadata(3, '/self?consistency=linearizable', HOSTS['web-1']));
+  const { audience } = cluster.client([3]);
+  expect(await audience.rollout(version)).toMatchObject({ complete: false, exact: false, unkept });
+  expect((await audience.rollout(unkept)).counts).toMatchObject({ delivered: 1, behind: 0, idle: 0 });
 });

@@ -58,6 +58,11 @@ export class VersionEffects {
     return this.#statements.author.get(version);
   }
 
+  /** The next version in the history. A restore skips many numbers. */
+  after(version: Version): Version | null {
+    return this.#statements.after.get(version) ?? null;
+  }
+
   grant(client: string): Grant {
     return this.#rows.grant(client);
   }
@@ -198,6 +203,9 @@ function prepareStatements(db: Database.Database) {
   const kept = 'SELECT kind, name, before FROM main.kept WHERE version = ? AND kind';
   return {
     author: db.prepare<[version: number], string>('SELECT author FROM history WHERE version = ?').pluck(),
+    after: db
+      .prepare<[version: number], Version | null>('SELECT min(version) FROM history WHERE version > ?')
+      .pluck(),
     changes: db
       .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
       .pluck(),

@@ -174,7 +174,7 @@ export class DeliveryCheck {
     const { timeline, scan } = this.#past;
     const related = this.#reads.filter(({ path }) => overlaps(path, look.path));
     const unknown = (reason: string): Delivery => ({ type: 'unknown', read, reason });
-    if (!timeline.isOpaque && related.some(({ sentVersion }) => sentVersion >= timeline.horizon))
+    if (related.some(({ sentVersion }) => sentVersion >= timeline.horizon))
       return unknown(`the changes of the later version ${timeline.horizon} are not kept`);
     if (difference?.type === 'unknown' && this.#allSends().some(({ path }) => isAtOrBelow(look.path, path)))
       return unknown("it was sent a later version, which can't be compared with this one");
@@ -240,7 +240,7 @@ export class DeliveryCheck {
   #allSends(): readonly Send[] {
     const { timeline, profiles, scan } = this.#past;
     // Beyond these, the changes are not known.
-    const last = Math.min(scan.version, timeline.isOpaque ? scan.version : timeline.horizon - 1);
+    const last = Math.min(scan.version, timeline.horizon - 1);
     this.#sends ??= this.#reads.flatMap((read) => {
       const { client, path, sentVersion, earlierVersions } = read;
       const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);

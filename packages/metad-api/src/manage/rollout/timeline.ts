@@ -1,4 +1,4 @@
-import { type Version, version as versionOf } from '@metad/kv-store';
+import type { Version } from '@metad/kv-store';
 import { type ChangeKind, ERASED } from '@metad/kv-store/internal';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
@@ -51,7 +51,9 @@ export function* findEnd(
 /** The old values of one version and of all later ones. With the present rows, they give each state since that version. */
 export class Timeline {
   readonly version: Version;
-  /** The first version whose changes are not known: they were too many, or a restore has made it. Infinite if there is none. */
+  /** Whether its changes are not known: they were too many, or a restore has made it. Then everything counts as changed. */
+  isOpaque = false;
+  /** The first later version of that kind. Infinite if there is none. */
   horizon = Number.POSITIVE_INFINITY;
   /** Whether the version has changed no row at all, but only settings, which have no history. */
   isOfSettings = false;
@@ -66,9 +68,14 @@ export class Timeline {
   static *read(scan: Scan, version: Version): Steps<Timeline> {
     const timeline = new Timeline(version);
     const room = { names: 2 * MAX_CHANGED_NAMES, characters: MAX_OLD_CHARACTERS };
-    for (let next = version; next <= scan.version; next = versionOf(next + 1)) {
+    for (let next: Version | null = version; next !== null; next = scan.view.effects().after(next)) {
       const priors = yield* readPriors(scan, next, room);
-      if (priors === null) timeline.horizon = Math.min(timeline.horizon, next);
+      if (priors === null && next > version) {
+        // From here on, nothing proves anything.
+        timeline.horizon = next;
+        break;
+      }
+      timeline.isOpaque ||= priors === null;
       if (next === version) timeline.isOfSettings = priors?.length === 0;
       else if (timeline.isOfSettings && priors?.length === 0) timeline.laterSettings ??= next;
       for (const [kind, name, before] of priors ?? []) {
@@ -76,19 +83,13 @@ export class Timeline {
         if (rows?.get(name)?.push(change) === undefined) rows?.set(name, [change]);
         if (scan.meter.isFullWith(1, 0)) yield;
       }
-      // Beyond later unknown changes, nothing proves anything.
-      if (priors === null && next > version) break;
     }
     return timeline;
   }
 
-  /** Whether the changes of the version itself are unknown. Then everything counts as changed. */
-  get isOpaque(): boolean {
-    return this.horizon === this.version;
-  }
-
   /** The first version whose changes matter here, and are not known. */
   get unkept(): number | null {
+    if (this.isOpaque) return this.version;
     return Number.isFinite(this.horizon) ? this.horizon : this.laterSettings;
   }
 
