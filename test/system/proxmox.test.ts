@@ -232,10 +232,12 @@ describe('pins', () => {
   });
 
   test.each([0, 1])('can be required of every VM, with firewall=%i', async (flag) => {
+    // The VM also learns of the router from its broadcasts. Only a reply to the VM's own request makes it reachable.
     const reachesLan = (guests: string): Promise<string> =>
       onHypervisor(`
         sed -i 's/^define guests = .*/define guests = "${guests}"/' /etc/metad-guests/rules.nft; ${PIN}
-        knock vm114 ${ROUTER}; ip -n vm114 neighbour show ${ROUTER} | grep -q lladdr && printf yes || printf no`);
+        ip -n vm114 neighbour flush all; knock vm114 ${ROUTER}
+        ip -n vm114 neighbour show ${ROUTER} | grep -q REACHABLE && printf yes || printf no`);
     await onHypervisor(`
       qm set 113 --net0 virtio=${MAC},bridge=vmbr0,firewall=${flag}
       qm destroy 114; qm create 114; qm set 114 ${HOOK}
