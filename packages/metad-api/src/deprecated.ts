@@ -13,7 +13,7 @@ import { type Checked, ok, refuse, STATUS_OF } from './http/problem.ts';
 import { type StatusChecked, type StatusProblem, withStatus } from './http/problem-status.ts';
 import * as body from './http/read-body.ts';
 import type { ManageApp } from './manage/manage-app.ts';
-import { UP } from './manage/node-routes.ts';
+import { UP } from './manage/routes/node-routes.ts';
 import type { Claimants } from './metadata/claimants.ts';
 import { createPortApp } from './middleware/port-app.ts';
 import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routes/context.ts';

@@ -49,7 +49,7 @@ export {
 } from './http/problem.ts';
 export { describePathExcess, findPathExcess, type PathLimits } from './http/target.ts';
 export { Transfers, type TransfersInUse } from './http/transfers.ts';
-export type { MetricsPage } from './manage/node-routes.ts';
+export type { MetricsPage } from './manage/routes/node-routes.ts';
 export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';
 export type { Claimants } from './metadata/claimants.ts';
 export { createPortApp } from './middleware/port-app.ts';

@@ -2,7 +2,7 @@ import type { AccessRule, Command, Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
-import { explain } from '../src/manage/explanation.ts';
+import { explain } from '../src/manage/read/explanation.ts';
 import { finish } from '../src/steps.ts';
 import { Access } from '../src/view/access.ts';
 import type { ClientProfile } from '../src/view/client-profiles.ts';

@@ -5,7 +5,7 @@ import { ADMIN } from '../src/credentials/credential.ts';
 import { Observer } from '../src/http/observer.ts';
 import { Transfers } from '../src/http/transfers.ts';
 import { createRouteApp, route } from '../src/index.ts';
-import { problemForm } from '../src/manage/common.ts';
+import { problemForm } from '../src/manage/base/common.ts';
 import { listening } from './listening.ts';
 import { JSON_TYPE, TestNode } from './test-node.ts';
 

@@ -3,7 +3,7 @@ import type { Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { MetadManageClient } from '../src/client/index.ts';
-import { MAX_PAGE_STEPS, readNames, search } from '../src/manage/data-search.ts';
+import { MAX_PAGE_STEPS, readNames, search } from '../src/manage/read/data-search.ts';
 import { finish, MAX_STEP_LEAVES } from '../src/steps.ts';
 import { listening } from './listening.ts';
 import { ManagePort } from './manage-port.ts';

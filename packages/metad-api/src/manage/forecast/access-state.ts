@@ -6,8 +6,8 @@ import { prefixLengthOf } from '../../http/prefix-set.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
-import { Admission } from '../audience/admission.ts';
-import type { Scan } from '../audience/scans.ts';
+import { Admission } from '../delivery/admission.ts';
+import type { Scan } from '../delivery/scans.ts';
 
 /** The mapping and the rules that apply to a client, and the range that gives them. */
 export interface Source {

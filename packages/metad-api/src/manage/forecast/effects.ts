@@ -5,8 +5,8 @@ import type { AccessEffect, ValueList } from '../../client/dry-runs.ts';
 import type { Steps } from '../../steps.ts';
 import { Access } from '../../view/access.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import { profileOfGrant } from '../audience/candidates.ts';
-import { PROFILE_LEAVES, type Scan } from '../audience/scans.ts';
+import { profileOfGrant } from '../delivery/candidates.ts';
+import { PROFILE_LEAVES, type Scan } from '../delivery/scans.ts';
 import type { Sides } from './access-state.ts';
 import { differ } from './reached.ts';
 

@@ -3,8 +3,8 @@ import type { AccessChange, Grant, HostAccess, Preview } from '@metad/kv-store/i
 import { dataPathOf, hostClaimedBy, mappedPaths } from '@metad/kv-store/internal/host-model';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import { ChangedLeaves } from '../audience/changed-leaves.ts';
-import type { Scan } from '../audience/scans.ts';
+import { ChangedLeaves } from '../delivery/changed-leaves.ts';
+import type { Scan } from '../delivery/scans.ts';
 
 const MAX_TARGETS = 20;
 

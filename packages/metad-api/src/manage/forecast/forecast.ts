@@ -6,7 +6,7 @@ import { quote } from '../../render/quote.ts';
 import type { Gathering } from '../../requests/gathering.ts';
 import type { Observations } from '../../requests/observations.ts';
 import type { RequestVariables } from '../../routes/context.ts';
-import type { Scan, Scans, Work } from '../audience/scans.ts';
+import type { Scan, Scans, Work } from '../delivery/scans.ts';
 import { findLevelProblem } from '../hosts/level.ts';
 import { AccessState } from './access-state.ts';
 import { type Effects, findEffects } from './effects.ts';

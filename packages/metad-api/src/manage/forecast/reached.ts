@@ -7,10 +7,10 @@ import {
 } from '@metad/kv-store/internal';
 import { isSameGrant } from '@metad/kv-store/internal/host-model';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
-import type { Guest } from '../audience/admission.ts';
-import { Candidates } from '../audience/candidates.ts';
-import { ChangedLeaves } from '../audience/changed-leaves.ts';
-import type { Scan } from '../audience/scans.ts';
+import type { Guest } from '../delivery/admission.ts';
+import { Candidates } from '../delivery/candidates.ts';
+import { ChangedLeaves } from '../delivery/changed-leaves.ts';
+import type { Scan } from '../delivery/scans.ts';
 import type { Sides } from './access-state.ts';
 
 const PAGE_NAMES = 128;

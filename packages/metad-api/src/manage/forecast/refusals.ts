@@ -6,8 +6,8 @@ import type { SeenRequest } from '../../requests/gathering.ts';
 import { isSourcePath } from '../../view/cloud-init.ts';
 import { belowSelf, findMapped } from '../../view/mapping.ts';
 import { sourcesOf } from '../../view/scope.ts';
-import type { Guest } from '../audience/admission.ts';
-import { profileOfGrant } from '../audience/candidates.ts';
+import type { Guest } from '../delivery/admission.ts';
+import { profileOfGrant } from '../delivery/candidates.ts';
 import type { AccessState, Sides, Source } from './access-state.ts';
 
 // Whether a write makes the metadata port refuse a request outright, whatever the data are. The reasons name no host and no path,

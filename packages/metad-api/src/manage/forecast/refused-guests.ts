@@ -3,7 +3,7 @@ import { quote } from '../../render/quote.ts';
 import type { Gathering, SeenClient, SeenRequest } from '../../requests/gathering.ts';
 import { MAX_SURVEYED_CLIENTS } from '../../requests/survey.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
-import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../audience/scans.ts';
+import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../delivery/scans.ts';
 import type { Sides } from './access-state.ts';
 import type { Reached } from './reached.ts';
 import { findNewRefusal, mayRefuseClient, mayRefuseManner, mayRefuseRange } from './refusals.ts';

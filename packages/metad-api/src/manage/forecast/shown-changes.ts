@@ -2,8 +2,8 @@ import { isUndo, type Operations, parentOf, ROOT } from '@metad/kv-store';
 import type { Preview } from '@metad/kv-store/internal';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
-import { MAX_CHANGED_NAMES } from '../audience/changed-leaves.ts';
-import type { Scan } from '../audience/scans.ts';
+import { MAX_CHANGED_NAMES } from '../delivery/changed-leaves.ts';
+import type { Scan } from '../delivery/scans.ts';
 
 /**
  * The paths at which guests would find another value. A value is hidden while there are values below it. So a write can hide or

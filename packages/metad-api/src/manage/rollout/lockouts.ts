@@ -3,7 +3,7 @@ import { STATUS_OF } from '../../http/problem.ts';
 import type { SeenRequest } from '../../requests/gathering.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
 import type { Steps } from '../../steps.ts';
-import { Admission, type Guest } from '../audience/admission.ts';
+import { Admission, type Guest } from '../delivery/admission.ts';
 import type { Delivery } from './delivery.ts';
 import { clientsOf, type Machine, successorOf } from './machine.ts';
 import type { Past } from './past.ts';

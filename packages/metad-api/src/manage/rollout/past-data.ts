@@ -3,8 +3,8 @@ import { compareUtf8, sorted } from '../../sort.ts';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { indexAfter, withEarlierValues } from '../../view/earlier-data.ts';
 import type { LeafPages } from '../../view/leaf-reader.ts';
-import { ChangedLeaves } from '../audience/changed-leaves.ts';
-import type { Scan } from '../audience/scans.ts';
+import { ChangedLeaves } from '../delivery/changed-leaves.ts';
+import type { Scan } from '../delivery/scans.ts';
 import type { Moment, Timeline } from './timeline.ts';
 
 const PAGE_ROWS = 64;

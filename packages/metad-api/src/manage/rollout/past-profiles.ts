@@ -14,8 +14,8 @@ import { type Boot, bootOf, readBootFile } from '../../view/boot-files.ts';
 import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
 import { findRange } from '../../view/ranges.ts';
-import { profileOfGrant } from '../audience/candidates.ts';
-import type { Scan } from '../audience/scans.ts';
+import { profileOfGrant } from '../delivery/candidates.ts';
+import type { Scan } from '../delivery/scans.ts';
 import { isKnownByName, type Machine } from './machine.ts';
 import { at, type Moment, type Timeline } from './timeline.ts';
 

@@ -10,7 +10,7 @@ import { SELF } from '../../view/mapping.ts';
 import { readMetadata } from '../../view/metadata-read.ts';
 import { scopeOf } from '../../view/scope.ts';
 import { placesOf } from '../../wait/shadowed-changes.ts';
-import { PROFILE_LEAVES, type Scan } from '../audience/scans.ts';
+import { PROFILE_LEAVES, type Scan } from '../delivery/scans.ts';
 import { PastData } from './past-data.ts';
 import { PastProfiles } from './past-profiles.ts';
 import { type Moment, Timeline } from './timeline.ts';

@@ -2,7 +2,7 @@ import type { Steps } from '../../steps.ts';
 import type { Boot } from '../../view/boot-files.ts';
 import { bootAt } from '../../view/cloud-init.ts';
 import { scopeOf } from '../../view/scope.ts';
-import { overlaps } from '../audience/candidates.ts';
+import { overlaps } from '../delivery/candidates.ts';
 import type { Look } from './parts.ts';
 import { isDocument, type Past, type Sight } from './past.ts';
 import type { Difference, Transition } from './transition.ts';

@@ -2,9 +2,9 @@ import type { Version } from '@metad/kv-store';
 import { type ChangeKind, ERASED } from '@metad/kv-store/internal';
 import { LOOK_LEAVES, type Steps } from '../../steps.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
-import { decided } from '../audience/candidates.ts';
-import { MAX_CHANGED_NAMES } from '../audience/changed-leaves.ts';
-import type { Scan } from '../audience/scans.ts';
+import { decided } from '../delivery/candidates.ts';
+import { MAX_CHANGED_NAMES } from '../delivery/changed-leaves.ts';
+import type { Scan } from '../delivery/scans.ts';
 
 const KINDS: readonly ChangeKind[] = [
   'data',

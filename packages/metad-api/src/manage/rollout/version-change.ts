@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { Steps } from '../../steps.ts';
-import type { Scan } from '../audience/scans.ts';
+import type { Scan } from '../delivery/scans.ts';
 import { Past } from './past.ts';
 import { at, type Moment } from './timeline.ts';
 import { Transition } from './transition.ts';

@@ -1,0 +1,47 @@
+import type { Version } from '@metad/kv-store';
+import { z } from 'zod';
+import type { SilentNode } from '../../client/audience.ts';
+import type { Checked } from '../../http/problem.ts';
+import { type Document, record } from '../../render/document.ts';
+import type { Gathering } from '../../requests/gathering.ts';
+import type { PortContext } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { documentAnswer } from './common.ts';
+
+// What the answers about readers, requests and rollouts share.
+
+export const SILENT = z
+  .array(z.object({ node: z.int(), reason: z.string(), awaySince: z.iso.datetime().optional() }))
+  .describe('The members that have not answered');
+
+export function silentNodes({ nodes }: Gathering): SilentNode[] {
+  return nodes.flatMap(({ id, silence, awaySince }) => {
+    const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
+    return silence === null ? [] : { node: id, reason: silence, ...away };
+  });
+}
+
+/** A document, and the version of the state from which it was made. */
+export interface Made {
+  readonly body: object;
+  readonly version: Version;
+}
+
+export function respondWith(c: PortContext, made: Checked<Made>): Response {
+  if (made.type === 'problem') return respond(c, made.problem);
+  const { body, version } = made.value;
+  const headers = { 'Cache-Control': 'no-store' };
+  return respond(
+    c,
+    c.var.findWithdrawal() ?? documentAnswer(documentOf(body), c.var.form, { version, headers }),
+  );
+}
+
+/** For values without undefined members. */
+export function documentOf(value: unknown): Document {
+  if (Array.isArray(value)) return value.map(documentOf);
+  if (typeof value !== 'object' || value === null) return value as Document;
+  return record(
+    Object.fromEntries(Object.entries(value).map(([name, member]) => [name, documentOf(member)])),
+  );
+}

@@ -1,0 +1,168 @@
+import type { StateView, Version } from '@metad/kv-store';
+import { z } from 'zod';
+import type { Callers } from '../../hosts/callers.ts';
+import type { Networks } from '../../hosts/networks.ts';
+import { type Answer, answerOf } from '../../http/answer.ts';
+import { canonicalAddress } from '../../http/ip-address.ts';
+import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
+import type { Checked, Problem } from '../../http/problem.ts';
+import type { Answers } from '../../read/answers.ts';
+import type { Freshness } from '../../read/freshness.ts';
+import type { TreeAnswers, TreeQuestion } from '../../read/tree-answers.ts';
+import type { Document } from '../../render/document.ts';
+import { nameOf, problemAnswer, renderDocument } from '../../render/render.ts';
+import type { Replica } from '../../replica.ts';
+import type { Observations } from '../../requests/observations.ts';
+import type { Content, PortContext, ProblemForm, RequestVariables } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { CONSISTENCY, queryOf, wholeNumber } from '../../routes/schemas.ts';
+import type { Sessions } from '../../sessions/sessions.ts';
+import type { MetadSettings } from '../../settings.ts';
+import type { Steps } from '../../steps.ts';
+import type { ClientProfiles } from '../../view/client-profiles.ts';
+import type { CatchUp } from '../../wait/catch-up.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
+import type { Clock } from '../../wait/deadlines.ts';
+import type { Crossings } from '../crossings/crossings.ts';
+import type { Scans } from '../delivery/scans.ts';
+import { findLevelProblem } from '../hosts/level.ts';
+
+/** The parts of a node that the routes of the manage port use. */
+export interface ManageParts {
+  readonly replica: Replica;
+  readonly feed: ChangeFeed;
+  readonly freshness: Freshness;
+  readonly catchUp: CatchUp;
+  readonly profiles: ClientProfiles;
+  /** Answers reads like the metadata API does. */
+  readonly answers: Answers;
+  /** Answers all other reads of the state. */
+  readonly trees: TreeAnswers;
+  readonly networks: Networks;
+  readonly callers: Callers;
+  readonly sessions: Sessions;
+  readonly crossings: Crossings;
+  readonly observations: Observations;
+  readonly scans: Scans;
+  readonly settings: MetadSettings;
+  readonly clock: Clock;
+}
+
+/** The parameters of every route. */
+export const FORMAT_QUERY = {
+  pretty: z.string().optional().describe('Format JSON with line breaks; "false" turns it off'),
+};
+
+export const WRITE_QUERY = queryOf(z.object(FORMAT_QUERY));
+
+export const VERSION = wholeNumber(
+  { min: 0, max: Number.MAX_SAFE_INTEGER },
+  'expected a version, such as the X-Metad-Version of an earlier answer',
+);
+
+/** The parameters of every read. `Freshness` evaluates them, as for the metadata port. */
+export const READ_QUERY = {
+  ...FORMAT_QUERY,
+  consistency: CONSISTENCY.optional(),
+  min_version: VERSION.optional(),
+  max_lag: z
+    .string()
+    .regex(/^(?:\d+(?:\.\d+)?)?$/, 'expected a number of seconds')
+    .optional(),
+};
+
+export const LIMIT = wholeNumber({ min: 1, max: 999_999_999 }, 'expected a number of entries, at least 1');
+const PAGE = { standard: 100, max: 1000 };
+
+/** The entries of a page for a `LIMIT`. */
+export function pageSize(limit: number = PAGE.standard): number {
+  return Math.min(limit, PAGE.max);
+}
+
+/** The cursor contains the last name or path of a page, so it stays valid on every node and after every change. */
+export function cursorOf(name: string): string {
+  return Buffer.from(name).toString('base64url');
+}
+
+/** The reverse of `cursorOf`. */
+export function nameIn(cursor: string): string {
+  return Buffer.from(cursor, 'base64url').toString();
+}
+
+/** An IP address in any spelling. */
+export const ADDRESS = z
+  .string('expected an IP address')
+  .refine((text) => canonicalAddress(text.trim()) !== null, 'expected an IP address')
+  .describe('An IPv4 or IPv6 address');
+
+/** A document that is sent as JSON, as YAML, or as text with one line per leaf. */
+export function contentOf(document: z.ZodType): Content {
+  return { ...documentContent(document), [CONTENT_TYPE.text]: z.string() };
+}
+
+/** A document without a text format. Clients that want text get JSON. */
+export function documentContent(document: z.ZodType): Content {
+  return { [CONTENT_TYPE.json]: document, [CONTENT_TYPE.yaml]: document };
+}
+
+const PROBLEM = contentOf(
+  z.object({ code: z.int(), message: z.string(), type: z.literal('ERROR') }).meta({ id: 'Problem' }),
+);
+
+/**
+ * The error format of the original API. Errors of `/v1` carry the current version. `TreeAnswers` renders the problems that
+ * a read of the state finds, with the version of that read.
+ */
+export function problemForm(present: { readonly version: Version }): ProblemForm {
+  return {
+    render: (problem, { basePath, form }) =>
+      problemAnswer(problem, form, basePath.startsWith('/v1/') ? present.version : null),
+    contentAt: () => PROBLEM,
+  };
+}
+
+export function documentAnswer(
+  document: Document,
+  form: Form,
+  options: { readonly version: Version; readonly headers?: Readonly<Record<string, string>> },
+): Answer {
+  const shown = documentForm(form);
+  return answerOf({ form: shown, body: renderDocument(document, shown), ...options });
+}
+
+/** The format of a document without a text format. */
+export function documentForm(form: Form): Form {
+  return form.format === 'text' ? { ...form, format: 'json' } : form;
+}
+
+/**
+ * Answers with a document that `read` makes from the state. It is read in steps and rendered in one. Requests with equal
+ * keys share the answer.
+ */
+export async function answerDocument(
+  c: PortContext,
+  trees: TreeAnswers,
+  key: string,
+  read: (view: StateView) => Steps<Checked<Document>>,
+): Promise<Response> {
+  const { http, form } = c.var;
+  const ask = (view: StateView, version: Version): TreeQuestion => ({
+    key: `${nameOf(form)} ${key}`,
+    form,
+    version,
+    *read() {
+      const document = yield* read(view);
+      if (document.type === 'problem') return document;
+      return { type: 'made', answer: documentAnswer(document.value, form, { version }) };
+    },
+  });
+  return respond(c, await trees.answer(ask, form, http));
+}
+
+/** Returns a problem unless this node may answer a read of hosts, ranges or networks. */
+export async function ensureReadable(
+  { http, search }: RequestVariables,
+  { freshness, feed }: ManageParts,
+): Promise<Problem | null> {
+  return (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findLevelProblem);
+}

@@ -1,0 +1,166 @@
+import {
+  type ContentCommand,
+  type HistoryChange,
+  isUndo,
+  type Operations,
+  type Precondition,
+  ROOT,
+  type StateView,
+  type Version,
+} from '@metad/kv-store';
+import { isRecordKind, isRegistryCommand } from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import { allows, type Identity } from '../../credentials/credential.ts';
+import { findLack, type Need } from '../../credentials/permission.ts';
+import type { Problem } from '../../http/problem.ts';
+import { needsOfCommand, needsOfUndo } from '../hosts/host-permissions.ts';
+
+/** Mappings and rules belong to no part of the data, and each of them can open all of it. */
+const READ_ACCESS: Need = { scopes: ['read', 'rules'], path: ROOT };
+const CHANGE_ACCESS: Need = { scopes: ['rules'], path: ROOT };
+const MANAGE: Need = { scopes: ['admin'], path: ROOT };
+const WRITE_EVERYTHING: Need = { scopes: ['write'], path: ROOT };
+
+/** Returns a problem if the identity may not read this path of a tree. */
+export function findReadLack(
+  identity: Identity,
+  tree: 'data' | 'mapping' | 'rule',
+  path: string,
+): Problem | null {
+  return findLack(identity, tree === 'data' ? { scopes: ['read'], path } : READ_ACCESS);
+}
+
+interface SentWrite {
+  readonly operations: Operations;
+  readonly preconditions?: readonly Precondition[];
+  /** See `Plan`. */
+  readonly listedAs?: string;
+  readonly items?: readonly number[];
+}
+
+/**
+ * Returns a problem if the identity may not send a write. Every operation of every write is judged here, so an operation of a
+ * batch needs the same scopes as its single request.
+ */
+export function findWriteLack(
+  view: StateView,
+  identity: Identity,
+  { operations, preconditions = [], listedAs, items }: SentWrite,
+): Problem | null {
+  if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
+  if (identity.scopes.admin !== undefined) return null;
+  const at = (list: string, i: number, { message, ...rest }: Problem): Problem => ({
+    ...rest,
+    message: listedAs === undefined ? message : `${list}[${i}]: ${message}`,
+  });
+  for (const [i, condition] of preconditions.entries()) {
+    const lack = findLack(identity, needOfCondition(condition));
+    if (lack !== null) return at('if', i, lack);
+  }
+  for (const [i, operation] of operations.entries()) {
+    const lack = findOperationLack(view, identity, operation);
+    if (lack !== null) return at('do', items?.[i] ?? i, lack);
+  }
+  return null;
+}
+
+/** A condition tells whether it holds. So it could be used to guess a value that the client may not read. */
+function needOfCondition({ type, tree, path }: Precondition): Need {
+  if (tree !== 'data') return READ_ACCESS;
+  return { scopes: type === 'equals' ? ['read'] : ['read', 'write'], path };
+}
+
+function findFirstLack(identity: Identity, needs: readonly Need[]): Problem | null {
+  return needs.map((need) => findLack(identity, need)).find((lack) => lack !== null) ?? null;
+}
+
+function findOperationLack(view: StateView, identity: Identity, operation: ContentCommand): Problem | null {
+  if (isRegistryCommand(operation)) return findFirstLack(identity, needsOfCommand(view, operation));
+  switch (operation.type) {
+    case 'setRules':
+    case 'deleteRules':
+      return findLack(identity, CHANGE_ACCESS);
+    case 'setSettings':
+      return findLack(identity, MANAGE);
+    case 'merge':
+    case 'replace':
+    case 'delete':
+    case 'deleteValue':
+      if (operation.tree === 'mapping') return findLack(identity, CHANGE_ACCESS);
+      for (const path of pathsOf(operation)) {
+        const lack = findLack(identity, { scopes: ['write'], path });
+        if (lack !== null) return lack;
+      }
+      return null;
+    default:
+      return unreachable(operation);
+  }
+}
+
+/** The paths at and below which an operation may change something. */
+function pathsOf(
+  operation: Extract<ContentCommand, { type: 'merge' | 'replace' | 'delete' | 'deleteValue' }>,
+): readonly string[] {
+  switch (operation.type) {
+    case 'merge':
+      return operation.leaves.map(([path]) => path);
+    case 'delete':
+      return operation.paths;
+    case 'replace':
+    case 'deleteValue':
+      return [operation.path];
+    default:
+      return unreachable(operation);
+  }
+}
+
+/** Without the path: the client may not know of it. */
+const CHANGED_MORE: Problem = {
+  reason: 'forbidden',
+  message: 'this version changed more than the credential may write',
+};
+const NOT_YET: Problem = {
+  reason: 'noLongerKept',
+  message: 'this version does not exist; GET /v1/history shows which versions can be undone',
+};
+
+const CHANGED_SETTINGS: Problem = {
+  reason: 'conflict',
+  message:
+    "this version changed credentials, session settings or the issuer and its keys, which can't be undone, or it was an erase; make a new credential, or change the settings again",
+};
+
+/** An undo changes the same paths as the version did. An unknown version may have changed everything. */
+function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
+  const page = { before: version, limit: 1 };
+  const entry = [...view.history(page), ...view.undoableBeforeHistory(page)].find(
+    (one) => one.version === version,
+  );
+  if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
+  if (identity.scopes.admin !== undefined) return null;
+  // Until the undo is applied, an admin could make this version.
+  if (version > view.version())
+    return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS) ?? NOT_YET;
+  for (const { kind, path: name, before } of entry?.changes ?? view.kept().records(version)) {
+    if (isRecordKind(kind) && findFirstLack(identity, needsOfUndo(view, { kind, name, before })) !== null)
+      return CHANGED_MORE;
+  }
+  const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_ACCESS);
+  if (lack === null || entry === undefined) return lack;
+  // This has no effect any more. But it may be the retry of an undo, which must get its first result.
+  if (entry.changes === null && !entry.isUndoable) return null;
+  const mayChangeAccess = allows(identity, 'rules');
+  const keptIn = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>
+    view.kept().isWithin(version, kind, paths);
+  const isAllowed =
+    entry.changes?.every(({ kind, path }) =>
+      kind === 'data' ? allows(identity, 'write', path) : mayChangeAccess || isRecordKind(kind),
+    ) ??
+    (keptIn('data', identity.scopes.write) && (mayChangeAccess || (keptIn('mapping') && keptIn('rules'))));
+  return isAllowed ? null : CHANGED_MORE;
+}
+
+/** Whether a write changes more than data, and belongs into the audit log. */
+export function isAdministrative(operations: Operations): boolean {
+  return operations.some((operation) => !('tree' in operation) || operation.tree !== 'data');
+}

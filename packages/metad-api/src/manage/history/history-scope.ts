@@ -1,0 +1,76 @@
+import { type HistoryChange, isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
+import { allows, type Identity } from '../../credentials/credential.ts';
+import { readRange } from '../../hosts/range.ts';
+import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { findReadLack } from '../base/permissions.ts';
+import { notAClient } from '../commands/named-network.ts';
+import type { TreeKinds } from '../commands/tree-commands.ts';
+import { bootPathOf } from '../hosts/host-permissions.ts';
+import type { HistoryScope } from './changes.ts';
+
+export const HISTORY_TREES = ['data', 'mapping', 'rule', 'host', 'range', 'network'] as const;
+type Tree = (typeof HISTORY_TREES)[number];
+
+/** Without `tree` the path belongs to the data, and the root stands for all trees. */
+interface Asked {
+  readonly identity: Identity;
+  readonly tree: Tree | undefined;
+  readonly path: string;
+}
+
+const TREE_OF: Readonly<Record<HistoryChange['kind'], Tree>> = {
+  data: 'data',
+  mapping: 'mapping',
+  rules: 'rule',
+  host: 'host',
+  file: 'host',
+  session: 'host',
+  range: 'range',
+  network: 'network',
+};
+
+/** Hosts, ranges and networks need the same scopes as rules. */
+export function findHistoryLack({ identity, tree = 'data', path }: Asked): Problem | null {
+  return findReadLack(identity, tree === 'data' ? 'data' : 'rule', path);
+}
+
+/** Selects the changes that a request asks for and may read. Scopes with equal keys select the same. */
+export function readScope(
+  { identity, tree, path }: Asked,
+  kinds: TreeKinds,
+): Checked<HistoryScope & { readonly key: string }> {
+  const wanted = tree ?? (path === ROOT ? null : 'data');
+  const stored = wanted === null || path === ROOT ? ok(ROOT) : locate(wanted, path, kinds);
+  if (stored.type === 'problem') return stored;
+  return ok({
+    key: JSON.stringify([wanted, stored.value, identity.scopes]),
+    covers: (change) =>
+      (wanted === null || TREE_OF[change.kind] === wanted) &&
+      isAtOrBelow(change.path, stored.value) &&
+      mayReadChange(identity, change),
+  });
+}
+
+export function mayReadChange(
+  identity: Identity,
+  { kind, path }: Pick<HistoryChange, 'kind' | 'path'>,
+): boolean {
+  // Even a hash would let a client guess a password in a file.
+  if (kind === 'file') return allows(identity, 'read', bootPathOf(path.slice(0, path.indexOf('/'))));
+  return kind === 'data' ? allows(identity, 'read', path) : findReadLack(identity, 'rule', ROOT) === null;
+}
+
+/** Returns the stored path or name. The path of rules and of records is `/NAME`. */
+function locate(tree: Tree, path: string, kinds: TreeKinds): Checked<string> {
+  const name = path.slice(1);
+  if (tree === 'host') return ok(name);
+  if (tree === 'range') return readRange(name);
+  if (tree === 'network')
+    return NETWORK_NAME.test(name)
+      ? ok(name)
+      : refuse(badRequest(`${EXPECTED_NETWORK}, not ${JSON.stringify(name)}`));
+  const stored = tree === 'rule' ? canonicalClient(name) : kinds[tree].locate(path);
+  if (stored !== null) return ok(stored);
+  return refuse(notAClient(null, tree === 'rule' ? name : (segmentsOf(path)[0] ?? '')));
+}

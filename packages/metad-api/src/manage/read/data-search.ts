@@ -1,0 +1,135 @@
+import { isAtOrBelow, type Leaf, ROOT, type StateView } from '@metad/kv-store';
+import { Matcher } from '../../client/search-match.ts';
+import { LOOK_LEAVES, MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, StepMeter, type Steps } from '../../steps.ts';
+import { type LeafPages, LeafReader } from '../../view/leaf-reader.ts';
+
+export interface PageRequest {
+  readonly path: string;
+  /** The leaf with which the page before has ended. */
+  readonly after: string | null;
+  readonly limit: number;
+}
+
+export interface ResultPage<Item> {
+  readonly items: readonly Item[];
+  /** The leaf after which the next page begins. Null on the last page. */
+  readonly last: string | null;
+}
+
+/** A page ends after this much work, even without items. So it holds its read transaction only briefly. */
+export const MAX_PAGE_STEPS = 128;
+/** A page ends with the item that makes it longer than this. It is rendered in one step. */
+const MAX_PAGE_CHARACTERS = 256 * 1024;
+
+const LAST_CHARACTER = '\u{10ffff}';
+
+/** Lists the names directly below a path, with a slash after a branch. Each costs one seek, whatever is below it. */
+export function* readNames(
+  view: Pick<StateView, 'leavesPage'>,
+  { path, after, limit }: PageRequest,
+  prefix: string,
+): Steps<ResultPage<string>> {
+  const start = path === ROOT ? ROOT : `${path}/`;
+  const nameOf = (leaf: string): string =>
+    leaf.slice(start.length, leaf.indexOf('/', start.length) + 1 || undefined);
+  const first = (at: string, from: string | null): Leaf | undefined =>
+    view.leavesPage('data', at, { after: from, limit: 1 })[0];
+  const following = (leaf: string): Leaf | undefined => {
+    const name = nameOf(leaf);
+    const end = name.endsWith('/') ? start + name + LAST_CHARACTER : leaf;
+    // A key that begins with the last character comes after `end`.
+    return first(path, leaf.startsWith(end) ? leaf : end);
+  };
+  const beginning = (): Leaf | undefined => {
+    if (prefix === '') return first(path, null);
+    const exact = first(start + prefix, null);
+    return exact?.[0] === start + prefix ? exact : first(path, start + prefix);
+  };
+  const meter = new StepMeter();
+  const items: string[] = [];
+  let characters = 0;
+  let last = after;
+  for (let next = last === null ? beginning() : following(last); next !== undefined; next = following(last)) {
+    const [leaf, value] = next;
+    const name = nameOf(leaf);
+    if (name === '' || !name.startsWith(prefix)) break;
+    if (items.length >= limit || characters > MAX_PAGE_CHARACTERS || meter.steps > MAX_PAGE_STEPS)
+      return { items, last };
+    if (last === null || name !== nameOf(last)) items.push(name);
+    characters += name.length;
+    last = leaf;
+    if (meter.isFullWith(2 * LOOK_LEAVES, value.length)) yield;
+  }
+  return { items, last: null };
+}
+
+/** Shows the hidden values as leaves, too. */
+export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages {
+  return {
+    leavesPage(tree, path, { after, limit }) {
+      const own = after === null ? view.value(tree, path) : undefined;
+      const start = path === ROOT ? ROOT : `${path}/`;
+      const below = view
+        .values(tree, { after: after === null || after === path ? start : after, limit })
+        .filter(([leaf]) => isAtOrBelow(leaf, path));
+      return own === undefined ? below : [[path, own] as const, ...below].slice(0, limit);
+    },
+  };
+}
+
+/** Whether the path has a value, and values below it. */
+export function isHidden(view: Pick<StateView, 'value' | 'leavesPage'>, path: string): boolean {
+  if (view.value('data', path) === undefined) return false;
+  return view.leavesPage('data', path, { after: null, limit: 1 })[0]?.[0] !== path;
+}
+
+/** Lists the hidden values at and below a path. */
+export function* readHidden(
+  view: Pick<StateView, 'hiddenPage' | 'value'>,
+  { path, after, limit }: PageRequest,
+): Steps<ResultPage<Leaf>> {
+  const items: Leaf[] = [];
+  let characters = 0;
+  let last = after;
+  for (let steps = 0; steps < MAX_PAGE_STEPS; steps += 1) {
+    const page = view.hiddenPage(path, last);
+    for (const hidden of page.paths) {
+      if (items.length >= limit || characters > MAX_PAGE_CHARACTERS) return { items, last };
+      const value = view.value('data', hidden) ?? '';
+      items.push([hidden, value]);
+      characters += hidden.length + value.length;
+      last = hidden;
+    }
+    last = page.last;
+    if (last === null) break;
+    yield;
+  }
+  return { items, last };
+}
+
+/** Searches the leaves at and below a path. See `Matcher`. */
+export function* search(
+  view: Pick<StateView, 'leavesPage'>,
+  { path, after, limit }: PageRequest,
+  text: string,
+): Steps<ResultPage<Leaf>> {
+  const matcher = new Matcher(text);
+  const items: Leaf[] = [];
+  let characters = 0;
+  let last = after;
+  for (let steps = 0; steps < MAX_PAGE_STEPS; steps += 1) {
+    const reader = new LeafReader(view, { maxLeaves: MAX_STEP_LEAVES, maxBytes: MAX_STEP_CHARACTERS });
+    const leaves = yield* reader.read({ tree: 'data', path, as: null, takes: null, after: last });
+    for (const [leaf, value] of leaves) {
+      if (items.length >= limit || characters > MAX_PAGE_CHARACTERS) return { items, last };
+      last = leaf;
+      const match = matcher.match(leaf, value);
+      if (match === null) continue;
+      items.push(match);
+      characters += match[0].length + match[1].length;
+    }
+    if (!reader.isOver) return { items, last: null };
+    yield;
+  }
+  return { items, last };
+}

@@ -1,0 +1,115 @@
+import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
+import type { Steps } from '../../steps.ts';
+import type { Ruling } from '../../view/access.ts';
+import type { ClientProfile } from '../../view/client-profiles.ts';
+import { bootAt } from '../../view/cloud-init.ts';
+import { Layers } from '../../view/layers.ts';
+import type { LeafReader } from '../../view/leaf-reader.ts';
+import { belowSelf, FAVICON, type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
+
+/** Explains the content that a client sees at a path of the metadata API. */
+export interface Explanation {
+  /** The branches of the data tree that the path shows. Empty when the client's mapping has nothing at the path. */
+  readonly branches: readonly Branch[];
+  /** Whether some branches or leaves are missing because of the limits. */
+  readonly truncated: boolean;
+}
+
+/** A branch of the data tree that the path shows, directly or through a key of the mapping. */
+export interface Branch {
+  /** The path that the client reads. */
+  readonly path: string;
+  /** The path in the data tree. */
+  readonly data: string;
+  /** The mapping key that leads to the branch. Null when the client reads it directly. */
+  readonly mapped: MappedTarget | null;
+  readonly leaves: readonly LeafVerdict[];
+}
+
+/** One target of a key. Each layer is a branch of its own. */
+interface MappedTarget extends MappedKey {
+  readonly target: string;
+  /** Its index in `targets`. */
+  readonly layer: number;
+}
+
+export interface LeafVerdict {
+  readonly path: string;
+  readonly data: string;
+  readonly visible: boolean;
+  /** The rule that decided, or the mapping target for a client without rules. Null when nothing allows the leaf. */
+  readonly ruling: Ruling | null;
+  /** Whether the leaf is hidden because the client's own `/self` replaces that branch. */
+  readonly isBehindSelf: boolean;
+  /** The later layer that wins over this readable leaf. */
+  readonly shadowedBy?: string;
+}
+
+type BranchPaths = Omit<Branch, 'leaves'>;
+
+/**
+ * Lists the leaves at a canonical path of the metadata API, visible or not, and the rule that decides about each. Stops at
+ * the limits of `reader`. `searcher` looks into the other layers, also after that.
+ */
+export function* explain(
+  { reader, searcher }: { readonly reader: LeafReader; readonly searcher: LeafReader },
+  profile: ClientProfile,
+  at: { readonly path: string; readonly maxBranches: number },
+): Steps<Explanation> {
+  const branches: Branch[] = [];
+  for (const branch of branchesAt(profile, at.path)) {
+    if (reader.isOver || branches.length >= at.maxBranches) return { branches, truncated: true };
+    const leaves = yield* reader.read({ tree: 'data', path: branch.data, as: null, takes: null });
+    const verdicts = leaves.map(([data]) => verdictOf(data, branch, profile));
+    const { mapped } = branch;
+    const isLast = mapped === null || mapped.layer === mapped.targets.length - 1;
+    const judged = isLast
+      ? verdicts
+      : yield* withShadows(verdicts, mapped, new Layers(searcher, profile.access, mapped.targets));
+    branches.push({ ...branch, leaves: judged });
+  }
+  return { branches, truncated: reader.isOver };
+}
+
+function* withShadows(
+  verdicts: readonly LeafVerdict[],
+  { target, targets, layer }: MappedTarget,
+  layers: Layers,
+): Steps<LeafVerdict[]> {
+  const judged: LeafVerdict[] = [];
+  for (const verdict of verdicts) {
+    const overlays = verdict.visible ? yield* layers.overlaysTo(relativeTo(verdict.data, target)) : [];
+    const shadow = overlays.find(({ first }) => first > layer);
+    const shadowedBy = shadow && targets[shadow.winner];
+    judged.push(shadowedBy === undefined ? verdict : { ...verdict, visible: false, shadowedBy });
+  }
+  return judged;
+}
+
+/** The branches of the data tree that a path shows, in the order of a normal read. */
+function branchesAt(profile: ClientProfile, path: string): BranchPaths[] {
+  if (path === FAVICON || bootAt(profile, path) !== null) return [];
+  if (isAtOrBelow(path, SELF)) return mappedBranches(profile, path);
+  const branch = { path, data: path, mapped: null };
+  return path === ROOT ? [branch, ...mappedBranches(profile, SELF)] : [branch];
+}
+
+function mappedBranches({ mapping }: ClientProfile, path: string): BranchPaths[] {
+  const below = belowSelf(path);
+  return (mapping ?? []).flatMap(({ key, targets }) => {
+    if (!isAtOrBelow(below, key) && !isAtOrBelow(key, below)) return [];
+    const rest = isAtOrBelow(below, key) ? relativeTo(below, key) : ROOT;
+    return targets.map((target, layer) => ({
+      path: joinPath(SELF + key, rest),
+      data: joinPath(target, rest),
+      mapped: { key, targets, target, layer },
+    }));
+  });
+}
+
+function verdictOf(data: string, branch: BranchPaths, { access, mapping }: ClientProfile): LeafVerdict {
+  const ruling = access?.ruling(data) ?? null;
+  const isBehindSelf = branch.path === ROOT && mapping !== null && isAtOrBelow(data, SELF);
+  const path = joinPath(branch.path, relativeTo(data, branch.data));
+  return { path, data, visible: !isBehindSelf && (ruling?.allows ?? false), ruling, isBehindSelf };
+}

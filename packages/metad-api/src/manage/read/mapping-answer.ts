@@ -1,0 +1,43 @@
+import type { Version } from '@metad/kv-store';
+import { hasLayers, targetsOf } from '@metad/kv-store/internal';
+import { answerOf } from '../../http/answer.ts';
+import { tagHeaders } from '../../http/headers.ts';
+import type { Form } from '../../http/negotiate.ts';
+import type { Reading } from '../../read/tree-answers.ts';
+import { type DocumentWriter, writeDocument, writePart } from '../../render/document.ts';
+import { JsonWriter } from '../../render/json-writer.ts';
+import { writeTree } from '../../render/tree-writer.ts';
+import { YamlWriter } from '../../render/yaml-writer.ts';
+import type { Steps } from '../../steps.ts';
+
+/** Renders mappings that have layers, and passes all others on. The text format shows layers as they are stored: as JSON. */
+export function* showLayers(reading: Reading, form: Form, version: Version): Steps<Reading> {
+  if (form.format === 'text' || (reading.type !== 'leaf' && reading.type !== 'tree')) return reading;
+  const isLeaf = reading.type === 'leaf';
+  const isLayered = isLeaf ? hasLayers(reading.value) : reading.leaves.some(([, value]) => hasLayers(value));
+  if (!isLayered) return reading;
+  const writer = listWriter(form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form));
+  const body: Buffer[] = [];
+  for (const piece of isLeaf ? [writeDocument(reading.value, writer)] : writeTree(reading, writer)) {
+    if (piece !== '') body.push(Buffer.from(piece));
+    yield;
+  }
+  return {
+    type: 'made',
+    answer: answerOf({ form, body, version, headers: tagHeaders(version, form.format) }),
+  };
+}
+
+function listWriter(inner: DocumentWriter): DocumentWriter {
+  return {
+    beginObject: () => inner.beginObject(),
+    name: (name) => inner.name(name),
+    endObject: () => inner.endObject(),
+    beginArray: () => inner.beginArray(),
+    item: () => inner.item(),
+    endArray: () => inner.endArray(),
+    scalar: (value) =>
+      writePart(typeof value === 'string' && hasLayers(value) ? targetsOf(value) : value, inner),
+    take: () => inner.take(),
+  };
+}

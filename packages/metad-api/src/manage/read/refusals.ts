@@ -1,0 +1,93 @@
+import type { StateView } from '@metad/kv-store';
+import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import type { Refusal } from '../../client/documents.ts';
+import { findInstance, INSTANCE_HEADER } from '../../hosts/neutron.ts';
+import { readOwner } from '../../hosts/owners.ts';
+import { addressOf } from '../../http/client-name.ts';
+import { STATUS_OF } from '../../http/problem.ts';
+import { TOKEN_NEEDED, TOKEN_PATH } from '../../sessions/sessions.ts';
+import type { ManageParts } from '../base/common.ts';
+
+/**
+ * Why the metadata port of this node may refuse a client before it looks at any rule, in the order of its checks. Each
+ * verdict comes from the part that judges the client's requests.
+ */
+export async function findRefusals(client: string, parts: ManageParts): Promise<Refusal[]> {
+  const lag = await lagRefusal(client, parts);
+  const needsToken = parts.sessions.modeOf(client) === 'required';
+  return parts.feed
+    .read((view) => [
+      lag,
+      wayRefusal(view, client, { ...parts, needsToken }),
+      needsToken ? sessionRefusal(view, client, parts) : null,
+    ])
+    .filter((refusal) => refusal !== null);
+}
+
+async function lagRefusal(client: string, { networks, freshness }: ManageParts): Promise<Refusal | null> {
+  const network = networkNameOf(client);
+  const seconds = networks.get(network)?.maxLag ?? null;
+  if (seconds === null) return null;
+  const certain = (await freshness.ensureLag(seconds * 1000)) !== null;
+  const limit = `the network ${network} allows a lag of ${seconds} s`;
+  const reason = certain
+    ? `${limit}, and this node is further behind`
+    : `from a node that is further behind or has no quorum: ${limit}`;
+  return { cause: 'maxLag', status: STATUS_OF.unavailable, certain, reason };
+}
+
+/** A request is the client's only if it arrives through a listener or a proxy of its network. */
+function wayRefusal(
+  view: StateView,
+  client: string,
+  parts: ManageParts & { readonly needsToken: boolean },
+): Refusal | null {
+  const network = networkNameOf(client);
+  const { proxies = [], neutron = false } = parts.networks.get(network) ?? {};
+  const hasOtherWay = network === DEFAULT_NETWORK || proxies.length > 0 || parts.callers.hasListener(network);
+  const refused = neutron ? neutronRefusal(view, client, parts) : null;
+  if (refused !== null) {
+    const reason = `through Neutron's proxy: ${refused.reason}`;
+    return { cause: 'neutron', status: refused.status, certain: !hasOtherWay, reason };
+  }
+  if (hasOtherWay) return null;
+  const reason = neutron
+    ? `unless it asks through Neutron's proxy: the network ${network} has no other proxy, and no listener on this node`
+    : `the network ${network} has no proxy, and no listener on this node, so no request counts as one of this address`;
+  return { cause: 'network', status: STATUS_OF.notFound, certain: !neutron, reason };
+}
+
+function neutronRefusal(
+  view: StateView,
+  client: string,
+  { callers, needsToken }: ManageParts & { readonly needsToken: boolean },
+): Pick<Refusal, 'status' | 'reason'> | null {
+  if (!callers.hasNeutronSecret)
+    return { status: STATUS_OF.forbidden, reason: 'this node has no neutron_secret' };
+  const registry = view.registry();
+  const name = registry.binding(client)?.host;
+  const host = name === undefined ? undefined : registry.host(name);
+  if (host === undefined)
+    return { status: STATUS_OF.notFound, reason: 'Neutron names an instance, and no host has this address' };
+  const headers: Readonly<Record<string, string>> = {
+    [INSTANCE_HEADER]: host.instanceId,
+    'x-tenant-id': host.tenant,
+    'x-forwarded-for': addressOf(client),
+  };
+  const found = findInstance(view, { header: (header) => headers[header] });
+  if (found.type === 'problem') return { status: STATUS_OF.notFound, reason: found.problem.message };
+  const dropped = 'it needs a session token, which that proxy drops';
+  return needsToken ? { status: STATUS_OF[TOKEN_NEEDED.reason], reason: dropped } : null;
+}
+
+function sessionRefusal(view: StateView, client: string, { sessions, networks }: ManageParts): Refusal {
+  const network = networkNameOf(client);
+  const sources = [
+    [sessions.policy.clients.get(client), 'its address'],
+    [readOwner(view, client)?.session, 'its host'],
+    [networks.get(network)?.session, `the network ${network}`],
+  ] as const;
+  const source = sources.find(([mode]) => mode)?.[1] ?? 'the cluster';
+  const reason = `without a session token from PUT ${TOKEN_PATH}: ${source} has the session mode "required"`;
+  return { cause: 'session', status: STATUS_OF[TOKEN_NEEDED.reason], certain: false, reason };
+}

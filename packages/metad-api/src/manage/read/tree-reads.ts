@@ -1,0 +1,251 @@
+import {
+  canonicalPath,
+  isAtOrBelow,
+  type Leaf,
+  ROOT,
+  type StateView,
+  segmentsOf,
+  type TreeName,
+  type Version,
+  version as versionOf,
+} from '@metad/kv-store';
+import { hasLayers, networkNameOf, networkPath, targetsOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { Answer } from '../../http/answer.ts';
+import { tagHeaders } from '../../http/headers.ts';
+import type { Form } from '../../http/negotiate.ts';
+import {
+  badRequest,
+  type Checked,
+  NOT_FOUND,
+  ok,
+  type Problem,
+  refuse,
+  tooLarge,
+} from '../../http/problem.ts';
+import { isWait } from '../../http/query-options.ts';
+import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
+import { type Document, record } from '../../render/document.ts';
+import { foundIn } from '../../render/read-result.ts';
+import { nameOf } from '../../render/render.ts';
+import type { RequestVariables, Result } from '../../routes/context.ts';
+import type { Steps } from '../../steps.ts';
+import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
+import type { NamedChange } from '../../wait/change-window.ts';
+import {
+  cursorOf,
+  documentAnswer,
+  documentForm,
+  LIMIT,
+  type ManageParts,
+  nameIn,
+  READ_QUERY,
+  VERSION,
+} from '../base/common.ts';
+import { findReadLack } from '../base/permissions.ts';
+import type { TreeKind } from '../commands/tree-commands.ts';
+import { type Branch, describeLimits, readPastTree } from '../history/past-tree.ts';
+import { catchUpWithTags, findUnchanged, waitForChange } from './conditional-read.ts';
+import { showLayers } from './mapping-answer.ts';
+
+/** Maximum and default number of leaves in a page. */
+const MAX_PAGE_LEAVES = 1000;
+const MAX_PAGE_BYTES = 4 * 1024 * 1024;
+
+export const TREE_QUERY = z.object({
+  version: VERSION.optional(),
+  limit: LIMIT.optional(),
+  cursor: z.string().optional(),
+  ...READ_QUERY,
+});
+
+type ReadRequest = RequestVariables & { readonly query: z.output<typeof TREE_QUERY> };
+
+interface Page {
+  readonly limit: number;
+  /** The last path of the previous page. Null for the first page. */
+  readonly after: string | null;
+}
+
+interface Wanted {
+  /** Null: the whole branch at once. */
+  readonly page: Page | null;
+  /** Null: the current version. */
+  readonly at: Version | null;
+}
+
+/** Answers GET requests for `/v1/data` and `/v1/mapping`. */
+export class TreeReads {
+  readonly #kind: TreeKind;
+  readonly #parts: ManageParts;
+
+  constructor(kind: TreeKind, parts: ManageParts) {
+    this.#kind = kind;
+    this.#parts = parts;
+  }
+
+  async get(request: ReadRequest): Promise<Result> {
+    const { http, identity, path, query, search, form } = request;
+    const { feed, freshness, catchUp, settings, trees } = this.#parts;
+    const lack = findReadLack(identity, this.#kind.tree, path);
+    if (lack !== null) return lack;
+    const stored = this.#kind.locate(path);
+    const asked = readWanted(query, path === ROOT ? ROOT : (stored ?? path));
+    if (asked.type === 'problem') return asked.problem;
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return problem;
+    const { page, at } = asked.value;
+    const selection = stored === null ? null : select(this.#kind.tree, path, stored);
+    if (at !== null && selection !== null) return this.#past(selection, at, request);
+    const { format } = page === null ? form : documentForm(form);
+    await catchUpWithTags(http, { query: search, format }, catchUp);
+    if (selection === null) return NOT_FOUND;
+    const { concerns } = selection;
+    if (search !== null && isWait(search)) await waitForChange(http, { format, concerns }, this.#parts);
+    const unchanged = (version: Version) => findUnchanged(http, feed, { version, format, concerns });
+    const ask = (view: StateView, version: Version): TreeQuestion => ({
+      key: `${nameOf(form)} ${JSON.stringify(page)} ${selection.key}`,
+      form,
+      version,
+      read: () =>
+        page === null
+          ? readWhole(view, selection, wholeTreeLimits(settings), form)
+          : readPage(view, selection, page, form),
+      unchanged: () => unchanged(version),
+    });
+    return unlessUnchanged(await trees.answer(ask, form, http), unchanged);
+  }
+
+  /** Answers with the content at an earlier version. */
+  async #past(selection: Selection, version: Version, { http, query, form }: ReadRequest): Promise<Result> {
+    const { feed, freshness, settings, trees } = this.#parts;
+    const problem = await freshness.ensureVersion(version, http, query.consistency ?? 'linearizable');
+    if (problem !== null) return problem;
+    const ask = (view: StateView, now: Version): TreeQuestion => ({
+      key: `${nameOf(form)} ${version} ${selection.key}`,
+      form,
+      version,
+      *read() {
+        const leaves = yield* readPastTree(view, { ...selection, version }, wholeTreeLimits(settings));
+        if (leaves.type === 'problem') return { ...leaves, version: now };
+        return yield* show(selection, leaves.value, form, version);
+      },
+    });
+    const read = { version, format: form.format, concerns: selection.concerns };
+    return unlessUnchanged(await trees.answer(ask, form, http), () => findUnchanged(http, feed, read));
+  }
+}
+
+/**
+ * Only a path with content can be unchanged. This is checked after the read, as clients that share the answer may have sent
+ * different ETags.
+ */
+function unlessUnchanged(answer: Answer, unchanged: (version: Version) => Answer | null): Answer {
+  return (answer.status === 200 && answer.version !== null ? unchanged(answer.version) : null) ?? answer;
+}
+
+/** The leaves that a request asks for. */
+interface Selection extends Branch {
+  /** Equal for equal selections. */
+  readonly key: string;
+  readonly concerns: (change: NamedChange) => boolean;
+}
+
+/** The root of the mappings stands for the clients of one network. Those of other networks are stored between them. */
+function select(tree: TreeName, path: string, stored: string): Selection {
+  const key = `${tree} ${stored}`;
+  if (tree === 'data' || path !== ROOT)
+    return { tree, path: stored, takes: null, key, concerns: (change) => concernsTree(change, tree, stored) };
+  const isMember = (client: string): boolean => networkPath(networkNameOf(client)) === stored;
+  return {
+    tree,
+    path,
+    takes: (leaf) => isMember(leaf.slice(1, leaf.indexOf('/', 1))),
+    key,
+    concerns: (change) => change.type === 'mapping' && change.hosts.some(isMember),
+  };
+}
+
+function* readWhole(view: StateView, branch: Branch, limits: ReadLimits, form: Form): Steps<Reading> {
+  const reader = new LeafReader(view, limits);
+  const leaves = yield* reader.read({ ...branch, as: '' });
+  return reader.isOver ? refuse(moreThan(limits)) : yield* show(branch, leaves, form, view.version());
+}
+
+function* show(
+  { tree, path }: Branch,
+  leaves: readonly Leaf[],
+  form: Form,
+  version: Version,
+): Steps<Reading> {
+  const reading = readingOf(path, leaves);
+  return tree === 'data' ? reading : yield* showLayers(reading, form, version);
+}
+
+function* readPage(view: StateView, branch: Branch, { limit, after }: Page, form: Form): Steps<Reading> {
+  const reader = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_PAGE_BYTES });
+  const leaves = yield* reader.read({ ...branch, as: null, after });
+  const last = leaves.at(-1);
+  if (last === undefined && after === null && branch.path !== ROOT) return refuse(NOT_FOUND);
+  // Released clients refuse a whole page if one of its leaves is not a string.
+  const layered = branch.tree === 'mapping' ? leaves.filter(([, value]) => hasLayers(value)) : [];
+  const layers = new Map(layered.map(([path, value]) => [path, targetsOf(value)]));
+  const document = record({
+    leaves: new Map<string, Document>(leaves),
+    ...(layers.size === 0 ? {} : { layers }),
+    cursor: reader.isOver && last !== undefined ? cursorOf(last[0]) : null,
+  });
+  const version = view.version();
+  const headers = tagHeaders(version, documentForm(form).format);
+  return { type: 'made', answer: documentAnswer(document, form, { version, headers }) };
+}
+
+function readWanted({ limit, cursor, version }: ReadRequest['query'], path: string): Checked<Wanted> {
+  const after = cursor === undefined ? ok(null) : readCursor(cursor, path);
+  if (after.type === 'problem') return after;
+  if (limit === undefined && after.value === null) {
+    return ok({ page: null, at: version === undefined ? null : versionOf(version) });
+  }
+  if (version !== undefined)
+    return refuse(badRequest('"version" can\'t be combined with "limit" or "cursor"; read smaller branches'));
+  return ok({
+    page: { limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES), after: after.value },
+    at: null,
+  });
+}
+
+/** Returns the path in a cursor, which must be at or below the listed path. */
+export function readCursor(cursor: string, path: string): Checked<string> {
+  const after = nameIn(cursor);
+  const isOurs = cursorOf(after) === cursor && canonicalPath(after) === after && isAtOrBelow(after, path);
+  return isOurs
+    ? ok(after)
+    : refuse(badRequest(`cursor: ${JSON.stringify(cursor)} does not come from a page of ${path}`));
+}
+
+const MAX_TREE_BYTES = 64 * 1024 * 1024;
+
+/** The limits of an answer with a whole branch: as many leaves as one write may have, and 64 MiB. */
+export function wholeTreeLimits({ maxLeaves }: { readonly maxLeaves: number }): ReadLimits {
+  return { maxLeaves, maxBytes: MAX_TREE_BYTES };
+}
+
+function moreThan(limits: ReadLimits): Problem {
+  const most = describeLimits(limits);
+  return tooLarge(
+    `the answer exceeds ${most}; read it in pages, with limit=1000 and the cursor of each page`,
+  );
+}
+
+/** An empty root is an empty tree. Every other path without leaves is missing. */
+function readingOf(path: string, leaves: readonly Leaf[]): Reading {
+  if (path === ROOT) return { type: 'tree', leaves, emptyTrees: [] };
+  const found = foundIn(leaves, '');
+  return found.type === 'missing' ? refuse(NOT_FOUND) : found;
+}
+
+function concernsTree(change: NamedChange, tree: TreeName, path: string): boolean {
+  if (change.type !== tree) return false;
+  if (change.type === 'data') return change.paths.some((changed) => isAtOrBelow(changed, path));
+  return change.hosts.includes(segmentsOf(path)[0] ?? '');
+}

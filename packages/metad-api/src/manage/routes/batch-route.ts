@@ -1,0 +1,289 @@
+import { createRoute } from '@hono/zod-openapi';
+import {
+  type ContentCommand,
+  isAtOrBelow,
+  type Precondition,
+  ROOT,
+  segmentsOf,
+  version,
+} from '@metad/kv-store';
+import { z } from 'zod';
+import { allows } from '../../credentials/credential.ts';
+import { readRange } from '../../hosts/range.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../../http/target.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp } from '../../routes/context.ts';
+import { checkDocument } from '../../routes/invalid.ts';
+import type { JsonValue } from '../../routes/json-body.ts';
+import { respond } from '../../routes/respond.ts';
+import { jsonBody, jsonDescribedBy, needs } from '../../routes/schemas.ts';
+import { inTurns, type Steps } from '../../steps.ts';
+import { type ManageParts, WRITE_QUERY } from '../base/common.ts';
+import { notAnAddress } from '../commands/named-network.ts';
+import { deleteRules, setRules } from '../commands/rule-commands.ts';
+import {
+  deleteFromTree,
+  type LeafLimits,
+  type TreeKind,
+  type TreeKinds,
+  writeTree,
+} from '../commands/tree-commands.ts';
+import { WriteSize } from '../commands/write-size.ts';
+import { addressCommand, putHost, readClient } from '../hosts/host-commands.ts';
+import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
+import { rangeOperation } from './range-routes.ts';
+
+/** Operations that are applied together, and their preconditions. */
+interface Batch {
+  readonly preconditions: readonly Precondition[];
+  readonly operations: readonly ContentCommand[];
+  readonly items: readonly number[];
+}
+
+/** The trees that a batch can write, and the limits of one write. */
+interface BatchRules extends LeafLimits {
+  readonly kinds: TreeKinds;
+  readonly size: WriteSize;
+  /** See the command `bindAddress`. */
+  readonly addsNetwork: boolean;
+}
+
+const MAX_ITEMS = 1000;
+const RULES_TARGET = '/v1/rule';
+const ADDRESS_TARGET = /^\/v1\/hosts\/[^/]+\/addresses\/./;
+const BINDING = z.strictObject({ takeOver: z.boolean().default(false) });
+
+/** JSON can contain half a surrogate pair, and the state only Unicode. It is replaced, as in the data. */
+const TEXT = z.string().overwrite((text) => text.toWellFormed());
+/** The list is cut behind its first wrong item, because zod would describe each of them. */
+const NAMES = z
+  .preprocess((list) => {
+    const wrong = Array.isArray(list) ? list.findIndex((name) => typeof name !== 'string') : -1;
+    return Array.isArray(list) && wrong >= 0 ? list.slice(0, wrong + 1) : list;
+  }, z.array(TEXT))
+  .optional();
+const CONDITION = z
+  .strictObject({
+    tree: z.enum(['data', 'mapping', 'rule', 'host', 'range']).default('data'),
+    path: TEXT,
+    version: z.int().positive().optional(),
+    absent: z.literal(true).optional(),
+    present: z.literal(true).optional(),
+    equals: TEXT.optional(),
+  })
+  .refine((item) => countOf(item.version, item.absent, item.present, item.equals) === 1, {
+    error: 'expected exactly one of "version", "absent", "present" and "equals"',
+  })
+  .meta({ id: 'Condition', description: 'Has exactly one of version, absent, present and equals' });
+const OPERATION = z
+  .strictObject({
+    put: TEXT.optional(),
+    post: TEXT.optional(),
+    patch: TEXT.optional(),
+    delete: TEXT.optional(),
+    value: (z.unknown() as z.ZodType<JsonValue>).optional(),
+    subs: NAMES,
+    hosts: NAMES,
+  })
+  .refine((item) => countOf(item.put, item.post, item.patch, item.delete) === 1, {
+    error: 'expected exactly one of "put", "post" and "delete", or "patch" for a host',
+  })
+  .refine(
+    (item) =>
+      (item.delete === undefined) === (item.value !== undefined) || ADDRESS_TARGET.test(item.put ?? ''),
+    {
+      error: '"put" and "post" need a "value", and "delete" must not have one',
+    },
+  )
+  .meta({ id: 'Operation', description: 'Has either put, post or patch with a value, or delete' });
+const batchOf = <Item extends z.ZodType, Other extends z.ZodType>(condition: Item, operation: Other) =>
+  z.strictObject(
+    {
+      if: z.array(condition).max(MAX_ITEMS).default([]),
+      do: z.array(operation).min(1).max(MAX_ITEMS),
+    },
+    { error: ({ code }) => (code === 'invalid_type' ? 'expected an object with "do"' : undefined) },
+  );
+/** The items are checked one by one, in steps. */
+const LISTS = batchOf(z.custom<JsonValue>(), z.custom<JsonValue>());
+
+type ConditionItem = z.infer<typeof CONDITION>;
+type OperationItem = z.infer<typeof OPERATION>;
+
+/** `/v1/batch`: applies several operations as one write, at one version. */
+export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'post',
+    path: '/v1/batch',
+    operationId: 'batch',
+    tags: ['batch'],
+    summary: 'Write data, mappings, rules, hosts and ranges together: all operations are applied, or none',
+    ...needs(['write', 'rules', 'addresses'], { byPath: true }),
+    middleware: refuseConditions,
+    request: {
+      query: WRITE_QUERY,
+      headers: WRITE_HEADERS,
+      body: jsonBody(jsonDescribedBy(batchOf(CONDITION, OPERATION))),
+    },
+    responses: WRITE_RESPONSES,
+  });
+  const preview = previewOf(route, { path: '/v1/batch-preview', operationId: 'previewBatch' });
+  for (const one of [route, preview]) {
+    addRoute(app, one, async (c) => {
+      const rules = {
+        ...parts.settings,
+        kinds,
+        size: new WriteSize(parts.settings),
+        addsNetwork: allows(c.var.identity, 'rules'),
+      };
+      const batch = await inTurns(readBatch(c.req.valid('json'), rules));
+      if (batch.type === 'problem') return respond(c, batch.problem);
+      return write(c, { ...batch.value, listedAs: 'if', isPreview: one === preview }, parts);
+    });
+  }
+}
+
+/** The message of a problem begins with the position of the item: `do[3]: …`. */
+function* readBatch(document: JsonValue, rules: BatchRules): Steps<Checked<Batch>> {
+  const lists = checkDocument(document, LISTS);
+  if (lists.type === 'problem') return lists;
+  const preconditions: Precondition[] = [];
+  for (const [i, sent] of lists.value.if.entries()) {
+    const item = checkDocument(sent, CONDITION, ['if', i]);
+    if (item.type === 'problem') return item;
+    const condition = readCondition(item.value, rules);
+    if (condition.type === 'problem') return refuse(atItem(`if[${i}]`, condition.problem));
+    preconditions.push(condition.value);
+    if (rules.size.steps.isFullWith(1, item.value.path.length)) yield;
+  }
+  const operations: ContentCommand[] = [];
+  const items: number[] = [];
+  for (const [i, sent] of lists.value.do.entries()) {
+    const item = checkDocument(sent, OPERATION, ['do', i]);
+    if (item.type === 'problem') return item;
+    const operation = yield* readOperation(item.value, rules);
+    if (operation.type === 'problem') return refuse(atItem(`do[${i}]`, operation.problem));
+    for (const command of [operation.value].flat()) {
+      operations.push(command);
+      items.push(i);
+    }
+  }
+  return ok({ preconditions, operations, items });
+}
+
+function atItem(position: string, problem: Problem): Problem {
+  return { ...problem, message: `${position}: ${problem.message}` };
+}
+
+function readCondition(item: ConditionItem, rules: BatchRules): Checked<Precondition> {
+  const read = readPath(item.path, rules);
+  if (read.type === 'problem') return read;
+  const stored = locate(item.tree, read.value, rules);
+  if (stored.type === 'problem') return stored;
+  const tree = item.tree === 'rule' ? 'rules' : item.tree;
+  const at = { tree, path: stored.value } as const;
+  if (item.version !== undefined)
+    return ok({ type: 'unchangedSince', ...at, version: version(item.version) });
+  if (item.equals === undefined) return ok({ type: item.absent ? 'absent' : 'present', ...at });
+  if (tree !== 'data' && tree !== 'mapping')
+    return refuse(badRequest('"equals" is only allowed for data and mappings'));
+  return ok({ type: 'equals', ...at, tree, value: item.equals });
+}
+
+function locate(tree: ConditionItem['tree'], path: string, { kinds }: BatchRules): Checked<string> {
+  if (tree === 'data' || tree === 'mapping') {
+    const stored = kinds[tree].locate(path);
+    return stored === null ? refuse(notAnAddress(segmentsOf(path)[0])) : ok(stored);
+  }
+  if (tree === 'host')
+    return segmentsOf(path).length === 1
+      ? ok(path)
+      : refuse(badRequest(`expected /NAME of a host, not ${path}`));
+  const name = (tree === 'rule' ? readClient : readRange)(path.slice(1));
+  return name.type === 'ok' ? ok(`/${name.value}`) : name;
+}
+
+type Commands = Checked<ContentCommand | ContentCommand[]>;
+
+function* readOperation(item: OperationItem, rules: BatchRules): Steps<Commands> {
+  const written = item.put ?? item.post ?? item.patch ?? item.delete ?? ROOT;
+  const tooLong = findWrittenExcess(written, rules);
+  if (tooLong !== null) return refuse({ ...tooLong, reason: 'pathTooLong' });
+  if (rules.size.steps.isFullWith(1, written.length)) yield;
+  const target = splitTarget(written);
+  if (target.type === 'problem') return target;
+  const { path, query } = target.value;
+  if (query !== null) {
+    return refuse(badRequest('a target must not have a query; use "subs" or "hosts" of the item'));
+  }
+  if (isAtOrBelow(path, '/v1/hosts') || isAtOrBelow(path, '/v1/ranges'))
+    return yield* recordOperation(item, path, rules);
+  if (item.patch !== undefined) return refuse(PATCH_ELSEWHERE);
+  if (item.delete === undefined && item.value === undefined) return refuse(NO_VALUE);
+  if (path === RULES_TARGET) return yield* ruleOperation(item, rules);
+  for (const kind of Object.values(rules.kinds)) {
+    const top = `/v1/${kind.tree}`;
+    if (!isAtOrBelow(path, top)) continue;
+    const below = path.slice(top.length) || ROOT;
+    const excess = findPathProblem(below, rules);
+    return excess === null ? yield* treeOperation(item, kind, below, rules.size) : refuse(excess);
+  }
+  return refuse(
+    badRequest(`${path} is not a path of /v1/data, /v1/mapping or ${RULES_TARGET}, nor of a host or a range`),
+  );
+}
+
+const PATCH_ELSEWHERE = badRequest('"patch" is only allowed for /v1/hosts/NAME');
+const NO_VALUE = badRequest('"put" and "post" need a "value"');
+
+function* recordOperation(item: OperationItem, path: string, rules: BatchRules): Steps<Commands> {
+  const { value } = item;
+  if (countOf(item.post, item.subs, item.hosts) > 0)
+    return refuse(badRequest('hosts and ranges take no "post", "subs" or "hosts"'));
+  const excess = findPathProblem(path, rules);
+  if (excess !== null) return refuse(excess);
+  const [, route, name, ...rest] = segmentsOf(path);
+  const isHost = route === 'hosts' && rest.length === 0;
+  if (item.patch !== undefined && !isHost) return refuse(PATCH_ELSEWHERE);
+  if (name !== undefined && ADDRESS_TARGET.test(path)) {
+    const binding = checkDocument(value ?? {}, BINDING, ['value']);
+    if (binding.type === 'problem') return binding;
+    const how = { takesOver: binding.value.takeOver, addsNetwork: rules.addsNetwork };
+    return addressCommand(name, rest.slice(1).join('/'), item.delete === undefined ? how : null);
+  }
+  if (item.delete === undefined && value === undefined) return refuse(NO_VALUE);
+  if (route === 'ranges') return yield* rangeOperation([name, ...rest].join('/'), value, rules, rules.size);
+  if (name === undefined || !isHost)
+    return refuse(badRequest(`${path} is neither a host nor an address of one`));
+  if (value === undefined) return ok({ type: 'deleteHost', name });
+  return yield* putHost({ name, document: value, creates: item.patch === undefined }, rules, rules.size);
+}
+
+function* treeOperation(
+  item: OperationItem,
+  kind: TreeKind,
+  path: string,
+  size: WriteSize,
+): Steps<Checked<ContentCommand>> {
+  if (item.hosts !== undefined) return refuse(badRequest(`"hosts" is only allowed for ${RULES_TARGET}`));
+  if (item.value === undefined) return yield* deleteFromTree(kind, { path, names: item.subs ?? null }, size);
+  if (item.subs !== undefined) return refuse(badRequest('"subs" is only allowed with "delete"'));
+  return yield* writeTree(
+    kind,
+    item.put === undefined ? 'replace' : 'merge',
+    { path, document: item.value },
+    size,
+  );
+}
+
+function* ruleOperation(item: OperationItem, rules: BatchRules): Steps<Checked<ContentCommand>> {
+  if (item.subs !== undefined) return refuse(badRequest('"subs" is only allowed for data and mappings'));
+  if (item.value === undefined) return ok(yield* deleteRules(item.hosts ?? [], rules.size.steps));
+  if (item.hosts !== undefined) return refuse(badRequest('"hosts" is only allowed with "delete"'));
+  return yield* setRules(item.value, rules, rules.size.steps);
+}
+
+function countOf(...members: readonly unknown[]): number {
+  return members.filter((member) => member !== undefined).length;
+}

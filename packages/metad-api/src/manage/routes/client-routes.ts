@@ -1,0 +1,282 @@
+import { createRoute } from '@hono/zod-openapi';
+import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { assert, unreachable } from '@metad/raft-core';
+import { z } from 'zod';
+import type { Refusal } from '../../client/documents.ts';
+import { canonicalClient } from '../../http/client-name.ts';
+import { type Checked, NOT_FOUND, ok } from '../../http/problem.ts';
+import { findPathProblem } from '../../http/target.ts';
+import { type Document, record } from '../../render/document.ts';
+import { documentOf, type Found } from '../../render/read-result.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { needs, queryOf, REST, response } from '../../routes/schemas.ts';
+import type { Steps } from '../../steps.ts';
+import { fileDocument, readBootFile } from '../../view/boot-files.ts';
+import { type ClientProfile, profileAt } from '../../view/client-profiles.ts';
+import { bootAt } from '../../view/cloud-init.ts';
+import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
+import { FAVICON } from '../../view/mapping.ts';
+import { readMetadata } from '../../view/metadata-read.ts';
+import {
+  answerDocument,
+  contentOf,
+  documentContent,
+  LIMIT,
+  type ManageParts,
+  pageSize,
+  READ_QUERY,
+} from '../base/common.ts';
+import { type Branch, explain, type LeafVerdict } from '../read/explanation.ts';
+import { findRefusals } from '../read/refusals.ts';
+
+const MAX_LISTED_BYTES = 4 * 1024 * 1024;
+
+/** The client's answer when a path has more content than the metadata API sends. */
+const TOO_LARGE = record({ status: 413, document: null, truncated: false });
+
+const EXPECTED_ADDRESS = 'expected an IP address, or ADDRESS@NETWORK';
+const ADDRESS = z
+  .string(EXPECTED_ADDRESS)
+  .refine((text) => canonicalClient(text.trim()) !== null, EXPECTED_ADDRESS)
+  .describe('An IPv4 or IPv6 address, with @NETWORK outside the default network');
+const CLIENT = z.object({ ip: ADDRESS, ...READ_QUERY });
+
+const LEAF = z.looseObject({
+  path: z.string(),
+  data: z.string(),
+  visible: z.boolean(),
+  shadowedBy: z.string().optional(),
+});
+const BRANCH = z.looseObject({
+  path: z.string(),
+  data: z.string(),
+  layer: z.int().optional(),
+  leaves: z.array(LEAF),
+});
+const EXPLANATION = z
+  .object({
+    version: z.int(),
+    ip: z.string(),
+    host: z.string().nullable(),
+    network: z.string(),
+    range: z.string().nullable(),
+    bootFiles: z.array(z.string()).optional(),
+    path: z.string(),
+    rules: z.int().nullable(),
+    mapping: z.int().nullable(),
+    branches: z.array(BRANCH),
+    truncated: z.boolean(),
+    refusals: z
+      .array(z.object({ cause: z.string(), status: z.int(), certain: z.boolean(), reason: z.string() }))
+      .describe(
+        'Why the metadata port may refuse the client. `answer` is for a request that meets none of them',
+      ),
+    answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() }),
+  })
+  .meta({ id: 'Explanation' });
+
+interface Question {
+  readonly host: string;
+  readonly path: string;
+  readonly limit: number;
+  readonly refusals: readonly Refusal[];
+}
+
+/** Routes that show operators what a client sees. */
+export function clientRoutes(app: PortApp, parts: ManageParts): void {
+  explainRoute(app, parts);
+  previewRoute(app, '/v1/preview', 'previewRoot', parts);
+  previewRoute(app, `/v1/preview/${REST}`, 'preview', parts);
+}
+
+function explainRoute(app: PortApp, parts: ManageParts): void {
+  const { freshness, settings, trees } = parts;
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/explain',
+    operationId: 'explain',
+    tags: ['clients'],
+    summary: 'Explain which content a client sees at a path of the metadata port, and why',
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(CLIENT.extend({ path: z.string().default('/'), limit: LIMIT.optional() })) },
+    responses: {
+      200: response(
+        'The branches that the path shows, and the rules that decide',
+        documentContent(EXPLANATION),
+      ),
+    },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, search } = c.var;
+    const query = c.req.valid('query');
+    const path = canonicalPath(query.path.toWellFormed());
+    const problem = findPathProblem(path, settings) ?? (await freshness.ensure(http, search, 'linearizable'));
+    if (problem !== null) return respond(c, problem);
+    const host = clientOf(query);
+    const limit = pageSize(query.limit);
+    const refusals = await findRefusals(host, parts);
+    // The refusals depend on more than the version.
+    return answerDocument(c, trees, `explain ${host} ${limit} ${JSON.stringify(refusals)} ${path}`, (view) =>
+      report(view, clientProfile(host, view, parts), { host, path, limit, refusals }),
+    );
+  });
+}
+
+/** Answers exactly like the metadata port would answer the client. */
+function previewRoute(
+  app: PortApp,
+  path: string,
+  operationId: string,
+  { answers, freshness }: ManageParts,
+): void {
+  const route = createRoute({
+    method: 'get',
+    path,
+    operationId,
+    tags: ['clients'],
+    summary: 'Read a path of the metadata port as a client does',
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(CLIENT) },
+    responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, path, search, form } = c.var;
+    const query = c.req.valid('query');
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    if (path === FAVICON) return respond(c, NOT_FOUND);
+    return respond(c, await answers.answer({ host: clientOf(query), path, form }, http));
+  });
+}
+
+function clientOf({ ip }: z.output<typeof CLIENT>): string {
+  const host = canonicalClient(ip.trim());
+  assert(host !== null, 'the schema has checked the address');
+  return host;
+}
+
+/** The client's profile at the version of the view. */
+function clientProfile(host: string, view: StateView, { profiles, feed }: ManageParts): ClientProfile {
+  return profileAt(profiles, host, { view, version: view.version(), changesKnownTo: feed.deliveredVersion });
+}
+
+function* report(
+  view: StateView,
+  profile: ClientProfile,
+  { host, path, limit, refusals }: Question,
+): Steps<Checked<Document>> {
+  const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
+  const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
+  const { branches, truncated } = yield* explain(readers, profile, { path, maxBranches: limit });
+  const answer = yield* preview(view, profile, { path, limit });
+  const { range = null } = profile;
+  const rules = range === null ? view.rules(host) : view.registry().range(range)?.rules;
+  const boot = bootAt(profile, path);
+  const document = record({
+    version: view.version(),
+    ip: host,
+    host: view.registry().binding(host)?.host ?? null,
+    network: networkNameOf(host),
+    range,
+    ...(boot && { bootFiles: boot.files.map(({ name }) => name) }),
+    path,
+    rules: rules?.length ?? null,
+    mapping: profile.mapping?.length ?? null,
+    branches: branches.map((branch) => branchDocument(branch, profile)),
+    truncated,
+    refusals: refusals.map((refusal) => record({ ...refusal })),
+    answer,
+  });
+  return ok(document);
+}
+
+function* preview(
+  view: StateView,
+  profile: ClientProfile,
+  { path, limit }: Pick<Question, 'path' | 'limit'>,
+): Steps<Document> {
+  if (path === FAVICON) return previewDocument({ type: 'missing' }, limit);
+  const boot = bootAt(profile, path);
+  if (boot !== null) {
+    const bytes = readBootFile(view.registry(), boot, path);
+    return record({ status: bytes ? 200 : 404, document: bytes && fileDocument(bytes), truncated: false });
+  }
+  const reader = new LeafReader(view, METADATA_LIMITS);
+  const found = yield* readMetadata(reader, profile, path);
+  return reader.isOver ? TOO_LARGE : previewDocument(found, limit);
+}
+
+function branchDocument({ path, data, mapped, leaves }: Branch, profile: ClientProfile): Document {
+  const mapping = mapped === null ? {} : { key: mapped.key, target: mapped.target };
+  return record({
+    path,
+    data,
+    ...mapping,
+    ...(mapped !== null && mapped.targets.length > 1 ? { layer: mapped.layer } : {}),
+    leaves: leaves.map((leaf) => verdictDocument(leaf, profile)),
+  });
+}
+
+function verdictDocument(leaf: LeafVerdict, profile: ClientProfile): Document {
+  const { path, data, visible } = leaf;
+  return record({ path, data, visible, ...reason(leaf, profile) });
+}
+
+function reason(
+  { ruling, isBehindSelf, shadowedBy }: LeafVerdict,
+  profile: ClientProfile,
+): Record<string, Document> {
+  if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer shadows it' };
+  if (isBehindSelf) return { reason: "this client's mapping replaces /self" };
+  if (ruling === null) {
+    const { access, hasRules } = profile;
+    if (access === null) return { reason: 'this client has neither rules nor a mapping' };
+    return { reason: hasRules ? 'no rule allows it' : 'no target of the mapping contains it' };
+  }
+  const { path, allows, index } = ruling;
+  if (profile.hasRules) return { rule: record({ path, mode: allows ? 1 : 0, index }) };
+  return { target: record({ key: keyOfTarget(profile, index), path }) };
+}
+
+/** `index` counts the targets of all keys. */
+function keyOfTarget({ mapping }: ClientProfile, index: number): string {
+  let count = 0;
+  for (const { key, targets } of mapping ?? []) {
+    count += targets.length;
+    if (index < count) return key;
+  }
+  return '';
+}
+
+/** The client's answer, from the same read as on the metadata port. A long tree is truncated. */
+function previewDocument(found: Found, limit: number): Document {
+  switch (found.type) {
+    case 'missing':
+      return record({ status: 404, document: null, truncated: false });
+    case 'leaf':
+      return record({ status: 200, document: found.value, truncated: false });
+    case 'tree': {
+      const leaves = firstLeaves(found.leaves, limit);
+      const emptyTrees = found.emptyTrees.slice(0, limit);
+      const truncated = found.leaves.length > leaves.length || found.emptyTrees.length > emptyTrees.length;
+      return record({ status: 200, document: documentOf({ type: 'tree', leaves, emptyTrees }), truncated });
+    }
+    default:
+      return unreachable(found);
+  }
+}
+
+/** Returns at most `limit` leaves, and stops after the leaf that exceeds `MAX_LISTED_BYTES`. */
+function firstLeaves(leaves: readonly Leaf[], limit: number): readonly Leaf[] {
+  let count = 0;
+  let bytes = 0;
+  for (const [, value] of leaves) {
+    if (count >= limit || bytes >= MAX_LISTED_BYTES) break;
+    count += 1;
+    bytes += value.length;
+  }
+  return leaves.slice(0, count);
+}

@@ -1,0 +1,267 @@
+import { createRoute } from '@hono/zod-openapi';
+import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
+import type { RecordPage } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { bootWarnings } from '../../boot/warnings.ts';
+import { findLack } from '../../credentials/permission.ts';
+import type { Answer } from '../../http/answer.ts';
+import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
+import { tagHeaders } from '../../http/headers.ts';
+import type { Form } from '../../http/negotiate.ts';
+import { type Checked, ok } from '../../http/problem.ts';
+import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
+import { type Document, record } from '../../render/document.ts';
+import { nameOf } from '../../render/render.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp, PortContext, RequestVariables, Result } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { needs, queryOf, response } from '../../routes/schemas.ts';
+import { compareUtf8 } from '../../sort.ts';
+import type { Steps } from '../../steps.ts';
+import {
+  answerDocument,
+  cursorOf,
+  documentAnswer,
+  documentContent,
+  documentForm,
+  ensureReadable,
+  LIMIT,
+  type ManageParts,
+  nameIn,
+  pageSize,
+  READ_QUERY,
+} from '../base/common.ts';
+import { CLIENT, HOST, HostReader } from '../hosts/host-documents.ts';
+import { bootPathOf } from '../hosts/host-permissions.ts';
+import { findUnchanged } from '../read/conditional-read.ts';
+
+const MAX_SEARCH_CHARACTERS = 1024;
+/** SQLite looks at these in about half a millisecond. */
+const HOSTS_PER_STEP = 512;
+const BYTES = 'application/octet-stream';
+
+export const PAGE_QUERY = z.object({
+  limit: LIMIT.optional(),
+  cursor: z
+    .string()
+    .refine((cursor) => cursorOf(nameIn(cursor)) === cursor, 'expected the cursor of a page')
+    .optional(),
+  ...READ_QUERY,
+});
+const HOST_QUERY = PAGE_QUERY.extend({
+  prefix: z.string().optional().describe('The start of the name'),
+  search: z
+    .string()
+    .max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`)
+    .optional()
+    .describe('Any part of the name or of an address, in any case'),
+  network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
+  address: z
+    .string()
+    .refine((text) => canonicalClient(text) !== null, 'expected an address such as 10.0.0.5 or 10.0.0.5@red')
+    .optional(),
+  id: z.string().optional(),
+  instance_id: z.string().optional(),
+});
+type Filter = z.output<typeof HOST_QUERY>;
+
+const cursor = z.string().nullable();
+const LIST = createRoute({
+  method: 'get',
+  path: '/v1/hosts',
+  operationId: 'listHosts',
+  tags: ['hosts'],
+  summary: 'List or find hosts, in byte order of their names',
+  ...needs(['read', 'rules']),
+  request: { query: queryOf(HOST_QUERY) },
+  responses: {
+    200: response(
+      'A page of hosts',
+      documentContent(z.object({ hosts: z.array(HOST), cursor }).meta({ id: 'HostPage' })),
+    ),
+  },
+});
+const UNNAMED = createRoute({
+  ...LIST,
+  path: '/v1/clients',
+  operationId: 'listUnnamedClients',
+  summary: 'List the addresses that have a mapping or rules, but no host',
+  request: { query: queryOf(PAGE_QUERY) },
+  responses: {
+    200: response(
+      'A page of clients',
+      documentContent(z.object({ clients: z.array(CLIENT), cursor }).meta({ id: 'ClientPage' })),
+    ),
+  },
+});
+const SHOW = createRoute({
+  ...LIST,
+  path: '/v1/hosts/:name',
+  operationId: 'getHost',
+  summary: 'Read a host',
+  request: { query: queryOf(z.object(READ_QUERY)) },
+  responses: {
+    200: response('The host', documentContent(HOST)),
+    304: response('Unchanged since the version in If-None-Match'),
+  },
+});
+const FILE = createRoute({
+  ...SHOW,
+  path: '/v1/hosts/:name/files/:file',
+  operationId: 'getHostFile',
+  summary: 'Read a boot file as it was stored',
+  ...needs(['read'], { byPath: true }),
+  responses: { 200: response('The bytes', { [BYTES]: z.string().meta({ format: 'binary' }) }) },
+});
+
+/** The reading routes of `/v1/hosts`. */
+export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
+  const { feed, trees } = parts;
+  const fresh = async (c: PortContext, answer: () => Promise<Response> | Response): Promise<Response> => {
+    const problem = await ensureReadable(c.var, parts);
+    return problem === null ? answer() : respond(c, problem);
+  };
+  const list = (c: PortContext, member: 'hosts' | 'clients', query: Filter) =>
+    fresh(c, () =>
+      answerDocument(c, trees, `${member} ${JSON.stringify(query)}`, (view) => readPage(view, member, query)),
+    );
+  addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
+  addRoute(app, UNNAMED, (c) => list(c, 'clients', c.req.valid('query')));
+  addRoute(app, SHOW, (c) => fresh(c, async () => respond(c, await showHost(c.var, parts))));
+  addRoute(app, FILE, (c) =>
+    fresh(c, () =>
+      respond(
+        c,
+        feed.read((view) => readFile(view, c.var)),
+      ),
+    ),
+  );
+}
+
+/** Answers with the host that the path names. */
+export function showHost(
+  { http, form, path, identity }: RequestVariables,
+  { feed, trees }: ManageParts,
+): Answer | Promise<Answer> {
+  const name = path.slice(1);
+  const { format } = documentForm(form);
+  const isRead = http.method === 'GET' || http.method === 'HEAD';
+  // Warnings quote the files.
+  const isWarned = findLack(identity, { scopes: ['read'], path: bootPathOf(name) }) === null;
+  const ask = (view: StateView, version: Version): TreeQuestion => {
+    const row = isRead ? view.registry().row('host', name) : undefined;
+    const unchanged =
+      row &&
+      findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= row.touched });
+    return {
+      key: `host ${nameOf(form)} ${isWarned} ${name}`,
+      form,
+      version,
+      known: unchanged ?? undefined,
+      read: () => readHost(view, { name, isWarned, form, version }),
+    };
+  };
+  return trees.answer(ask, form, http);
+}
+
+function* readHost(
+  view: StateView,
+  { name, isWarned, form, version }: { name: string; isWarned: boolean; form: Form; version: Version },
+): Steps<Reading> {
+  const registry = view.registry();
+  const files = registry.files(name);
+  const warnings =
+    isWarned && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file)) : [];
+  const host = yield* new HostReader(view).host(name, { files, warnings });
+  if (host.type === 'problem') return host;
+  const headers = tagHeaders(version, documentForm(form).format);
+  return { type: 'made', answer: documentAnswer(host.value, form, { version, headers }) };
+}
+
+function readFile(view: StateView, { identity, path }: RequestVariables): Result {
+  const [host = '', , name = ''] = segmentsOf(path);
+  const lack = findLack(identity, { scopes: ['read'], path: bootPathOf(host) });
+  if (lack !== null) return lack;
+  const bytes = view.registry().file(host, name);
+  if (bytes === undefined)
+    return {
+      reason: 'notFound',
+      message: `there is no boot file ${JSON.stringify(name)} of a host ${JSON.stringify(host)}`,
+    };
+  const headers = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' };
+  return {
+    status: 200,
+    contentType: BYTES,
+    body: [bytes],
+    length: bytes.length,
+    version: view.version(),
+    headers,
+  };
+}
+
+function* readPage(view: StateView, member: 'hosts' | 'clients', query: Filter): Steps<Checked<Document>> {
+  const limit = pageSize(query.limit);
+  const page = { prefix: query.prefix, after: query.cursor && nameIn(query.cursor), limit: limit + 1 };
+  const names =
+    member === 'hosts' ? yield* findHosts(view, query, page) : view.registry().names('unnamed', page);
+  const reader = new HostReader(view);
+  const items: Document[] = [];
+  for (const [i, name] of names.entries()) {
+    if (i === limit || reader.isPageFull)
+      return ok(record({ [member]: items, cursor: cursorOf(names[i - 1] ?? '') }));
+    if (member === 'hosts' && !matches(view, name, query)) continue;
+    const item = yield* member === 'hosts' ? reader.host(name) : reader.client(name);
+    if (item.type === 'problem') return item;
+    items.push(item.value);
+  }
+  return ok(record({ [member]: items, cursor: null }));
+}
+
+/** A search has no index. It goes through the hosts until its page is full. */
+function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<string[]> {
+  const { search } = query;
+  if (search === undefined) return candidates(view, query, page);
+  // SQLite knows the case of ASCII letters only.
+  const text = canonicalClient(search) ?? search.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  const isIndexed = (query.address ?? query.id ?? query.instance_id ?? query.network) !== undefined;
+  const registry = view.registry();
+  const found: string[] = [];
+  for (let { after } = page; found.length < page.limit; yield) {
+    const step = { ...page, after, limit: HOSTS_PER_STEP };
+    const { last } = registry.span('host', step);
+    if (last === null) break;
+    const names = registry.hostsWith(text, { ...step, last });
+    const allowed = isIndexed && names.length > 0 ? new Set(candidates(view, query, step)) : null;
+    found.push(...names.filter((name) => allowed?.has(name) ?? true));
+    after = last;
+  }
+  return found.slice(0, page.limit);
+}
+
+/** The names in the narrowest index that the filter allows. */
+function candidates(
+  view: StateView,
+  { address, id, instance_id, network }: Filter,
+  page: RecordPage,
+): string[] {
+  const registry = view.registry();
+  if (address !== undefined) {
+    const name = registry.binding(canonicalClient(address) ?? '')?.host;
+    return name?.startsWith(page.prefix ?? '') && compareUtf8(name, page.after ?? '') > 0 ? [name] : [];
+  }
+  if (id !== undefined) return registry.hostsBy('id', id, page);
+  if (instance_id !== undefined) return registry.hostsBy('instance', instance_id, page);
+  return network === undefined ? registry.names('host', page) : registry.hostsBy('member', network, page);
+}
+
+function matches(view: StateView, name: string, { id, instance_id, network }: Filter): boolean {
+  if ((id ?? instance_id ?? network) === undefined) return true;
+  const registry = view.registry();
+  const host = registry.host(name);
+  return (
+    host !== undefined &&
+    (id ?? host.id) === host.id &&
+    (instance_id === undefined || instance_id === registry.instanceIdOf(host)) &&
+    (network === undefined || host.networks.includes(network))
+  );
+}

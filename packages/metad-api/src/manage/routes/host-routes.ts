@@ -1,0 +1,146 @@
+import { createRoute } from '@hono/zod-openapi';
+import { type ContentCommand, ROOT, segmentsOf } from '@metad/kv-store';
+import { dataPathOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { allows } from '../../credentials/credential.ts';
+import { type Checked, ok } from '../../http/problem.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp, PortContext, Result } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../routes/schemas.ts';
+import { inTurns } from '../../steps.ts';
+import { documentContent, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
+import { findReadLack } from '../base/permissions.ts';
+import { WriteSize } from '../commands/write-size.ts';
+import { addressCommand, HOST_INPUT, putHost } from '../hosts/host-commands.ts';
+import { HOST } from '../hosts/host-documents.ts';
+import { CONDITIONAL_HEADERS, conditionsAt, propose, WRITE_RESPONSES } from '../write/write.ts';
+import { hostReadRoutes, showHost } from './host-read-routes.ts';
+
+const SWITCH = z.enum(['true', 'false'], 'expected "true" or "false"').optional();
+const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
+
+const PUT = createRoute({
+  method: 'put',
+  path: '/v1/hosts/:name',
+  operationId: 'putHost',
+  tags: ['hosts'],
+  summary: 'Register or change a host. Parts that are left out stay as they are',
+  ...needs(['rules']),
+  request: { ...request, body: jsonBody(jsonDescribedBy(HOST_INPUT.meta({ id: 'HostInput' }))) },
+  responses: {
+    200: response(
+      'The host. Only a confirmation if the sender may not read hosts, or if the host has ended since',
+      documentContent(HOST.partial().meta({ id: 'WrittenHost' })),
+    ),
+  },
+});
+const PATCH = createRoute({
+  ...PUT,
+  method: 'patch',
+  operationId: 'patchHost',
+  summary: 'Change parts of a host that exists',
+  ...needs(['rules', 'write'], { byPath: true }),
+  request: { ...request, body: jsonBody(jsonDescribedBy(HOST_INPUT.partial().meta({ id: 'HostPatch' }))) },
+});
+const DELETE = createRoute({
+  ...PUT,
+  method: 'delete',
+  operationId: 'deleteHost',
+  summary: 'Remove a host with its mappings, rules and boot files',
+  request: {
+    ...request,
+    query: queryOf(z.object({ data: SWITCH.describe('Remove /nodes/NAME, too'), ...FORMAT_QUERY })),
+  },
+  responses: WRITE_RESPONSES,
+});
+const RELEASE = createRoute({
+  ...DELETE,
+  path: '/v1/hosts/:name/addresses/:address{[^]+}',
+  operationId: 'releaseAddress',
+  summary: 'Take an address from a host, if it still has it',
+  ...needs(['rules', 'addresses'], { byPath: true }),
+  request,
+});
+const BIND = createRoute({
+  ...RELEASE,
+  method: 'put',
+  operationId: 'bindAddress',
+  summary: 'Give a host a further address',
+  request: {
+    ...request,
+    query: queryOf(
+      z.object({ take_over: SWITCH.describe('Take it from its present owner'), ...FORMAT_QUERY }),
+    ),
+  },
+});
+
+/** `/v1/hosts`: the machines, with their addresses. */
+export function hostRoutes(app: PortApp, parts: ManageParts): void {
+  hostReadRoutes(app, parts);
+  for (const route of [PUT, PATCH]) {
+    addRoute(app, route, async (c) => {
+      const sent = { name: namesIn(c).host, document: c.req.valid('json'), creates: route === PUT };
+      const operations = await inTurns(putHost(sent, parts.settings, new WriteSize(parts.settings)));
+      return respond(c, await withHost(c, await change(c, operations, parts), parts));
+    });
+  }
+  addRoute(app, DELETE, async (c) => {
+    const name = namesIn(c).host;
+    const operations: ContentCommand[] = [{ type: 'deleteHost', name }];
+    if (c.req.valid('query').data === 'true')
+      operations.push({ type: 'delete', tree: 'data', paths: [dataPathOf(name)] });
+    return respond(c, await change(c, ok(operations), parts));
+  });
+  addRoute(app, BIND, async (c) => {
+    const { host, address } = namesIn(c);
+    const how = {
+      takesOver: c.req.valid('query').take_over === 'true',
+      addsNetwork: allows(c.var.identity, 'rules'),
+    };
+    return respond(c, await change(c, addressCommand(host, address, how), parts));
+  });
+  addRoute(app, RELEASE, async (c) => {
+    const { host, address } = namesIn(c);
+    return respond(c, await change(c, addressCommand(host, address, null), parts));
+  });
+}
+
+function namesIn(c: PortContext): { readonly host: string; readonly address: string } {
+  const [host = '', , ...address] = segmentsOf(c.get('path'));
+  return { host, address: address.join('/') };
+}
+
+async function change(
+  c: PortContext,
+  operations: Checked<ContentCommand[]>,
+  parts: ManageParts,
+): Promise<Result> {
+  if (operations.type === 'problem') return operations.problem;
+  const conditions = conditionsAt(c.req.valid('header' as never), {
+    tree: 'host',
+    path: `/${namesIn(c).host}`,
+  });
+  if (conditions.type === 'problem') return conditions.problem;
+  // Otherwise one of two parallel edits of the data would be lost, although both had the host's ETag.
+  const onData = operations.value.some((one) => 'tree' in one)
+    ? conditions.value.flatMap((one) =>
+        one.type === 'unchangedSince' ? { ...one, tree: 'hostData' as const } : [],
+      )
+    : [];
+  return await propose(
+    c,
+    { operations: operations.value, preconditions: [...conditions.value, ...onData] },
+    parts,
+  );
+}
+
+/** Replaces a confirmation by the host, so that the platform learns its ids. The version stays that of the write. */
+async function withHost(c: PortContext, written: Result, parts: ManageParts): Promise<Result> {
+  if (!('version' in written) || findReadLack(c.var.identity, 'rule', ROOT) !== null) return written;
+  const shown = await showHost(c.var, parts);
+  const born = parts.feed.read((view) => view.registry().host(namesIn(c).host)?.born);
+  if (shown.status !== 200 || born === undefined || born > (written.version ?? 0)) return written;
+  const { contentType, body, length } = shown;
+  return { ...written, contentType, body, length, headers: { ...shown.headers, ...written.headers } };
+}

@@ -1,0 +1,198 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { MAX_NETWORKS, NETWORK, type Network, readNetwork, tokensDropped } from '../../hosts/networks.ts';
+import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
+import { tagHeaders } from '../../http/headers.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { type Document, record } from '../../render/document.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp, PortContext, Result } from '../../routes/context.ts';
+import { findOtherName } from '../../routes/invalid.ts';
+import { FEW_VALUES } from '../../routes/json-shape.ts';
+import { respond } from '../../routes/respond.ts';
+import { jsonBody, needs, queryOf, response, wholeNumber } from '../../routes/schemas.ts';
+import { keyCommands } from '../../sessions/policy.ts';
+import { nextTurn, type Steps } from '../../steps.ts';
+import {
+  answerDocument,
+  documentAnswer,
+  documentContent,
+  documentForm,
+  ensureReadable,
+  type ManageParts,
+  READ_QUERY,
+  WRITE_QUERY,
+} from '../base/common.ts';
+import { findLevelProblem } from '../hosts/level.ts';
+import { CONDITIONAL_HEADERS, conditionsAt, previewOf, WRITE_RESPONSES, write } from '../write/write.ts';
+
+const ONE = '/v1/networks/:name{[^]+}';
+const RECORDS_PER_STEP = 128;
+
+const SHOWN = z.object({ name: z.string(), ...NETWORK.shape }).meta({ id: 'Network' });
+const BODY = NETWORK.extend({ name: z.string().optional().describe('The name in the path') });
+const PAGE = z
+  .object({ networks: z.array(SHOWN), cursor: z.string().nullable() })
+  .meta({ id: 'NetworkPage' });
+const PAGE_QUERY = z.object({
+  ...READ_QUERY,
+  limit: wholeNumber({ min: 1, max: 1000 }, 'expected 1 to 1000 networks').optional(),
+  cursor: z.string().regex(NETWORK_NAME, 'expected the cursor of the page before').optional(),
+});
+
+/** `/v1/networks`: the settings of networks. Addresses can be in a network that has none. */
+export function networkRoutes(app: PortApp, parts: ManageParts): void {
+  listRoute(app, parts);
+  showRoute(app, parts);
+  writeRoutes(app, parts);
+}
+
+function listRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/networks',
+    operationId: 'listNetworks',
+    tags: ['networks'],
+    summary: 'List the networks that have settings',
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(PAGE_QUERY) },
+    responses: { 200: response('One page, by name', documentContent(PAGE)) },
+  });
+  addRoute(app, route, async (c) => {
+    const problem = await ensureReadable(c.var, parts);
+    if (problem !== null) return respond(c, problem);
+    const { limit = 100, cursor = '' } = c.req.valid('query');
+    return answerDocument(c, parts.trees, `networks ${limit} ${cursor}`, (view) =>
+      readPage(view, cursor, limit),
+    );
+  });
+}
+
+function* readPage(view: StateView, after: string, limit: number): Steps<Checked<Document>> {
+  const names = view.registry().names('network', { after, limit: limit + 1 });
+  const networks: Document[] = [];
+  for (const name of names.slice(0, limit))
+    if (networks.push(record({ name, ...readNetwork(view, name) })) % RECORDS_PER_STEP === 0) yield;
+  return ok(record({ networks, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }));
+}
+
+function showRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: ONE,
+    operationId: 'getNetwork',
+    tags: ['networks'],
+    summary: 'Show the settings of a network',
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: { 200: response('The settings', documentContent(SHOWN)) },
+  });
+  addRoute(app, route, async (c) => {
+    const name = nameIn(c);
+    if (name.type === 'problem') return respond(c, name.problem);
+    const form = documentForm(c.var.form);
+    const show = (view: StateView): Result => {
+      const [network, version] = [readNetwork(view, name.value), view.version()];
+      if (network === undefined)
+        return { reason: 'notFound', message: `the network ${name.value} has no settings` };
+      const headers = tagHeaders(version, form.format);
+      return documentAnswer(record({ name: name.value, ...network }), form, { version, headers });
+    };
+    return respond(c, (await ensureReadable(c.var, parts)) ?? parts.feed.read(show));
+  });
+}
+
+function writeRoutes(app: PortApp, parts: ManageParts): void {
+  const common = { path: ONE, tags: ['networks'], ...needs(['admin']), responses: WRITE_RESPONSES };
+  const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
+  const put = createRoute({
+    ...common,
+    method: 'put',
+    operationId: 'setNetwork',
+    summary: 'Replace the settings of a network',
+    request: { ...request, body: jsonBody(BODY) },
+    'x-max-body-values': FEW_VALUES,
+  });
+  const remove = createRoute({
+    ...common,
+    method: 'delete',
+    operationId: 'deleteNetwork',
+    summary: 'Remove the settings of a network. Its hosts and ranges stay',
+    request,
+  });
+  const set = async (
+    c: PortContext,
+    headers: z.output<typeof CONDITIONAL_HEADERS>,
+    network: Network | null,
+    isPreview: boolean,
+  ) => {
+    const name = nameIn(c);
+    if (name.type === 'problem') return respond(c, name.problem);
+    const conditions = conditionsAt(headers, { tree: 'network', path: c.var.path });
+    if (conditions.type === 'problem') return respond(c, conditions.problem);
+    const problem =
+      (await parts.freshness.passBarrier()) ??
+      parts.feed.read(findLevelProblem) ??
+      (network && (await findConflict(name.value, network, parts)));
+    if (problem !== null) return respond(c, problem);
+    const command = {
+      type: 'setNetwork',
+      name: name.value,
+      value: network ? JSON.stringify(network) : '',
+    } as const;
+    const key = network?.session ? keyCommands(parts.sessions.policy) : [];
+    return write(c, { operations: [command, ...key], preconditions: conditions.value, isPreview }, parts);
+  };
+  const path = '/v1/networks-preview/:name{[^]+}';
+  for (const route of [put, previewOf(put, { path, operationId: 'previewSetNetwork' })]) {
+    addRoute(app, route, async (c) => {
+      const { name, ...network } = c.req.valid('json');
+      const other = findOtherName('name', name, c.var.path.slice(1));
+      return other === null ? await set(c, c.req.valid('header'), network, route !== put) : respond(c, other);
+    });
+  }
+  for (const route of [remove, previewOf(remove, { path, operationId: 'previewDeleteNetwork' })])
+    addRoute(app, route, (c) => set(c, c.req.valid('header'), null, route !== remove));
+}
+
+function nameIn(c: PortContext): Checked<string> {
+  const name = c.var.path.slice(1);
+  return NETWORK_NAME.test(name)
+    ? ok(name)
+    : refuse(badRequest(`${JSON.stringify(name)}: ${EXPECTED_NETWORK}`));
+}
+
+/** A concurrent write can get past these checks. The metadata port then refuses Neutron's requests for those clients. */
+async function findConflict(name: string, network: Network, parts: ManageParts): Promise<Problem | null> {
+  const before = parts.networks.get(name);
+  if (before === undefined && parts.networks.size >= MAX_NETWORKS)
+    return badRequest(`at most ${MAX_NETWORKS} networks can have settings`);
+  if (!network.neutron) return null;
+  const { standard, clients } = parts.sessions.policy;
+  if (network.session === 'required') return tokensDropped(name, '"session"');
+  if (network.session === null && standard === 'required')
+    return tokensDropped(name, 'the default mode', '; add "session": "off"');
+  if (before?.neutron) return null;
+  for (const [client, mode] of clients)
+    if (mode === 'required' && networkNameOf(client) === name) return tokensDropped(name, client);
+  const host = await findStrictHost(name, parts);
+  return host === undefined ? null : tokensDropped(name, `the host ${host}`);
+}
+
+/** A host in the network that requires session tokens. */
+async function findStrictHost(network: string, { feed }: ManageParts): Promise<string | undefined> {
+  let after: string | undefined;
+  do {
+    await nextTurn();
+    const found = feed.read((view) => {
+      const registry = view.registry();
+      const hosts = registry.hostsBy('member', network, { after, limit: RECORDS_PER_STEP });
+      after = hosts[RECORDS_PER_STEP - 1];
+      return hosts.find((host) => registry.session(host) === 'required');
+    });
+    if (found !== undefined) return found;
+  } while (after !== undefined);
+  return undefined;
+}

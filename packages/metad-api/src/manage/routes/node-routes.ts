@@ -1,0 +1,126 @@
+import { createRoute } from '@hono/zod-openapi';
+import { z } from 'zod';
+import { type Answer, answerOf } from '../../http/answer.ts';
+import type { Replica } from '../../replica.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { needs, response } from '../../routes/schemas.ts';
+import type { ManageParts } from '../base/common.ts';
+
+/** Renders the metrics of the node. */
+export type MetricsPage = () => Promise<{ readonly contentType: string; readonly body: string }>;
+
+/** Unlike `c.json`, this gives the response to HEAD a length, too. */
+const jsonAnswer = (document: object, status = 200): Answer =>
+  answerOf({
+    status,
+    form: { format: 'json', pretty: false },
+    body: JSON.stringify(document),
+    version: null,
+  });
+
+export const UP = jsonAnswer({ status: 'up' });
+const READY = jsonAnswer({ status: 'ready' });
+const CURRENT = jsonAnswer({ status: 'current' });
+const REASONS = z.object({ status: z.literal('notReady'), reasons: z.array(z.string()) });
+
+/** Routes about the node itself. */
+export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPage | undefined): void {
+  addRoute(app, HEALTH, (c) => respond(c, UP));
+  const route = createRoute({
+    method: 'get',
+    path: '/ready',
+    operationId: 'getReady',
+    tags: ['node'],
+    summary: 'Whether the node can serve requests',
+    security: [],
+    responses: {
+      200: response('The node is ready', { 'application/json': z.object({ status: z.literal('ready') }) }),
+      503: response('The node is not ready, with the reasons', { 'application/json': REASONS }),
+    },
+  });
+  addRoute(app, route, (c) => {
+    const reasons = reasonsAgainst(parts.replica);
+    return respond(c, reasons.length === 0 ? READY : jsonAnswer({ status: 'notReady', reasons }, 503));
+  });
+  currentRoute(app, parts);
+  if (metrics !== undefined) metricsRoute(app, metrics);
+}
+
+/** Unlike `/ready`, it passes during an election, and fails on a node that knows its leader but lags. */
+function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/current',
+    operationId: 'getCurrent',
+    tags: ['node'],
+    summary: 'Whether the node serves metadata that are not stale',
+    security: [],
+    responses: {
+      200: response('The node is current', {
+        'application/json': z.object({ status: z.literal('current') }),
+      }),
+      503: response('The node is stale or stopping, with the reasons', {
+        'application/json': REASONS.extend({ status: z.literal('notCurrent') }),
+      }),
+    },
+  });
+  addRoute(app, route, (c) => {
+    const { isStale, isStopping } = freshness;
+    if (!isStale && !isStopping) return respond(c, CURRENT);
+    const reasons = [...(isStale ? ['this node is stale'] : []), ...reasonsAgainst(replica)];
+    return respond(c, jsonAnswer({ status: 'notCurrent', reasons }, 503));
+  });
+}
+
+/** `GET /health`, on both ports. */
+export const HEALTH = createRoute({
+  method: 'get',
+  path: '/health',
+  operationId: 'getHealth',
+  tags: ['node'],
+  summary: 'Whether the process is running',
+  security: [],
+  responses: {
+    200: response('The process is running', { 'application/json': z.object({ status: z.literal('up') }) }),
+  },
+});
+
+function reasonsAgainst(replica: Replica): string[] {
+  const { hasLeader, caughtUp, isStopping, isStuck, quarantine, removal, waitsFor, lackOfRoom } =
+    replica.status();
+  return [
+    ...(isStopping ? ['this node is stopping'] : []),
+    ...(isStuck ? ['the consensus thread is stuck'] : []),
+    ...(quarantine ? [`this node is ${quarantine}`] : []),
+    ...(removal ? [removal] : []),
+    ...(waitsFor ? [waitsFor] : []),
+    ...(lackOfRoom ? [`this node falls behind: ${lackOfRoom}`] : []),
+    ...(hasLeader ? [] : ['no leader is known']),
+    ...(caughtUp ? [] : ['this node has not caught up']),
+  ];
+}
+
+function metricsRoute(app: PortApp, metrics: MetricsPage): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/metrics',
+    operationId: 'getMetrics',
+    tags: ['node'],
+    summary: 'Metrics in the text format of Prometheus',
+    ...needs(['metrics']),
+    responses: { 200: response('Metrics', { 'text/plain': z.string() }) },
+  });
+  addRoute(app, route, async (c) => {
+    const { contentType, body } = await metrics();
+    return respond(c, {
+      status: 200,
+      contentType,
+      body,
+      length: Buffer.byteLength(body),
+      version: null,
+      headers: {},
+    });
+  });
+}

@@ -1,0 +1,134 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import type { Reported } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { readNetwork } from '../../hosts/networks.ts';
+import type { BootReport } from '../../hosts/report-body.ts';
+import { type Checked, ok, refuse } from '../../http/problem.ts';
+import { type Document, record } from '../../render/document.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp, PortContext } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { needs, queryOf, response } from '../../routes/schemas.ts';
+import {
+  cursorOf,
+  documentAnswer,
+  documentContent,
+  ensureReadable,
+  type ManageParts,
+  nameIn,
+  READ_QUERY,
+  WRITE_QUERY,
+} from '../base/common.ts';
+import { noSuchHost } from '../hosts/conflicts.ts';
+import { findLevelProblem } from '../hosts/level.ts';
+import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
+import { PAGE_QUERY } from './host-read-routes.ts';
+
+/** A page is read in one turn: the shared answers of larger reads go by versions, which reports don't have. */
+const MAX_PAGE = 100;
+
+const ORIGIN = { time: z.iso.datetime(), address: z.string().describe('The address that sent it') };
+const REPORT = z
+  .object({
+    name: z.string(),
+    instanceId: z.string(),
+    addresses: z.array(z.string()),
+    allowed: z.boolean().describe('Whether one of the networks of the host allows reports'),
+    boot: z
+      .object({ ...ORIGIN, hostname: z.string(), fqdn: z.string(), keys: z.array(z.string()) })
+      .nullable()
+      .describe("From cloud-init's phone_home. The keys are the SSH host keys"),
+    password: z.object({ ...ORIGIN, encrypted: z.string() }).nullable(),
+  })
+  .meta({ id: 'Report' });
+
+const LIST = createRoute({
+  method: 'get',
+  path: '/v1/reports',
+  operationId: 'listReports',
+  tags: ['hosts'],
+  summary: 'List the hosts that have reported, in byte order of their names',
+  ...needs(['read', 'rules']),
+  request: { query: queryOf(PAGE_QUERY) },
+  responses: {
+    200: response(
+      'A page of reports',
+      documentContent(
+        z.object({ reports: z.array(REPORT), cursor: z.string().nullable() }).meta({ id: 'ReportPage' }),
+      ),
+    ),
+  },
+});
+const SHOW = createRoute({
+  ...LIST,
+  path: '/v1/reports/:name',
+  operationId: 'getReport',
+  summary: 'Read what a host has reported. Missing parts are null',
+  request: { query: queryOf(z.object(READ_QUERY)) },
+  responses: { 200: response('The report', documentContent(REPORT)) },
+});
+const RESET = createRoute({
+  ...SHOW,
+  method: 'delete',
+  operationId: 'deleteReport',
+  summary: 'Remove the report of a host, so that it can report again',
+  ...needs(['rules']),
+  middleware: refuseConditions,
+  request: { query: WRITE_QUERY, headers: WRITE_HEADERS },
+  responses: WRITE_RESPONSES,
+});
+
+/** `/v1/reports`: what guests have reported. */
+export function reportRoutes(app: PortApp, parts: ManageParts): void {
+  const answer = async (c: PortContext, read: (view: StateView) => Checked<Document>): Promise<Response> => {
+    const problem = await ensureReadable(c.var, parts);
+    if (problem !== null) return respond(c, problem);
+    const [found, version] = parts.feed.read((view, at) => [read(view), at] as const);
+    if (found.type === 'problem') return respond(c, found.problem);
+    return respond(
+      c,
+      documentAnswer(found.value, c.var.form, { version, headers: { 'Cache-Control': 'no-store' } }),
+    );
+  };
+  addRoute(app, LIST, (c) => answer(c, (view) => ok(readPage(view, c.req.valid('query')))));
+  addRoute(app, SHOW, (c) => answer(c, (view) => readReport(view, c.var.path.slice(1))));
+  addRoute(app, RESET, async (c) => {
+    const problem = (await parts.freshness.passBarrier()) ?? parts.feed.read(findLevelProblem);
+    if (problem !== null) return respond(c, problem);
+    return write(c, { operations: [{ type: 'deleteReport', name: c.var.path.slice(1) }] }, parts);
+  });
+}
+
+function readPage(view: StateView, query: z.output<typeof PAGE_QUERY>): Document {
+  const registry = view.registry();
+  const limit = Math.min(query.limit ?? MAX_PAGE, MAX_PAGE);
+  const names = registry.names('report', { after: query.cursor && nameIn(query.cursor), limit: limit + 1 });
+  const reports = names
+    .slice(0, limit)
+    .filter((name) => registry.report(name) !== undefined)
+    .map((name) => readReport(view, name))
+    .flatMap((one) => (one.type === 'ok' ? [one.value] : []));
+  return record({ reports, cursor: names.length > limit ? cursorOf(names[limit - 1] ?? '') : null });
+}
+
+function readReport(view: StateView, name: string): Checked<Document> {
+  const registry = view.registry();
+  const host = registry.host(name);
+  if (host === undefined) return refuse(noSuchHost(name));
+  const { boot, password } = registry.report(name) ?? {};
+  return ok(
+    record({
+      name,
+      instanceId: registry.instanceIdOf(host),
+      addresses: host.addresses,
+      allowed: host.networks.some((network) => readNetwork(view, network)?.reports),
+      boot: boot ? record({ ...originOf(boot), ...(JSON.parse(boot.value) as BootReport) }) : null,
+      password: password ? record({ ...originOf(password), encrypted: password.value }) : null,
+    }),
+  );
+}
+
+function originOf({ time, address }: Reported) {
+  return { time: new Date(time).toISOString(), address };
+}

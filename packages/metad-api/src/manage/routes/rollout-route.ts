@@ -1,0 +1,136 @@
+import { createRoute } from '@hono/zod-openapi';
+import { type Version, version as versionOf } from '@metad/kv-store';
+import { z } from 'zod';
+import { ok, type Problem, refuse } from '../../http/problem.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { needs, queryOf, response, wholeNumber } from '../../routes/schemas.ts';
+import { respondWith, SILENT, silentNodes } from '../base/audience-answer.ts';
+import {
+  documentContent,
+  ensureReadable,
+  LIMIT,
+  type ManageParts,
+  pageSize,
+  READ_QUERY,
+  VERSION,
+} from '../base/common.ts';
+import type { Scan } from '../delivery/scans.ts';
+import { Rollout } from '../rollout/rollout.ts';
+import { readVersionChange } from '../rollout/version-change.ts';
+
+const MAX_ACTIVE_SECONDS = 365 * 86_400;
+
+const STATE = z.enum(
+  ['delivered', 'behind', 'idle', 'unknown'],
+  'expected "delivered", "behind", "idle" or "unknown"',
+);
+
+const QUERY = z.object({
+  state: z
+    .preprocess((text) => (typeof text === 'string' ? text.split(',') : text), z.array(STATE))
+    .meta({ param: { style: 'form', explode: false } })
+    .optional()
+    .describe('The states whose hosts are listed. Default: behind,unknown'),
+  active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
+    .optional()
+    .describe(
+      'Only open requests and those of this many last seconds count. So an earlier restart, or a member that has been away for longer, leaves nothing unknown',
+    ),
+  limit: LIMIT.optional(),
+  ...READ_QUERY,
+});
+
+const HOST = z
+  .object({
+    state: STATE,
+    host: z.string().nullable(),
+    address: z
+      .string()
+      .nullable()
+      .describe('Null for a whole range, and for a host that has none and has not asked'),
+    range: z.string().nullable(),
+    node: z.int().nullable().describe('This and the next four describe the request that decides'),
+    path: z.string().nullable(),
+    version: z.int().nullable().describe('The last one that was sent for this path'),
+    time: z.iso.datetime().nullable(),
+    waiting: z.boolean(),
+    reason: z.string().nullable().describe('Why it is unknown, or why its last request was refused'),
+    supersededBy: z.int().nullable().describe('The later version that has replaced a change that it lacks'),
+  })
+  .meta({ id: 'RolloutHost' });
+const ROLLOUT = z
+  .object({
+    version: z.int(),
+    complete: z.boolean().describe('Whether no host is behind or unknown'),
+    exact: z.boolean().describe('False: the changes of the version, or of a later one, are not known'),
+    unkept: z.int().nullable().describe('That version'),
+    supersededBy: z
+      .int()
+      .nullable()
+      .describe("A later version that has replaced a change before a host got it. Then waiting can't help"),
+    counts: z.object({ delivered: z.int(), behind: z.int(), idle: z.int(), unknown: z.int() }),
+    hosts: z.array(HOST),
+    truncated: z.boolean(),
+    silent: SILENT,
+  })
+  .meta({ id: 'Rollout' });
+
+/** `/v1/rollout/:version`: who has been sent a change. */
+export function rolloutRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/rollout/:version',
+    operationId: 'getRollout',
+    tags: ['clients'],
+    summary: 'Sort the hosts that a version concerns by whether they were sent its changes',
+    ...needs(['read', 'rules']),
+    request: { params: z.object({ version: VERSION }), query: queryOf(QUERY) },
+    responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },
+  });
+  addRoute(app, route, async (c) => {
+    const version = versionOf(c.req.valid('param').version);
+    const { state: states = ['behind', 'unknown'], active, limit } = c.req.valid('query');
+    const problem = await ensureReadable(c.var, parts);
+    if (problem !== null) return respond(c, problem);
+    const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
+    const options = { states, activeSince, limit: pageSize(limit) };
+    const gathering = parts.observations.gathering();
+    const made = await parts.scans.run(c.var.http, function* (scan) {
+      const missing = findMissing(scan, version);
+      if (missing !== null) return refuse(missing);
+      const change = yield* readVersionChange(scan, version);
+      const rollout = new Rollout(change, gathering, options);
+      yield* rollout.run();
+      const { counts, hosts, supersededBy } = rollout;
+      const complete = counts.behind + counts.unknown === 0;
+      const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
+      const silent = silentNodes(gathering);
+      const { unkept } = change.past.timeline;
+      const body = {
+        version,
+        complete,
+        exact: unkept === null,
+        unkept,
+        supersededBy,
+        counts,
+        hosts,
+        truncated,
+        silent,
+      };
+      return ok({ body, version: scan.version });
+    });
+    return respondWith(c, made);
+  });
+}
+
+function findMissing({ view, version: newest }: Scan, version: Version): Problem | null {
+  if (version > newest)
+    return { reason: 'noLongerKept', message: `there is no version ${version} yet: the newest is ${newest}` };
+  if (view.effects().author(version) !== undefined) return null;
+  return {
+    reason: 'noLongerKept',
+    message: `the history has no version ${version}, so its changes are not known`,
+  };
+}

@@ -1,0 +1,145 @@
+import { createRoute } from '@hono/zod-openapi';
+import { type ContentCommand, ROOT, segmentsOf } from '@metad/kv-store';
+import { z } from 'zod';
+import { type Checked, ok } from '../../http/problem.ts';
+import { addRoute } from '../../routes/add-route.ts';
+import type { PortApp, PortContext } from '../../routes/context.ts';
+import { shapeLimits } from '../../routes/json-shape.ts';
+import { respond } from '../../routes/respond.ts';
+import { jsonBody, jsonDescribedBy, NAMES, needs, queryOf, REST, response } from '../../routes/schemas.ts';
+import { inTurns, type Steps } from '../../steps.ts';
+import { contentOf, FORMAT_QUERY, type ManageParts } from '../base/common.ts';
+import { mappingTree } from '../commands/mapping-tree.ts';
+import { NETWORK_QUERY, readNetwork } from '../commands/named-network.ts';
+import { deleteFromTree, type TreeKind, writeTree } from '../commands/tree-commands.ts';
+import { WriteSize } from '../commands/write-size.ts';
+import { TREE_QUERY, TreeReads } from '../read/tree-reads.ts';
+import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from '../write/write.ts';
+
+const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
+/** The parameters that only one tree has. */
+const OWN_QUERY: Record<TreeKind['tree'], Record<never, never>> = { data: {}, mapping: NETWORK_QUERY };
+const SHOWN = contentOf(z.unknown());
+
+type Headers = z.output<typeof CONDITIONAL_HEADERS>;
+
+/** Describe the documents of a tree in the OpenAPI document. `TreeKind` checks them. */
+interface TreeDocuments {
+  readonly root: z.ZodType;
+  readonly below: z.ZodType;
+}
+
+/** A mapping opens data to a client. So changing it takes more than writing data. */
+const NEEDED = {
+  data: { reading: needs(['read'], { byPath: true }), writing: needs(['write'], { byPath: true }) },
+  mapping: { reading: needs(['read', 'rules']), writing: needs(['rules']) },
+};
+
+const WRITES = [
+  { method: 'post', how: 'replace', summary: 'Replace the content of a path' },
+  { method: 'put', how: 'merge', summary: 'Merge a document into a path' },
+] as const;
+
+/** The root of a tree, or all paths below it. */
+interface Place {
+  readonly kind: TreeKind;
+  readonly path: string;
+  /** The end of the operation ids. */
+  readonly name: string;
+  readonly document: z.ZodType;
+}
+
+/** The routes of `/v1/data` or `/v1/mapping`, and of all paths below. */
+export function treeRoutes(app: PortApp, kind: TreeKind, documents: TreeDocuments, parts: ManageParts): void {
+  const name = kind.tree === 'data' ? 'Data' : 'Mapping';
+  for (const place of [
+    { kind, path: `/v1/${kind.tree}`, name: `${name}Root`, document: documents.root },
+    { kind, path: `/v1/${kind.tree}/${REST}`, name, document: documents.below },
+  ]) {
+    readRoute(app, place, parts);
+    writeRoutes(app, place, parts);
+  }
+}
+
+function readRoute(app: PortApp, { kind, path, name }: Place, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path,
+    operationId: `get${name}`,
+    tags: [kind.tree],
+    summary: 'Read a path, at the current or an earlier version, as a whole or in pages',
+    ...NEEDED[kind.tree].reading,
+    request: { query: queryOf(TREE_QUERY.extend(OWN_QUERY[kind.tree])) },
+    // Not in the schema: other routes ignore it, and any value is allowed.
+    parameters: [
+      { name: 'wait', in: 'query', description: 'Long poll; see 304', schema: { type: 'boolean' } },
+    ],
+    responses: {
+      200: response('All leaves at and below the path, or a page of them', SHOWN),
+      304: response(
+        'Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change',
+      ),
+    },
+  });
+  addRoute(app, route, async (c) => {
+    const asked = kindFor(c, kind, parts);
+    if (asked.type === 'problem') return respond(c, asked.problem);
+    return respond(c, await new TreeReads(asked.value, parts).get({ ...c.var, query: c.req.valid('query') }));
+  });
+}
+
+/** The tree as a request sees it: the mappings depend on the network that it names. */
+function kindFor(c: PortContext, kind: TreeKind, { settings }: ManageParts): Checked<TreeKind> {
+  if (kind.tree === 'data') return ok(kind);
+  const { path, search } = c.var;
+  const clients = path === ROOT ? search?.getAll('subs').join().split(',') : segmentsOf(path).slice(0, 1);
+  const network = readNetwork(c, clients);
+  return network.type === 'ok' ? ok(mappingTree(settings, network.value)) : network;
+}
+
+function writeRoutes(app: PortApp, { kind, path, name, document }: Place, parts: ManageParts): void {
+  const common = { path, tags: [kind.tree], ...NEEDED[kind.tree].writing, responses: WRITE_RESPONSES };
+  const change = async (
+    c: PortContext,
+    headers: Headers,
+    planning: (asked: TreeKind, size: WriteSize) => Steps<Checked<ContentCommand>>,
+  ): Promise<Response> => {
+    const asked = kindFor(c, kind, parts);
+    if (asked.type === 'problem') return respond(c, asked.problem);
+    const conditions = readConditions(headers, asked.value, c.get('path'));
+    if (conditions.type === 'problem') return respond(c, conditions.problem);
+    const operation = await inTurns(planning(asked.value, new WriteSize(parts.settings)));
+    if (operation.type === 'problem') return respond(c, operation.problem);
+    const plan = { operations: [operation.value], preconditions: conditions.value };
+    return write(c, plan, parts);
+  };
+  for (const { method, how, summary } of WRITES) {
+    const route = createRoute({
+      ...common,
+      method,
+      operationId: `${how}${name}`,
+      summary,
+      request: {
+        query: queryOf(z.object({ ...FORMAT_QUERY, ...OWN_QUERY[kind.tree] })),
+        headers: CONDITIONAL_HEADERS,
+        body: jsonBody(jsonDescribedBy(document)),
+      },
+      'x-max-body-values': shapeLimits(parts.settings).maxMembers,
+    });
+    addRoute(app, route, (c) => {
+      const written = { path: c.get('path'), document: c.req.valid('json') };
+      return change(c, c.req.valid('header'), (asked, size) => writeTree(asked, how, written, size));
+    });
+  }
+  const route = createRoute({
+    ...common,
+    method: 'delete',
+    operationId: `delete${name}`,
+    summary: 'Remove a path, or some of its children',
+    request: { query: queryOf(DELETE_QUERY.extend(OWN_QUERY[kind.tree])), headers: CONDITIONAL_HEADERS },
+  });
+  addRoute(app, route, (c) => {
+    const deleted = { path: c.get('path'), names: c.req.valid('query').subs ?? null };
+    return change(c, c.req.valid('header'), (asked, size) => deleteFromTree(asked, deleted, size));
+  });
+}

@@ -1,0 +1,93 @@
+import type { Preview } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { Identity } from '../../credentials/credential.ts';
+import { type Document, record } from '../../render/document.ts';
+import { queryOf, response } from '../../routes/schemas.ts';
+import { StepMeter, type Steps } from '../../steps.ts';
+import { documentOf } from '../base/audience-answer.ts';
+import { documentContent, FORMAT_QUERY } from '../base/common.ts';
+import type { Forecast } from '../forecast/forecast.ts';
+import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from '../history/changes.ts';
+import { mayReadChange } from '../history/history-scope.ts';
+import type { Review } from './write-review.ts';
+
+export const PREVIEW_QUERY = queryOf(
+  z.object({
+    ...FORMAT_QUERY,
+    reach: z
+      .enum(['true', 'false'], 'expected "true" or "false"')
+      .optional()
+      .describe(
+        'Find whom the write reaches, who would be refused, and what changed mappings and rules show',
+      ),
+  }),
+);
+
+const REACH = z.object({
+  hosts: z.int(),
+  addresses: z.int(),
+  ranges: z.int(),
+  exact: z.boolean(),
+  refused: z.int().describe('The guests that asked in the last 24 hours, and would be refused'),
+  refusedExact: z.boolean().describe('False: requests may be missing, so `refused` may be too low'),
+});
+const VALUES = z.object({
+  count: z.int(),
+  paths: z.array(z.string()).describe('The first 50'),
+  exact: z.boolean().describe('False: there may be more'),
+});
+const NAME = z.string().nullable();
+const EFFECT = z.object({ host: NAME, address: NAME, range: NAME, gains: VALUES, losses: VALUES });
+
+export const PREVIEW_RESPONSES = {
+  200: response(
+    'What the write would do. Nothing is written. If the write would be refused, so is its preview',
+    documentContent(
+      z
+        .object({
+          changes: z.array(CHANGE).describe('As far as the sender may read them'),
+          records: RECORDS,
+          truncated: z.boolean().describe('Whether there are more changes than these'),
+          warnings: z.array(z.string()),
+          undo: z.boolean().describe('Whether the write could be undone'),
+          reach: REACH.optional().describe('With `reach=true`, if the sender may read hosts and rules'),
+          effects: z
+            .array(EFFECT)
+            .optional()
+            .describe('With `reach`: the present values that changed mappings and rules would show or hide'),
+          effectsTruncated: z.boolean().optional().describe('Whether more of them change than were compared'),
+          emptyTargets: z
+            .array(z.string())
+            .optional()
+            .describe('With `reach`: up to 20 new targets and layers of mappings that have no data'),
+        })
+        .meta({ id: 'WritePreview' }),
+    ),
+  ),
+};
+
+export function* previewDocument(
+  { result, changes, isTruncated }: Preview,
+  { warnings, isUndoBlocked, forecast }: Review & { readonly forecast: Forecast | null },
+  identity: Identity,
+): Steps<{ readonly document: Document }> {
+  const [list, meter] = [new ChangeList(), new StepMeter()];
+  for (const change of changes.filter((one) => mayReadChange(identity, one))) {
+    const [before, after] = [
+      priorDocument(change.kind, change.before),
+      priorDocument(change.kind, change.after),
+    ];
+    if (!isSameDocument(before, after)) list.add(change, { before, after });
+    if (meter.isFullWith(costOf(change), 0)) yield;
+  }
+  const undo = !isUndoBlocked && !('isFinal' in result);
+  const { warnings: foreseen = [], ...found } = forecast ?? {};
+  const members = Object.entries(found).map(([name, value]) => [name, documentOf(value)]);
+  const more = {
+    truncated: isTruncated,
+    warnings: [...foreseen, ...warnings],
+    undo,
+    ...Object.fromEntries(members),
+  };
+  return { document: record({ ...list.members('changes'), ...more }) };
+}

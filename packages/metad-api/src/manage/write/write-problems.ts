@@ -1,0 +1,108 @@
+import { isUndo, type Obstacle, type Operations, type Precondition, type Version } from '@metad/kv-store';
+import { dataPathOf } from '@metad/kv-store/internal';
+import { assert, unreachable } from '@metad/raft-core';
+import { type Problem, unknownOutcome } from '../../http/problem.ts';
+import type { ProposeOutcome } from '../../replica.ts';
+import { describeConflict } from '../hosts/conflicts.ts';
+
+interface Plan {
+  readonly operations: Operations;
+  readonly preconditions?: readonly Precondition[];
+  readonly listedAs?: string;
+}
+
+/** Translates the outcome of a write that was not applied. */
+export function problemOf(
+  outcome: Exclude<ProposeOutcome, { type: 'applied' }>,
+  plan: Plan,
+  mayReadRules: boolean,
+): Problem {
+  switch (outcome.type) {
+    case 'preconditionFailed':
+      return { reason: 'preconditionFailed', message: describeFailed(plan, outcome) };
+    case 'keyReused':
+      return {
+        reason: 'keyReused',
+        message: 'this Idempotency-Key was used for a different request; use a new key',
+      };
+    case 'hostConflict':
+      return describeConflict(outcome.conflict, {
+        isUndoing: isUndo(plan.operations),
+        mayRead: mayReadRules,
+      });
+    case 'undoRefused':
+      return describeObstacle(outcome.obstacle, mayReadRules);
+    case 'refused':
+      return { reason: outcome.reason, message: outcome.message };
+    case 'unknown':
+      return unknownOutcome(outcome.message);
+    default:
+      return unreachable(outcome);
+  }
+}
+
+function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
+  switch (obstacle.type) {
+    case 'notKept':
+      return {
+        reason: 'noLongerKept',
+        message:
+          'the content that this version replaced is no longer kept; GET /v1/history shows which versions can be undone',
+      };
+    case 'overwrites':
+      return {
+        reason: 'preconditionFailed',
+        message: `${nameOfChanged(obstacle)} has changed after this version; add "overwrite": true to undo it anyway`,
+      };
+    case 'exposes':
+      return {
+        reason: 'preconditionFailed',
+        message:
+          `${mayReadRules ? obstacle.host : 'a client'} got rules, a mapping, a network or a tenant after this version, which could show it the restored content; ` +
+          'check them, then add "expose": true',
+      };
+    default:
+      return unreachable(obstacle);
+  }
+}
+
+function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrites' }>, 'type'>): string {
+  if (kind === 'data') return name;
+  if (kind === 'session') return `the session mode of ${name}`;
+  return kind === 'rules' ? `the rules of ${name}` : `the ${kind} ${name}`;
+}
+
+function describeFailed(
+  { preconditions = [], listedAs }: Plan,
+  { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
+): string {
+  const condition = preconditions[index];
+  assert(condition !== undefined, 'the failed precondition is one of the plan');
+  const position = listedAs === undefined ? '' : `${listedAs}[${index}]: `;
+  return `${position}${describeFailure(condition, version)}`;
+}
+
+/** Describes a condition that did not hold at the version `now`. */
+function describeFailure(condition: Precondition, now: Version): string {
+  const { tree, path } = condition;
+  if (tree === 'hostData')
+    return `${dataPathOf(path.slice(1))} has changed after the version in If-Match, or its last change is unknown`;
+  const name =
+    tree === 'rules'
+      ? `the rule list of ${path.slice(1)}`
+      : nameOfChanged({ kind: tree, name: tree === 'data' || tree === 'mapping' ? path : path.slice(1) });
+  switch (condition.type) {
+    case 'unchangedSince':
+      if (condition.version > now)
+        return `version ${condition.version} does not exist yet; the current version is ${now}`;
+      return `${name} does not exist, has changed after version ${condition.version}, or its last change is unknown`;
+    case 'absent':
+      return `${name} exists`;
+    case 'present':
+      return `${name} does not exist`;
+    case 'equals':
+      return `${name} has another value`;
+    default:
+      return unreachable(condition);
+  }
+}

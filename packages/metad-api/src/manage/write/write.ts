@@ -1,0 +1,314 @@
+import {
+  isIdempotencyKey,
+  isUndo,
+  type Operations,
+  type Precondition,
+  ROOT,
+  type StateView,
+  segmentsOf,
+  version,
+  type WriteCommand,
+  writeOf,
+} from '@metad/kv-store';
+import { type AccessChange, HOSTS_LEVEL, isRegistryCommand } from '@metad/kv-store/internal';
+import type { MiddlewareHandler } from 'hono';
+import { z } from 'zod';
+import { authorOf, decodeAuthor, isAuthor } from '../../credentials/author.ts';
+import { allows, type Identity } from '../../credentials/credential.ts';
+import { admitWrite } from '../../credentials/write-admission.ts';
+import { answerOf } from '../../http/answer.ts';
+import { readEtags } from '../../http/etag.ts';
+import { UNDO_HEADER, WARNING_HEADER } from '../../http/headers.ts';
+import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
+import type { Document } from '../../render/document.ts';
+import { renderConfirmation } from '../../render/render.ts';
+import type { PortContext, PortEnv, RequestVariables, Result } from '../../routes/context.ts';
+import { respond } from '../../routes/respond.ts';
+import { response } from '../../routes/schemas.ts';
+import { inTurns } from '../../steps.ts';
+import { contentOf, documentAnswer, type ManageParts } from '../base/common.ts';
+import { findReadLack, findWriteLack, isAdministrative } from '../base/permissions.ts';
+import { notAnAddress } from '../commands/named-network.ts';
+import type { TreeKind } from '../commands/tree-commands.ts';
+import { forecastIfAsked } from '../forecast/forecast.ts';
+import { withoutPresentModes } from '../hosts/host-permissions.ts';
+import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
+import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
+import { problemOf } from './write-problems.ts';
+import { type Review, readAccessChanges, reviewWrite } from './write-review.ts';
+
+/** The headers of every write. */
+export const WRITE_HEADERS = z.object({
+  'idempotency-key': z
+    .string()
+    .refine(isIdempotencyKey, 'expected 1 to 255 visible ASCII characters')
+    .meta({ pattern: '^[!-~]{1,255}$' })
+    .optional(),
+  'x-metad-author': z
+    .string()
+    .overwrite(decodeAuthor)
+    .refine(isAuthor, 'expected 1 to 128 printable characters')
+    .optional(),
+});
+
+/** The headers of a write to one path, which may have conditions. */
+export const CONDITIONAL_HEADERS = WRITE_HEADERS.extend({
+  'if-match': z.string().describe('"*", or the ETag of an earlier response').optional(),
+  'if-none-match': z.literal('*', 'expected "*"').optional(),
+});
+
+interface WriteRequest
+  extends Pick<RequestVariables, 'http' | 'search' | 'identity' | 'form' | 'exchange' | 'findWithdrawal'> {
+  readonly headers: z.output<typeof WRITE_HEADERS>;
+}
+
+/** `c.var` would copy all variables. This is in the path of every write. */
+function writeRequestOf(c: PortContext): WriteRequest {
+  return {
+    http: c.get('http'),
+    search: c.get('search'),
+    identity: c.get('identity'),
+    form: c.get('form'),
+    exchange: c.get('exchange'),
+    findWithdrawal: c.get('findWithdrawal'),
+    headers: c.req.valid('header' as never),
+  };
+}
+
+export const WRITE_RESPONSES = {
+  200: response(
+    'Committed, and applied on this node',
+    contentOf(
+      z
+        .object({ code: z.literal(200), type: z.literal('OK'), message: z.string().optional() })
+        .meta({ id: 'Confirmation' }),
+    ),
+  ),
+};
+
+/** A write that is ready to be proposed. */
+export interface Plan {
+  readonly operations: Operations;
+  readonly preconditions?: readonly Precondition[];
+  /** The member of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
+  readonly listedAs?: string;
+  /** For each operation, the index of the item of a batch that made it. */
+  readonly items?: readonly number[];
+  /** Replaces the confirmation in the answer. */
+  readonly document?: Document;
+  /** A hint in the confirmation. Only the text format has it: JSON is the same as in the original API. */
+  readonly note?: string;
+  /** About input that is valid, but probably a mistake. */
+  readonly warnings?: readonly string[];
+  /** Answers with what the write would do, and writes nothing. */
+  readonly isPreview?: boolean;
+}
+
+/** Replicates a write, for a route that has validated `WRITE_HEADERS`. The version of the response includes the write. */
+export async function write(c: PortContext, plan: Plan, parts: ManageParts): Promise<Response> {
+  return respond(c, await propose(c, plan, parts));
+}
+
+/** The twin of a route that writes nothing. It has a path of its own, because an older node would ignore a parameter. */
+export function previewOf<Route extends { readonly summary: string; readonly request: object }>(
+  route: Route,
+  names: { readonly path: string; readonly operationId: string },
+): Route {
+  const request = { ...route.request, query: PREVIEW_QUERY };
+  return { ...route, ...names, request, summary: `Preview: ${route.summary}`, responses: PREVIEW_RESPONSES };
+}
+
+/** Like `write`, for a route that changes the result. A preview takes the same way, except that it is not replicated. */
+export async function propose(c: PortContext, plan: Plan, parts: ManageParts): Promise<Result> {
+  const request = writeRequestOf(c);
+  const { headers, identity } = request;
+  if (isAdministrative(plan.operations) && !plan.isPreview) request.exchange.isAudited = true;
+  const isPlain = identity.name === null && !isUndo(plan.operations);
+  // Another node may have revoked the credential, or made the version to undo.
+  const stale = isPlain && !plan.isPreview ? null : await parts.freshness.passBarrier();
+  const refusal = stale ?? request.findWithdrawal();
+  if (refusal !== null) return refusal;
+  const admitted = isPlain
+    ? ok({ operations: plan.operations, idempotencyKey: headers['idempotency-key'] ?? '' })
+    : parts.feed.read((view) => judge(view, plan, request));
+  if (admitted.type === 'problem') return admitted.problem;
+  const { operations, idempotencyKey } = admitted.value;
+  const reviewed =
+    !isUndo(operations) && operations.some(isReviewed)
+      ? parts.feed.read((view) => reviewHosts(view, operations))
+      : ok({ operations, warnings: [] });
+  if (reviewed.type === 'problem') return reviewed.problem;
+  const command = writeOf(reviewed.value.operations, {
+    author: authorOf(request, headers['x-metad-author']),
+    idempotencyKey,
+    preconditions: plan.preconditions ?? [],
+    ...adminMark(operations, identity, parts),
+  });
+  const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
+  const warnings = [...(plan.warnings ?? []), ...reviewed.value.warnings];
+  const review = (access: readonly AccessChange[]) =>
+    reviewWrite({ operations, access, warnings, mayReadRules }, parts);
+  const ready = { command, plan, request, review, mayReadRules };
+  return await (plan.isPreview ? preview(ready, parts) : replicate(ready, parts));
+}
+
+/** A write that has passed the checks of this node. */
+interface Ready {
+  readonly command: WriteCommand;
+  readonly plan: Plan;
+  readonly request: WriteRequest;
+  readonly review: (access: readonly AccessChange[]) => Promise<Review>;
+  readonly mayReadRules: boolean;
+}
+
+async function replicate(
+  { command, plan, request: { form }, review, mayReadRules }: Ready,
+  parts: ManageParts,
+): Promise<Result> {
+  const known = parts.replica.version();
+  const outcome = await parts.replica.propose(command);
+  if ('version' in outcome) parts.feed.noteVersion(outcome.version);
+  if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules);
+  const { version, repeated, isFinal } = outcome;
+  if (plan.document !== undefined) return documentAnswer(plan.document, form, { version, headers: SECRET });
+  const mayShowMore = isAdministrative(command.operations) && (repeated || version > known);
+  const { warnings, isUndoBlocked } = await review(
+    mayShowMore ? await readAccessChanges({ ...command, version }, parts) : [],
+  );
+  const lines = [
+    ...(plan.note === undefined ? [] : [plan.note]),
+    ...warnings.map((one) => `warning: ${one}`),
+  ];
+  const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
+  const marks = { ...(isUndoBlocked && BLOCKED), ...(isFinal && FINAL), ...(repeated && REPLAYED) };
+  return answerOf({
+    form,
+    body: renderConfirmation(form, isFinal ? NOT_KEPT : note),
+    version,
+    headers: { ...marks, ...warningHeader(warnings) },
+  });
+}
+
+async function preview(
+  { command, plan, request, review, mayReadRules }: Ready,
+  parts: ManageParts,
+): Promise<Result> {
+  const outcome = (await parts.replica.preview?.(command)) ?? NO_PREVIEWS;
+  if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
+  const { result, version } = outcome;
+  if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
+  const tried = { preview: outcome, operations: command.operations };
+  const forecast = mayReadRules ? await forecastIfAsked(request, tried, parts) : ok(null);
+  if (forecast.type === 'problem') return forecast.problem;
+  const { document } = await inTurns(
+    previewDocument(
+      outcome,
+      { ...(await review(outcome.access)), forecast: forecast.value },
+      request.identity,
+    ),
+  );
+  return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
+}
+
+const NO_PREVIEWS = { type: 'refused', reason: 'notFound', message: 'this node has no previews' } as const;
+
+/** Lets the write change hosts that have an identity. There are none below the level, and older nodes can't read the mark. */
+function adminMark(
+  operations: Operations,
+  identity: Identity,
+  { feed }: ManageParts,
+): Pick<WriteCommand, 'isByAdmin'> {
+  const isMarked =
+    isAdministrative(operations) &&
+    allows(identity, 'admin') &&
+    (operations.some(isRegistryCommand) || feed.read((view) => view.featureLevel()) >= HOSTS_LEVEL);
+  return isMarked ? { isByAdmin: true } : {};
+}
+
+/** Proxies refuse responses whose headers have more than 4 KiB. */
+const MAX_WARNING_BYTES = 2048;
+
+function warningHeader(warnings: readonly string[], shown = warnings.length): Record<string, string> {
+  if (warnings.length === 0) return {};
+  const lines = warnings.slice(0, shown).map((one) => one.slice(0, 320));
+  if (shown < warnings.length)
+    lines.push('there are more warnings; metadctl host show lists those of boot files');
+  const text = JSON.stringify(lines).replace(
+    /[^ -~]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  return text.length > MAX_WARNING_BYTES ? warningHeader(warnings, shown - 1) : { [WARNING_HEADER]: text };
+}
+
+/** Returns the operations and the idempotency key to propose, if the sender may make the write. */
+function judge(
+  view: StateView,
+  plan: Plan,
+  { identity, headers }: WriteRequest,
+): Checked<Pick<WriteCommand, 'operations' | 'idempotencyKey'>> {
+  const operations =
+    isUndo(plan.operations) || allows(identity, 'admin')
+      ? plan.operations
+      : withoutPresentModes(view, plan.operations);
+  const lack = findWriteLack(view, identity, { ...plan, operations });
+  if (lack !== null) return refuse(lack);
+  const key = admitWrite(view, identity, { operations, idempotencyKey: headers['idempotency-key'] ?? '' });
+  return key.type === 'ok' ? ok({ operations, idempotencyKey: key.value }) : key;
+}
+
+/** No cache may keep a new token. */
+const SECRET = { 'Cache-Control': 'no-store' };
+const REPLAYED = { 'Idempotency-Replayed': 'true' };
+const FINAL = { [UNDO_HEADER]: 'none' };
+const BLOCKED = { [UNDO_HEADER]: 'blocked' };
+const NOT_KEPT =
+  "this write can't be undone: the state is full, or the removed content is larger than max_undo_size";
+
+/** Converts `If-Match` and `If-None-Match` to preconditions for `path`. */
+export function readConditions(
+  headers: z.output<typeof CONDITIONAL_HEADERS>,
+  kind: TreeKind,
+  path: string,
+): Checked<Precondition[]> {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  if (match === undefined && noneMatch === undefined) return ok([]);
+  const stored = kind.locate(path);
+  if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
+  return conditionsAt(headers, { tree: kind.tree, path: stored });
+}
+
+/** The same for a stored path. */
+export function conditionsAt(
+  { 'if-match': match, 'if-none-match': noneMatch }: z.output<typeof CONDITIONAL_HEADERS>,
+  at: Pick<Precondition, 'tree' | 'path'>,
+): Checked<Precondition[]> {
+  const conditions: Precondition[] = [];
+  if (match !== undefined) {
+    const condition = readMatch(match, at);
+    if (condition.type === 'problem') return condition;
+    conditions.push(condition.value);
+  }
+  if (noneMatch !== undefined) conditions.push({ type: 'absent', ...at });
+  return ok(conditions);
+}
+
+/** Refuses conditions where they are not supported. Ignoring them could overwrite changes that the client wants to keep. */
+export const refuseConditions: MiddlewareHandler<PortEnv> = async (c, next) => {
+  if ((c.req.header('if-match') ?? c.req.header('if-none-match')) === undefined) return await next();
+  return respond(
+    c,
+    badRequest(
+      'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, ranges and networks',
+    ),
+  );
+};
+
+function readMatch(header: string, at: Pick<Precondition, 'tree' | 'path'>): Checked<Precondition> {
+  const list = readEtags(header);
+  if (list.type === 'any') return ok({ type: 'present', ...at });
+  const versions = list.type === 'tags' ? list.tags.map((tag) => tag.version) : [];
+  if (versions.length === 0) {
+    return refuse(badRequest('If-Match: expected "*" or the ETag of an earlier answer'));
+  }
+  return ok({ type: 'unchangedSince', ...at, version: version(Math.max(...versions)) });
+}
