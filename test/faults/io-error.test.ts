@@ -9,6 +9,7 @@ import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { SHORT_LOG } from './kill-loop.ts';
 import { Load } from './load/load.ts';
+import { READER_IP } from './load/requests.ts';
 
 // The leader's disk fails under load: in a sync of the log, in a write or a sync of the state, or by hanging.
 
@@ -96,6 +97,29 @@ test(
     await load.moreWrites();
     expect(await load.problems()).toEqual([]);
     expect(await cluster.read(hung, 'through')).toBe('hung');
+    expect(cluster.process(hung).exit).toBeNull();
+  },
+);
+
+test(
+  'a leader whose disk hangs in a checkpoint is replaced too, says that it is stuck, and serves its guests',
+  skipFor(missing),
+  async () => {
+    const load = await Load.start(cluster, 'checkpoint');
+    const hung = await cluster.leader();
+    await cluster.manage(hung, 'PUT', '/v1/data/guest', { name: 'one' });
+    writeFileSync(trigger, `hang-sqlite ${constants.errno.EIO} ${cluster.node(hung).dataDir}/log.db`);
+    await waitUntil(
+      async () => (await cluster.manage(hung, 'GET', '/ready')).text.includes('thread is stuck'),
+      `node ${hung} to be stuck`,
+    );
+    await load.moreWrites();
+    const answer = await cluster.metadata(hung, '/guest/name', READER_IP);
+    expect([answer.text, answer.headers['x-metad-stale']]).toEqual(['"one"', 'true']);
+
+    rmSync(trigger);
+    await cluster.ready(hung);
+    expect(await load.problems()).toEqual([]);
     expect(cluster.process(hung).exit).toBeNull();
   },
 );

@@ -1,7 +1,8 @@
 /*
  * Makes disk calls fail. Load it with LD_PRELOAD. The file named by FAULT_TRIGGER switches the fault on. Its
- * content is "CALL ERRNO PART". CALL is "sync", "write" or "hang", and PART is a part of the affected files'
- * paths. With "hang", syncs do not return until the file is removed, and ERRNO has no meaning.
+ * content is "CALL ERRNO PART". CALL is "sync", "write", "hang" or "hang-sqlite", and PART is a part of the
+ * affected files' paths. With the last two, syncs do not return until the file is removed, and ERRNO has no
+ * meaning. "hang-sqlite" holds those that SQLite makes, on the thread that uses it; "hang" holds the others.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -47,23 +48,25 @@ static int fails(const char *kind, int fd) {
   return error != 0;
 }
 
-static void hang(int fd) {
+static void hang(int fd, void *caller) {
   int saved = errno;
-  while (failure("hang", fd) != 0) usleep(10 * 1000);
+  Dl_info library;
+  int is_sqlite = dladdr(caller, &library) != 0 && strstr(library.dli_fname, "better-sqlite3") != NULL;
+  while (failure(is_sqlite ? "hang-sqlite" : "hang", fd) != 0) usleep(10 * 1000);
   errno = saved;
 }
 
 int fsync(int fd) {
   static int (*next)(int);
   if (next == NULL) next = (int (*)(int))dlsym(RTLD_NEXT, "fsync");
-  hang(fd);
+  hang(fd, __builtin_return_address(0));
   return fails("sync", fd) ? -1 : next(fd);
 }
 
 int fdatasync(int fd) {
   static int (*next)(int);
   if (next == NULL) next = (int (*)(int))dlsym(RTLD_NEXT, "fdatasync");
-  hang(fd);
+  hang(fd, __builtin_return_address(0));
   return fails("sync", fd) ? -1 : next(fd);
 }
 
