@@ -1,10 +1,18 @@
 /** Set by `npm run test:long`: every test runs, with more seeds and more rounds. */
 export const isLong = process.env.TEST_LONG !== undefined;
 
-/** Set by `npm run test:short-pass`: the long tests of `SHORT_PASS` run, with few seeds and rounds. */
+/** All random choices of the tests follow from it. Each run of the long tests has another. */
+export const SEED = Number(process.env.TEST_SEED ?? 1);
+
+/** This many seeds. Another `SEED` gives others. */
+export function seeds(count: number): number[] {
+  return Array.from({ length: count }, (_, i) => (SEED - 1) * count + i + 1).map((seed) => seed % 2 ** 31);
+}
+
+/** Set for the part `short-pass` of `npm run test:all`: the long tests of `SHORT_PASS` run, with few seeds and rounds. */
 export const isShortPass = process.env.TEST_SHORT_PASS !== undefined;
 
-/** The kinds of tests that `npm test` lacks. `.ci/run` fails if a file that has only long tests is missing here. */
+/** The kinds that only long tests have. `.ci/run` fails if a file that has only long tests is missing here. */
 export const SHORT_PASS = {
   files: [
     'test/bench/bench.test.ts',
@@ -21,7 +29,7 @@ export const SHORT_PASS = {
 };
 
 /** The number of faults in the kill loop, the wait checker and the leader kills. `npm run faults` sets it. */
-export const FAULT_ROUNDS = Number(process.env.FAULTS_ROUNDS ?? (isShortPass ? 4 : 0));
+export const FAULT_ROUNDS = Number(process.env.FAULTS_ROUNDS ?? (isShortPass ? 4 : isLong ? 20 : 0));
 
 /** The pause between the requests of a background client. It leaves processor time for the nodes and other tests. */
 export const CLIENT_PAUSE_MS = isLong || process.env.FAULTS_ROUNDS !== undefined ? 30 : 75;

@@ -89,6 +89,7 @@ export default defineConfig({
   root: new URL('..', import.meta.url).pathname,
   test: {
     globalSetup: './test/build-programs.ts',
+    setupFiles: './test/seed-properties.ts',
     // Generous limits: tests wait for conditions, never for a fixed time.
     testTimeout: isLong ? 1_200_000 : 180_000,
     hookTimeout: 180_000,

@@ -5,24 +5,48 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 2 * * *"
+    - cron: "17 2 * * *" # the long tests
+    - cron: "47 3 * * 0" # the system tests
   workflow_dispatch:
     inputs:
-      long:
-        description: Run the long tests
-        type: boolean
+      suite:
+        description: The tests to run
+        type: choice
+        options: [all, long, system]
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.event_name }}-${{ github.ref }}
+  group: ${{ github.event_name }}-${{ github.ref }}-${{ github.event.schedule || inputs.suite }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+env:
+  SUITE: ${{ inputs.suite || (github.event.schedule == '47 3 * * 0' && 'system') || (github.event.schedule && 'long') || 'all' }}
+
 jobs:
-  test:
+  parts:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.long) && 180 || 45 }}
+    container: node:24-bookworm
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "names=$(node test/run.ts "$SUITE" --list)" >>"$GITHUB_OUTPUT"
+
+  test:
+    needs: parts
+    name: ${{ matrix.part }}
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
+    runs-on: ubuntu-24.04
+    # A part takes at most 20 minutes. The rest is for installing.
+    timeout-minutes: 35
     container:
       image: node:24-bookworm
       # The tests mount small disks, trace system calls, and keep their data in /dev/shm.
@@ -35,9 +59,16 @@ jobs:
           persist-credentials: false
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Every kind of test
-        if: github.event_name != 'schedule' && !inputs.long
-        run: bash .ci/run
-      - name: The long tests
-        if: github.event_name == 'schedule' || inputs.long
-        run: bash .ci/run --long
+      - name: Install the programs that Debian lacks
+        if: contains(fromJSON('["generated-clients", "helm", "vault"]'), matrix.part)
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: tools
+          create-args: -c conda-forge kubernetes-helm kubernetes-client kubernetes-server etcd go vault
+      - name: Run the part
+        env:
+          PART: ${{ matrix.part }}
+        shell: bash
+        run: |
+          export PATH="$PATH:${MAMBA_ROOT_PREFIX:-/opt}/envs/tools/bin"
+          if [ "$SUITE" = all ]; then bash .ci/run "$PART"; else bash .ci/run "--$SUITE" "$PART"; fi

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { FAULT_ROUNDS as rounds } from '../effort.ts';
+import { FAULT_ROUNDS as rounds, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { DISK_FAULTS, NODE_FAULTS } from './causes/faults.ts';
@@ -12,7 +12,7 @@ import { LearnerGuests } from './load/learner-guests.ts';
 
 // Runs in the short pass, and by `npm run faults`. The other files here and in test/e2e test each kind of fault alone.
 
-const seed = Number(process.env.FAULTS_SEED ?? 1);
+const seed = Number(process.env.FAULTS_SEED ?? SEED);
 const ROUND_LIMIT_MS = 120_000;
 
 const cluster = useCluster();

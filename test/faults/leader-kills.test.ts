@@ -1,6 +1,6 @@
 import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, test } from 'vitest';
-import { FAULT_ROUNDS, isLong } from '../effort.ts';
+import { FAULT_ROUNDS, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { formBehind, PeerNetwork } from './causes/peer-network.ts';
 import { untilHighestLevel } from './feature-level.ts';
@@ -15,11 +15,11 @@ import { PATIENT, StrictLoad } from './load/strict-load.ts';
 // Clients of the other nodes notice the loss of the leader only as latency. `npm run faults -- --leaders` runs
 // this file with more kills.
 
-const KILLS = FAULT_ROUNDS || (isLong ? 20 : 3);
+const KILLS = FAULT_ROUNDS || 3;
 const ROUND_LIMIT_MS = 120_000;
 const [VOTERS, LEARNER, INVITED] = [[1, 2, 3], 4, 5];
 
-const seed = Number(process.env.FAULTS_SEED ?? 1);
+const seed = Number(process.env.FAULTS_SEED ?? SEED);
 const random = new Random(seed);
 const cluster = useCluster();
 const network = new PeerNetwork();

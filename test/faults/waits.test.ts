@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { FAULT_ROUNDS as rounds } from '../effort.ts';
+import { FAULT_ROUNDS as rounds, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
@@ -13,7 +13,7 @@ import { WaitLoop } from './waits/wait-loop.ts';
 
 // Runs in the short pass, and by `npm run faults -- --waits`. test/e2e/api/client.test.ts tests single waits.
 
-const seed = Number(process.env.FAULTS_SEED ?? 1);
+const seed = Number(process.env.FAULTS_SEED ?? SEED);
 const CLIENTS = 80;
 const FAULTS: readonly Fault[] = [
   ...(['leader', 'follower', 'again', 'two', 'all', 'stopLeader', 'stopFollower'] as const),

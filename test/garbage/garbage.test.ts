@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import net from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { beforeAll, expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
+import { isLong, SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { send } from '../harness/http.ts';
 import { waitUntil } from '../harness/wait-until.ts';
@@ -15,7 +15,7 @@ import { ValidClients } from './valid-clients.ts';
 
 const isByHand = process.env.GARBAGE_REQUESTS !== undefined;
 const requests = Number(process.env.GARBAGE_REQUESTS ?? (isLong ? 3_400 : 1_500));
-const seed = Number(process.env.GARBAGE_SEED ?? 1);
+const seed = Number(process.env.GARBAGE_SEED ?? SEED);
 /** Limits for time and memory. They apply only to `npm run garbage`, on an otherwise idle machine. */
 const MAX_ANSWER_MS = 250;
 const MAX_GROWTH_MIB = 64;

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Difference, differencesIn } from '../../packages/cluster-api/src/operator/differences.ts';
 import { listening } from '../../packages/metad-api/test/listening.ts';
-import { isLong } from '../effort.ts';
+import { isLong, seeds } from '../effort.ts';
 import { waitFor } from '../wait-for.ts';
 import { expectMoved, GUARDED_VALUE, look, Restrictions, Secrets, type Sight } from './oracles.ts';
 import { ADDRESSES, type Command, commands, GUARDED, openings } from './random-commands.ts';
@@ -12,10 +12,7 @@ import { headersOf, Site, warningsIn } from './site.ts';
 // Two tenants' operators and a DHCP hook run random commands. After each: its dry run has foretold it, no secret or guarded
 // value has reached a machine without a warning, and every watching client has what a plain read gives.
 
-const SEEDS = Array.from(
-  { length: Number(process.env.OPERATOR_SEEDS ?? (isLong ? 200 : 12)) },
-  (_, i) => i + 1,
-);
+const SEEDS = seeds(Number(process.env.OPERATOR_SEEDS ?? (isLong ? 200 : 12)));
 const STEPS = 30;
 
 /** A typed client for each address, which follows `/self`. */

@@ -11,7 +11,7 @@ import {
   simulate,
 } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
+import { isLong, seeds } from '../effort.ts';
 
 const VOTERS = 5;
 const LEARNERS = 50;
@@ -25,7 +25,7 @@ describe('five voters and fifty learners', () => {
     { timeout: 600_000 },
     (fault) => {
       const busy = { faults: [fault], faultTicks: 8, ticks: 80, operatorTicks: 1e9, compactionTicks: 30 };
-      for (const seed of isLong ? [1, 2, 3, 4] : [1]) {
+      for (const seed of seeds(isLong ? 4 : 1)) {
         const { failure, coverage } = simulate({ seed, profile: { ...LARGE, ...busy } });
         expect(failure).toBeNull();
         expect(coverage.count('write acknowledged')).toBeGreaterThan(0);

@@ -1,18 +1,18 @@
 import { Coverage, simulate } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
+import { isLong, seeds } from '../effort.ts';
 
 /** `npm run simulate -- --seeds 10000` runs more seeds, on all cores. */
-const SEEDS = isLong ? 1000 : 40;
+const SEEDS = seeds(isLong ? 1000 : 40);
 const AT_ONCE = 20;
 
 describe('clusters under faults', () => {
   const covered = new Coverage();
 
-  for (let first = 1; first <= SEEDS; first += AT_ONCE) {
-    const last = Math.min(SEEDS, first + AT_ONCE - 1);
-    test(`seeds ${first} to ${last}`, { timeout: 600_000 }, () => {
-      for (let seed = first; seed <= last; seed += 1) {
+  for (let at = 0; at < SEEDS.length; at += AT_ONCE) {
+    const some = SEEDS.slice(at, at + AT_ONCE);
+    test(`seeds ${some[0]} to ${some.at(-1)}`, { timeout: 600_000 }, () => {
+      for (const seed of some) {
         const { failure, coverage } = simulate({ seed });
         expect(failure, `npm run simulate -- --seed ${seed} --trace`).toBeNull();
         covered.add(coverage);

@@ -5,7 +5,7 @@ import {
   simulate,
 } from '@metad/raft-core/simulation';
 import { expect, test } from 'vitest';
-import { isLong } from '../effort.ts';
+import { isLong, seeds } from '../effort.ts';
 import { LONG_ONLY } from '../skips.ts';
 import { openFileStore } from './file-store.ts';
 
@@ -34,7 +34,7 @@ function notingEnds(ends: Set<string>): StoreFactory {
 test('nodes with real files pass all checks under random crashes', { timeout: 600_000 }, () => {
   const ends = new Set<string>();
   const results: SimulationResult[] = [];
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
+  for (const seed of seeds(SEEDS)) {
     results.push(simulate({ seed, store: notingEnds(ends), profile: PROFILE }));
   }
   expect(results.flatMap(({ seed, failure }) => (failure === null ? [] : [{ seed, failure }]))).toEqual([]);
@@ -51,7 +51,7 @@ test('nodes with real files pass all checks under random crashes', { timeout: 60
 // seeds.test.ts checks the same for stores in memory.
 test('the same seed produces the same run with files', LONG_ONLY, () => {
   const run = (seed: number) => simulate({ seed, store: openFileStore, profile: PROFILE, trace: true });
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
+  for (const seed of seeds(SEEDS)) {
     const { coverage, trace } = run(seed);
     if (coverage.count('snapshot installed') === 0 || coverage.count('power loss') === 0) continue;
     expect(run(seed).trace).toEqual(trace);

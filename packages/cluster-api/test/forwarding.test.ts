@@ -4,7 +4,7 @@ import { TAGS_LEVEL } from '@metad/kv-store/internal';
 import { logIndex, type NodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { isLong } from '../../../test/effort.ts';
+import { isLong, seeds } from '../../../test/effort.ts';
 import { CallRouter } from '../src/node/calls/call-router.ts';
 import { LeaderCalls } from '../src/node/calls/leader-calls.ts';
 import { StateQuota } from '../src/node/calls/state-quota.ts';
@@ -154,7 +154,7 @@ describe('a forwarded write gets its real result and is applied once', () => {
     expect(resultOf(await outcome.promise)).toBe('applied');
   });
 
-  test.each(isLong ? [1, 2, 3, 4, 5, 6, 7, 8] : [1])('among random faults, seed %i', async (seed) => {
+  test.each(seeds(isLong ? 8 : 1))('among random faults, seed %i', async (seed) => {
     await form();
     const random = new Random(seed);
     const later = <T>(act: () => T | Promise<T>) => sleep(random.below(60)).then(act);

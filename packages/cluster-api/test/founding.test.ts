@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { isLong } from '../../../test/effort.ts';
+import { isLong, seeds } from '../../../test/effort.ts';
 import { Founding, type Sight } from '../src/node/founding/founding.ts';
 import {
   decodeFoundingView,
@@ -18,8 +18,8 @@ const SOURCE = new URL('../src/node/founding/founding.ts', import.meta.url);
 const MEMBERS = new Map([1, 2, 3].map((id) => [nodeId(id), `10.0.0.${id}:1`]));
 
 /** Returns the first seed that fails, with the reason, or null. */
-function firstFailure(type: typeof Founding, seeds: number): string | null {
-  for (let seed = 1; seed <= seeds; seed += 1) {
+function firstFailure(type: typeof Founding, count: number): string | null {
+  for (const seed of seeds(count)) {
     try {
       const world = new FoundingWorld(seed, type);
       world.trouble(300);

@@ -104,5 +104,5 @@ test('after any edits, only an exception shows a forbidden path, and nothing is 
     const allowing = (grant.rules ?? []).filter(({ mode }) => mode === 1).map(({ path }) => path);
     expect(new Set(forbidsIn({ remove_rule: allowing }))).toEqual(forbidden);
   });
-  fc.assert(property, { numRuns: 1500, seed: 1 });
+  fc.assert(property, { numRuns: 1500 });
 });

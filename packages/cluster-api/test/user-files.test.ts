@@ -177,7 +177,7 @@ describe('write, then read', () => {
       fc.dictionary(text, tie('tree'), { maxKeys: 3 }),
     ),
   }));
-  const RUNS = { seed: 20_261_225, numRuns: 1000 };
+  const RUNS = { numRuns: 1000 };
 
   test('YAML gives the same tree, also in a reader of YAML 1.1', () => {
     fc.assert(

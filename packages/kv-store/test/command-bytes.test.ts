@@ -75,7 +75,7 @@ test('every value has its shortest form, whatever was encoded before', () => {
       expect(bytes.toString('hex')).toBe('00'.repeat(head) + shortest(value));
       expect(unpackPlain(bytes, head, 2)).toEqual(value);
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 

@@ -142,7 +142,7 @@ test.for([3, 4])(
         for (const open of [copy, db, other, state]) open.close();
       },
     );
-    fc.assert(property, { seed: 1, numRuns: isLong ? 200 : 12 });
+    fc.assert(property, { numRuns: isLong ? 200 : 12 });
   },
 );
 

@@ -167,7 +167,7 @@ test('both layouts, and a state that is converted on the way, give the same resu
     for (const { state } of nodes) state.close();
     for (const other of others) expect(other).toEqual(first);
   });
-  fc.assert(property, { seed: 1, numRuns: isLong ? 100 : 8 });
+  fc.assert(property, { numRuns: isLong ? 100 : 8 });
 });
 
 test.for([1, 2] as const)('a state of format %i is converted', (format) => {

@@ -8,7 +8,7 @@ import { WORLDS, type World } from './wait-worlds.ts';
 
 // Readers and rollouts against real reads of the metadata port, in random states.
 
-const RUNS = { seed: 44, numRuns: isLong ? 400 : 15 };
+const RUNS = isLong ? { numRuns: 400 } : { numRuns: 15, seed: 44 };
 const PATHS = ['', '/a', '/a/b', '/a/b/c', '/x', '/self', '/self/z', '/latest', '/none'];
 const KEYS = ['/cloud-init', '/g/m', '/g/n', '/k'];
 

@@ -130,7 +130,7 @@ test.for([...WORLDS, MEMBERS])('$name: a cached response equals a new read of it
       }
     },
   );
-  await fc.assert(property, isLong ? { numRuns: 200 } : { numRuns: 15, seed: 1 });
+  await fc.assert(property, { numRuns: isLong ? 200 : 15 });
   expect(counts.hit).toBeGreaterThan(counts.miss / 10);
 });
 

@@ -154,6 +154,6 @@ test('an IPv4 address is judged alike with and without the general parser', () =
       const text = parts.join('.').replaceAll(',', '.');
       expect(clientIp('127.0.0.1', text)).toBe(clientIp('127.0.0.1', ` ${text}`));
     }),
-    { numRuns: 2000, seed: 1 },
+    { numRuns: 2000 },
   );
 });

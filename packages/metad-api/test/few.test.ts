@@ -21,7 +21,7 @@ test('groups behave like a map of sets, and keep no empty one', () => {
       expect([[...groups.keys()].sort(), groups.isEmpty]).toEqual([filled, filled.length === 0]);
     }
   });
-  fc.assert(property, { seed: 1 });
+  fc.assert(property);
 });
 
 test.for([1, 3])('each of %d items is visited once, although the visit removes it', (count) => {

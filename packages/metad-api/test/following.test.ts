@@ -281,5 +281,5 @@ test('followers of each kind agree with a plain read after any calls', async () 
       await scene.stop();
     }
   });
-  await fc.assert(property, isLong ? { numRuns: 200 } : { numRuns: 8, seed: 1 });
+  await fc.assert(property, { numRuns: isLong ? 200 : 8 });
 });

@@ -9,7 +9,7 @@ import { JSON_TYPE, type Sent } from './test-node.ts';
 
 // The previews of random writes, against what guests really get before and after each write.
 
-const RUNS = { seed: 55, numRuns: isLong ? 300 : 12 };
+const RUNS = isLong ? { numRuns: 300 } : { numRuns: 12, seed: 55 };
 const PROXIES = ['192.0.2.1', '192.0.2.2'] as const;
 const BRANCHES = ['/a', '/b', '/c'];
 /** Each branch keeps its value `v`. So only a refusal turns one of these answers into an error. */

@@ -7,7 +7,7 @@ import { PROXY, viaProxy } from './tenant-node.ts';
 
 // The counts of /v1/guests against what model guests really got, at three nodes and under random settings.
 
-const RUNS = { seed: 55, numRuns: isLong ? 300 : 15 };
+const RUNS = isLong ? { numRuns: 300 } : { numRuns: 15, seed: 55 };
 const NETWORKS = ['red', 'blue'];
 const HOSTS = [1, 2, 3, 4, 5, 6];
 const NODES = [1, 2, 3];

@@ -41,7 +41,7 @@ test('the narrowest grant shows nothing that one of the grants hides', () => {
     for (const one of grants)
       expect(readable(one)).toEqual(expect.arrayContaining(readable(narrowest(grants))));
   });
-  fc.assert(property, { seed: 1, numRuns: 1000 });
+  fc.assert(property, { numRuns: 1000 });
 });
 
 test('the removal of a forbidding rule is reported exactly if something becomes readable', () => {
@@ -52,7 +52,7 @@ test('the removal of a forbidding rule is reported exactly if something becomes 
       readable(after).length > readable(before).length ? path : null,
     );
   });
-  fc.assert(property, { seed: 1, numRuns: 1000 });
+  fc.assert(property, { numRuns: 1000 });
 });
 
 test('the grant of a next address is checked like a mapping, and needs admin for a host with an identity', async () => {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isLong } from '../../../test/effort.ts';
+import { isLong, seeds } from '../../../test/effort.ts';
 import { Followers, KINDS } from './followers.ts';
 import { ManagePort } from './manage-port.ts';
 import { withNetworks } from './network-clients.ts';
@@ -136,7 +136,7 @@ function statusOf({ line, host, claims = [] }: Call, before: State): number {
   return claims.some(isTaken) ? 409 : 200;
 }
 
-const SEEDS = Array.from({ length: isLong ? 10 : 1 }, (_, i) => i + 1);
+const SEEDS = seeds(isLong ? 10 : 1);
 
 test.for(SEEDS)('both APIs agree after any calls (seed %i)', { timeout: 120_000 }, async (seed) => {
   const property = fc.asyncProperty(steps, async (all) => {

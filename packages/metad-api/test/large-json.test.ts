@@ -46,7 +46,7 @@ test('a large body is read like a small one, valid or not', () => {
   ];
   fc.assert(
     fc.property(texts, (text) => void expect(shown(parseLarge(text))).toBe(shown(parseJson(text)))),
-    { seed: 1, numRuns: 1500, examples: examples.map((text): [string] => [text]) },
+    { numRuns: 1500, examples: examples.map((text): [string] => [text]) },
   );
 });
 

@@ -47,7 +47,7 @@ test('pages of names have each name of the tree once, in the order of the leaves
       );
     },
   );
-  await fc.assert(property, { numRuns: 60, seed: 1 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 test('a search finds values, leaves and the highest branch, in either case', async () => {

@@ -81,7 +81,7 @@ test.for(WORLDS)(
           }
         },
       ),
-      isLong ? { numRuns: 600 } : { numRuns: 25, seed: 1 },
+      { numRuns: isLong ? 600 : 25 },
     );
   },
 );

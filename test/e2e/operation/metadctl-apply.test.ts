@@ -153,7 +153,6 @@ test('export, then apply over any other state, gives the same state', async () =
     expect(await run(`apply ${folder} ${EVERYTHING}`)).toEqual({ code: 0, output: 'Nothing to change.\n' });
   });
   await fc.assert(property, {
-    seed: 20_261_225,
     numRuns: isLong ? 60 : 12,
     endOnFailure: true,
   });

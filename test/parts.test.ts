@@ -1,0 +1,31 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { PARTS, ROOT } from './parts.ts';
+
+const RUN = join(ROOT, 'test/run.ts');
+
+test.for(['all', 'long'] as const)('each file that Vitest knows is in one part of test:%s', (suite) => {
+  const { TEST_SHORT_PASS: _, ...env } = process.env;
+  const words = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
+  const listed: { file: string }[] = JSON.parse(
+    execFileSync(process.execPath, [...words, '--config', 'test/vitest.config.ts'], {
+      cwd: ROOT,
+      env,
+      encoding: 'utf8',
+    }),
+  );
+  const inParts = [...PARTS[suite].values()].flat().map((file) => join(ROOT, file));
+  expect(inParts.sort()).toEqual(listed.map(({ file }) => file).sort());
+});
+
+test('no part is empty, which would make it run all files', () => {
+  const parts = Object.values(PARTS).flatMap((suite) => [...suite]);
+  expect(parts.filter(([, files]) => files.length === 0)).toEqual([]);
+});
+
+test('the parts are listed for the workflow, and an unknown one is refused', () => {
+  const run = (...words: string[]) => spawnSync(process.execPath, [RUN, ...words], { encoding: 'utf8' });
+  expect(JSON.parse(run('all', '--list').stdout)).toEqual([...PARTS.all.keys(), 'short-pass', 'oldest-node']);
+  expect(run('long', 'nothing')).toMatchObject({ status: 2, stderr: expect.stringContaining('simulation') });
+});
