@@ -71,7 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} serves stale metadata, although it knows a leader"
           action: Look for a full or slow disk and a slow network. Stop the node if machines reach it without a proxy.
-          page: docs/operations/stale-nodes.md
+          page: docs/operations/fail-over.md#stale-nodes
 
       - alert: MetadNodeBehind
         # Far behind, or behind without any progress.
