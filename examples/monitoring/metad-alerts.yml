@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has absent invited learners: {{ $value }}"
           action: metadctl status names them, and says when they will be removed. Start them, or run metadctl member remove.
-          page: docs/operations/monitoring.md#invited-learners
+          page: docs/operations/learners.md#monitoring
 
       - alert: MetadNodeQuarantined
         expr: metad_quarantined == 1

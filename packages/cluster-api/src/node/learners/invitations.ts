@@ -9,7 +9,7 @@ import { invitedNodes } from '../consensus/members.ts';
 /** Followed by the id of an invitation. */
 export const INVITATION_SETTING = 'invitation/';
 
-/** The most that was tried; see docs/operations/sizing.md. */
+/** The most that was tried; see docs/operations/learners.md. */
 export const MAX_INVITED_LEARNERS = 100;
 
 /** An invitation in the state. It stays there as long as one of its learners is a member. Null means no limit. */
