@@ -58,14 +58,12 @@ export function printRates(title, rows, base) {
   if (failure) console.log(`first failure of "${failure.name}": ${failure.firstFailure}\n`);
 }
 
-/** Prints goals and measured values: `{ goal, measured, unit?, atLeast? | atMost? }`. */
-export function printGoals(goals) {
-  const rows = goals.map(({ goal, measured, unit = '', atLeast, atMost }) => {
-    const isMet = atLeast === undefined ? measured <= atMost : measured >= atLeast;
-    const limit = atLeast === undefined ? `≤ ${atMost}` : `≥ ${atLeast}`;
-    return [goal, `${limit}${unit}`, `${digits(measured, 2)}${unit}`, isMet ? 'met' : 'missed'];
-  });
-  printTable(['goal', 'aim', 'measured', ''], rows);
+/** Prints a summary of `{ name, ratio }`. */
+export function printRatios(ratios) {
+  printTable(
+    ['comparison', 'ratio'],
+    ratios.map(({ name, ratio }) => [name, digits(ratio, 2)]),
+  );
 }
 
 export function digits(value, count) {

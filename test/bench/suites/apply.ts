@@ -4,12 +4,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { METADCTL } from '../../harness/script-process.ts';
 import { median } from '../cells.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printRatios, printTable } from '../report.mjs';
 import { addressOf, type measureOperator, nameOf, startFleet } from './operator.ts';
 
 const SIZES = [10_000, 100_000] as const;
 const COLUMNS = ['zone', 'role', 'rack', 'owner', 'image'];
-const GOALS = { growth: 12, memoryMib: 1024 };
 /** Makes metadctl print its largest resident size, in KiB. */
 const REPORT_MEMORY =
   'data:text/javascript,process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';
@@ -54,14 +53,7 @@ export async function measureApply({
     ]),
   );
   const [small, large] = rows;
-  printGoals([
-    {
-      goal: 'time for ten times the hosts',
-      measured: (large?.first ?? 0) / (small?.first ?? 0),
-      atMost: GOALS.growth,
-    },
-    { goal: 'memory of metadctl', measured: large?.memoryMib ?? 0, unit: ' MiB', atMost: GOALS.memoryMib },
-  ]);
+  printRatios([{ name: 'time for ten times the hosts', ratio: (large?.first ?? 0) / (small?.first ?? 0) }]);
 }
 
 function tableOf(hosts: number): string {

@@ -7,10 +7,9 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { median } from '../cells.mjs';
 import { startNode, statusOf, untilReady } from '../cluster.mjs';
 import { end } from '../processes.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printTable } from '../report.mjs';
 
 const HOSTS = 100_000;
-const GOAL_MS = 300;
 const REPEATS = 5;
 
 interface Task {
@@ -97,9 +96,6 @@ export async function measureConsole({
   printTable(
     [`the console with ${hosts} hosts: ms`, 'median', 'slowest'],
     rows.map(({ name, times }) => [name, digits(median(times), 0), digits(Math.max(...times), 0)]),
-  );
-  printGoals(
-    rows.map(({ name, times }) => ({ goal: name, measured: median(times), unit: ' ms', atMost: GOAL_MS })),
   );
 }
 

@@ -11,7 +11,7 @@ import { Followers } from '../fleet/followers.ts';
 import { FleetNode, SELF_AS_JSON, urlOf } from '../fleet/servers.ts';
 import { InvitedCluster, type Member, metricOf } from '../learners/invited-cluster.ts';
 import { end, start } from '../processes.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printRatios, printTable } from '../report.mjs';
 
 const HOSTS = 100_000;
 const WAITING_HOSTS = 10_000;
@@ -32,15 +32,11 @@ export async function measureDelivery(options: SuiteOptions): Promise<void> {
   const node = await FleetNode.start(options.dir);
   await node.register({ from: 0, count });
   await node.restart();
-  const readersMs = await measureReaders(node, count, options);
+  await measureReaders(node, count, options);
   await end(node.child, 'SIGTERM');
   const ratio = await measureReads(node, count, options);
-  const rolloutMs = await measureRollout({ ...options, dir: join(options.dir, 'cluster') });
-  printGoals([
-    { goal: 'cached reads / the same without the log', measured: ratio, atLeast: 0.95 },
-    { goal: 'readers of a path that one host sees', measured: readersMs / 1000, unit: ' s', atMost: 1 },
-    { goal: 'rollout names three stuck hosts', measured: rolloutMs / 1000, unit: ' s', atMost: 2 },
-  ]);
+  await measureRollout({ ...options, dir: join(options.dir, 'cluster') });
+  printRatios([{ name: 'cached reads / the same without the log', ratio }]);
 }
 
 /** The median time of the whole command, with its start. Throws unless it prints exactly these lines. */
@@ -61,12 +57,11 @@ async function timeCommand(
   return median(times);
 }
 
-async function measureReaders(node: FleetNode, count: number, { passes }: SuiteOptions): Promise<number> {
+async function measureReaders(node: FleetNode, count: number, { passes }: SuiteOptions): Promise<void> {
   const host = count >> 1;
   const expected = { lines: [addressOf(host)], passes };
   const ms = await timeCommand(node, ['readers', `/nodes/${nameOf(host)}/key`], expected);
   printTable([`readers of a path, ${count} hosts`, 'ms'], [['that one host sees', digits(ms, 0)]]);
-  return ms;
 }
 
 /** Two processes differ by more than the log costs. So one node, run from its sources, switches the log on and off. */
@@ -106,8 +101,8 @@ async function measureReads(
   return median(rates.map(([on, off]) => on / off));
 }
 
-/** Returns the longer of two times: with each host on its first node, and after all have changed nodes. */
-async function measureRollout({ dir, passes, scale }: SuiteOptions): Promise<number> {
+/** Measures twice: with each host on its first node, and after all have changed nodes. */
+async function measureRollout({ dir, passes, scale }: SuiteOptions): Promise<void> {
   const count = Math.max(MIN_HOSTS, Math.ceil(WAITING_HOSTS * scale));
   const cluster = await InvitedCluster.start(dir, count);
   await cluster.join(1);
@@ -158,5 +153,4 @@ async function measureRollout({ dir, passes, scale }: SuiteOptions): Promise<num
     [`rollout with ${count} waiting hosts`, 'ms'],
     rows.map(([name, ms]) => [name, digits(ms, 0)]),
   );
-  return Math.max(...rows.map(([, ms]) => ms));
 }

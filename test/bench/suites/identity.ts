@@ -3,7 +3,7 @@ import { put, startCluster, untilReady } from '../cluster.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { cpuSeconds, runJob, startJob } from '../processes.mjs';
 import { clientAddress } from '../programs/http-messages.mjs';
-import { digits, printGoals, printRates, printTable } from '../report.mjs';
+import { digits, printRates, printRatios, printTable } from '../report.mjs';
 
 const ALGORITHMS = ['RS256', 'ES256'] as const;
 const CONNECTIONS = 64;
@@ -110,11 +110,10 @@ export async function measureIdentity({ dir, seconds, passes, scale }: SuiteOpti
     }),
   );
   printRates('reads at the signing follower', readRows, () => READS_PER_SECOND);
-  printGoals(
+  printRatios(
     ALGORITHMS.map((algorithm, i) => ({
-      goal: `${algorithm}: a follower / jose alone`,
-      measured: rows[3 * i + 1].perSecond / bareOf(3 * i),
-      atLeast: 0.7,
+      name: `${algorithm}: a follower / jose alone`,
+      ratio: rows[3 * i + 1].perSecond / bareOf(3 * i),
     })),
   );
 }

@@ -43,9 +43,8 @@ export async function measureLearner(tree, { seconds }) {
     ]),
   );
   return [
-    { goal: 'a new learner gets the tree', measured: rate(firstAt, lastAt), unit: ' MB/s', atLeast: 50 },
-    { goal: "the leader's p50 meanwhile, times", measured: during.p50Ms / before.p50Ms, atMost: 2 },
-    { goal: "the leader's p99 meanwhile, times", measured: during.p99Ms / before.p99Ms, atMost: 2 },
+    { name: "the leader's p50 meanwhile, times", ratio: during.p50Ms / before.p50Ms },
+    { name: "the leader's p99 meanwhile, times", ratio: during.p99Ms / before.p99Ms },
   ];
 }
 

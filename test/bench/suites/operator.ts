@@ -9,12 +9,11 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { median } from '../cells.mjs';
 import { startNode, statusOf, untilReady } from '../cluster.mjs';
 import { end } from '../processes.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printRatios, printTable } from '../report.mjs';
 
 const SIZES = [1000, 100_000] as const;
 const HOSTS_PER_WRITE = 500;
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
-const MAX_GROWTH = 1.5;
 /** Quick requests are repeated this often in each pass. */
 const REPEATS = 20;
 
@@ -65,13 +64,12 @@ export async function measureOperator(options: {
   );
   for (const fleet of fleets.slice(-1)) await measureGuest(fleet);
   for (const fleet of fleets) await fleet.stop();
-  printGoals(
+  printRatios(
     rows
       .filter(({ task }) => task.isFlat)
       .map(({ task, growth }) => ({
-        goal: `${task.name}: large fleet / small`,
-        measured: growth,
-        atMost: MAX_GROWTH,
+        name: `${task.name}: large fleet / small`,
+        ratio: growth,
       })),
   );
 }

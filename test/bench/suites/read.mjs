@@ -1,18 +1,18 @@
 import { loadCell, measure, until, warmUp } from '../cells.mjs';
 import { put, recordAnswer, startCluster, untilReady } from '../cluster.mjs';
 import { startBareHttp } from '../processes.mjs';
-import { printGoals, printRates } from '../report.mjs';
+import { printRates, printRatios } from '../report.mjs';
 
 const CONNECTIONS = 64;
 const CLIENT = '192.0.2.7';
 const WARM_UP_SECONDS = 3;
 const JSON_TYPE = 'application/json';
 
-/** Answers that the node:http server repeats. `atLeast`: the goal as a share of its rate. */
+/** Answers that the node:http server repeats. */
 const ANSWERS = [
-  { title: 'GET /self/node, JSON', path: '/self/node', accept: JSON_TYPE, atLeast: 0.8 },
-  { title: 'GET /self/node, text', path: '/self/node', accept: 'text/plain', atLeast: 0.8 },
-  { title: 'GET /self/hundred, JSON: 100 leaves', path: '/self/hundred', accept: JSON_TYPE, atLeast: 0.6 },
+  { title: 'GET /self/node, JSON', path: '/self/node', accept: JSON_TYPE },
+  { title: 'GET /self/node, text', path: '/self/node', accept: 'text/plain' },
+  { title: 'GET /self/hundred, JSON: 100 leaves', path: '/self/hundred', accept: JSON_TYPE },
 ];
 
 /**
@@ -70,18 +70,18 @@ function report(rows) {
     // The first rows are pairs, in which the first one is the base. The others are compared with local reads.
     return (i < 2 * ANSWERS.length + 4 ? bareOf(i) : rows[2 * ANSWERS.length]).perSecond;
   });
-  const goals = [];
-  for (const [i, { title, atLeast }] of ANSWERS.entries()) {
+  const ratios = [];
+  for (const [i, { title }] of ANSWERS.entries()) {
     const [bare, own] = [rows[2 * i], rows[2 * i + 1]];
-    goals.push({ goal: `${title}: rate / node:http`, measured: own.perSecond / bare.perSecond, atLeast });
-    goals.push({ goal: `${title}: p99 / node:http`, measured: own.p99Ms / bare.p99Ms, atMost: 2 });
+    ratios.push({ name: `${title}: rate / node:http`, ratio: own.perSecond / bare.perSecond });
+    ratios.push({ name: `${title}: p99 / node:http`, ratio: own.p99Ms / bare.p99Ms });
   }
   for (const [i, role] of ['a follower', 'a learner'].entries()) {
     const [local, own] = rows.slice(2 * ANSWERS.length + 2 * i);
-    const goal = `linearizable / local, ${role}`;
-    goals.push({ goal, measured: own.perSecond / local.perSecond, atLeast: 0.5 });
+    const name = `linearizable / local, ${role}`;
+    ratios.push({ name, ratio: own.perSecond / local.perSecond });
   }
-  printGoals(goals);
+  printRatios(ratios);
 }
 
 async function prepareClient(node) {

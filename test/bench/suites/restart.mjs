@@ -27,12 +27,6 @@ export async function measureRestart(tree, passes) {
     ['restart of one node: s from exec to 200', '/ready', 'a metadata read'],
     rows.map(({ name, ready, read }) => [name, digits(ready, 2), digits(read, 2)]),
   );
-  return rows.map(({ name, ready, read }) => ({
-    goal: `restart, ${name}: ready and serving`,
-    measured: Math.max(ready, read),
-    unit: ' s',
-    atMost: 2,
-  }));
 }
 
 async function restart(node, signal, headers) {

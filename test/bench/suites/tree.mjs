@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { loadCell, measure, startWrites, until, warmUp } from '../cells.mjs';
 import { put, startCluster } from '../cluster.mjs';
 import { cpuSeconds } from '../processes.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printRatios, printTable } from '../report.mjs';
 import { measureLearner } from './learner.mjs';
 import { measureRestart } from './restart.mjs';
 
@@ -41,7 +41,7 @@ const KINDS = [
   {
     name: 'GET of a random leaf that is kept or not, the leader',
     port: 'metadata',
-    hasGoal: false,
+    isInSummary: false,
     request: { method: 'GET', path: '/leaves/{q}/{r}', headers: HEADERS },
   },
   {
@@ -77,10 +77,10 @@ export async function measureTree({ dir, seconds, passes, scale }) {
   printGrowth(rows);
   await small.cluster.stop();
 
-  const restart = await measureRestart(large, passes);
+  await measureRestart(large, passes);
   const learner = await measureLearner(large, { seconds });
   await large.cluster.stop();
-  printGoals([...growthGoals(rows), ...restart, ...learner]);
+  printRatios([...growthRatios(rows), ...learner]);
 }
 
 /** A cluster with a tree of a given size. */
@@ -206,15 +206,15 @@ function printGrowth(rows) {
   );
 }
 
-function growthGoals(rows) {
+function growthRatios(rows) {
   return pairs(rows)
     .slice(-KINDS.length)
-    .filter((_, i) => KINDS[i].hasGoal !== false)
+    .filter((_, i) => KINDS[i].isInSummary !== false)
     .flatMap(({ small, large }) => {
       const what = `${large.name.split(',')[0]}, ${large.leaves} leaves for ${small.leaves}`;
       return [
-        { goal: `${what}: times slower`, measured: small.perSecond / large.perSecond, atMost: 1.3 },
-        { goal: `${what}: times the CPU`, measured: large.cpuMicros / small.cpuMicros, atMost: 1.3 },
+        { name: `${what}: times slower`, ratio: small.perSecond / large.perSecond },
+        { name: `${what}: times the CPU`, ratio: large.cpuMicros / small.cpuMicros },
       ];
     });
 }

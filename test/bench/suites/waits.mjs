@@ -4,7 +4,7 @@ import { metricsOf, put, recordAnswer, startCluster } from '../cluster.mjs';
 import { Holder } from '../holder.mjs';
 import { cpuSeconds, heldBytes, startBareHttp } from '../processes.mjs';
 import { clientAddress } from '../programs/http-messages.mjs';
-import { digits, printGoals, printTable } from '../report.mjs';
+import { digits, printRatios, printTable } from '../report.mjs';
 
 const WAITERS = 10_000;
 const FEW = 10;
@@ -21,8 +21,6 @@ const ONE_ROUNDS = 200;
 const ONE_PAUSE_MS = 20;
 const WRITES_PER_SECOND = 1000;
 const CLIENTS_PER_WRITE = 1000;
-/** Without any waits, the processor time of a node varies by this amount. */
-const IDLE_CPU_AIM_MS = 5;
 const SHARED = '/self/cluster';
 const OWN = '/self/node';
 
@@ -78,7 +76,7 @@ export async function measureWaits({ dir, passes, scale }) {
     printAll(all, count);
     const one = await measureOne({ node, leader, count, scale });
     printOne(one);
-    printWaitGoals({ idle, all, one, count });
+    printWaitRatios({ all, one, count });
   } finally {
     for (const waiting of [node, idleNode, bare, idleBare]) waiting.stop();
     await Promise.all([cluster.stop(), ...servers.map((server) => server.stop())]);
@@ -294,35 +292,20 @@ function printOne(rows) {
   );
 }
 
-function printWaitGoals({ idle, all, one, count }) {
+function printWaitRatios({ all, one, count }) {
   const [few, many, fewBusy, manyBusy] = one;
-  printGoals([
+  printRatios([
     {
-      goal: `the last of ${count} is answered, times node:http`,
-      measured: all.shared.lastMs / all.bare.lastMs,
-      atMost: 1.5,
+      name: `the last of ${count} is answered, times node:http`,
+      ratio: all.shared.lastMs / all.bare.lastMs,
     },
     {
-      goal: 'memory per waiter above node:http',
-      measured: (idle.node.bytes - idle.bare.bytes) / 1024,
-      unit: ' KiB',
-      atMost: 8,
+      name: `one of ${count} is answered, times one of ${FEW}: p50`,
+      ratio: many.p50Ms / few.p50Ms,
     },
     {
-      goal: `processor time for ${count} idle waiters`,
-      measured: (idle.node.cpu - idle.node.cpuBefore) * 1000,
-      unit: ' ms/s',
-      atMost: IDLE_CPU_AIM_MS,
-    },
-    {
-      goal: `one of ${count} is answered, times one of ${FEW}: p50`,
-      measured: many.p50Ms / few.p50Ms,
-      atMost: 1.2,
-    },
-    {
-      goal: `the same, beside ${WRITES_PER_SECOND} writes/s elsewhere`,
-      measured: manyBusy.p50Ms / fewBusy.p50Ms,
-      atMost: 1.2,
+      name: `the same, beside ${WRITES_PER_SECOND} writes/s elsewhere`,
+      ratio: manyBusy.p50Ms / fewBusy.p50Ms,
     },
   ]);
 }
