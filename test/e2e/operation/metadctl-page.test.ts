@@ -128,13 +128,31 @@ async function transcriptOf({ commands }: Chapter): Promise<string> {
     let line = command.replaceAll('VERSION', String(newest));
     for (const [real, shown] of addresses()) line = line.replaceAll(shown, real);
     const output = await run(line.replace(/10\.0\.0\.99:\d+/, stores.address));
-    text += `${text === '' ? '' : '\n'}$ ${line}\n${output}`;
+    text += `${text === '' ? '' : '\n'}$ ${line}\n${withShownTimes(output)}`;
   }
   return text;
 }
 
 /** The columns VERSION, APPLIED and LAG of `metadctl status`. */
 const STATUS_NUMBERS = /(?<=(?:leader|follower|learner) +)(\d+ +)(\d+ +)\d+/g;
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+/** The page pretends that all commands run at this time. */
+const SHOWN_NOW = Date.parse('2027-01-31T09:30:00Z');
+
+/** Moves dates and times to the page's calendar. Each keeps its form, and its distance from now in whole days or hours. */
+function withShownTimes(output: string): string {
+  return output.replace(
+    /(\d{4}-\d\d-\d\d)(?:([ T])(\d\d:\d\d(?::\d\d)?))?/g,
+    (real, date, separator, time) => {
+      const unit = time === undefined ? DAY_MS : HOUR_MS;
+      const now = time === undefined ? Math.floor(Date.now() / DAY_MS) * DAY_MS : Date.now();
+      const distance = Math.round((Date.parse(`${date}T${time ?? '00:00'}Z`) - now) / unit) * unit;
+      return new Date(SHOWN_NOW + distance).toISOString().slice(0, real.length).replace('T', separator);
+    },
+  );
+}
 
 /** Replaces everything that differs between two runs. Columns keep their width. */
 function normalize(text: string): string {
@@ -145,9 +163,6 @@ function normalize(text: string): string {
     normal = normal.replaceAll(`${real}  `, `${shown.padEnd(real.length)}  `).replaceAll(real, shown);
   return normal
     .replaceAll(home || '~', '~')
-    .replace(/\d{4}-\d\d-\d\d/g, '2027-01-31')
-    .replace(/(?<=2027-01-31[ T])\d\d:\d\d/g, '09:30')
-    .replace(/(?<=09:30:)\d\d/g, '00')
     .replace(/\b\ds ago/g, '2s ago')
     .replace(/(?<=^nbf: +)\S+/gm, '2027-01-31T09:29:05.000Z')
     .replace(/(?<=^exp: +)\S+/gm, '2027-01-31T09:35:00.000Z')

@@ -19,6 +19,8 @@ their output.
 \`metadctl COMMAND --help\` shows the options of a command. Exit codes: 0 done, 1 failed, 2 invalid arguments, 3 not found, 4 conflict,
 5 unavailable, 6 the cluster differs from the files.
 
+An option can have hyphens or underscores: \`--dry-run\` is \`--dry_run\`.
+
 ## Connect
 
 Commands use the manage port of this machine, \`127.0.0.1:9611\`. For another cluster, use these options, their variables, or a
