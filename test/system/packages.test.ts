@@ -86,7 +86,7 @@ test('the archive for arm64 serves in an emulator', async () => {
   await expectService('metadctl');
 });
 
-test("the npm packages serve the README's example, which has types", async () => {
+test("the npm packages serve the tour's example, which has types", async () => {
   const commands = commandsIn(INSTALL, '## With npm').join('');
   await printTimeToServe('the npm package', async () => {
     await sh(
@@ -100,7 +100,7 @@ test("the npm packages serve the README's example, which has types", async () =>
   });
   await expectService(`${folder}/bin/metadctl`);
 
-  const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8')) ?? [];
+  const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/tour.md'), 'utf8')) ?? [];
   writeFileSync(join(folder, 'example.ts'), example.replace('@metad/metad-api/client', 'metad-client'));
   await terminals.run(`
     metadctl put /shop/release 2.4.1
