@@ -71,7 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} serves stale metadata, although it knows a leader"
           action: Look for a full or slow disk and a slow network. Stop the node if machines reach it without a proxy.
-          page: docs/operations/stale-nodes.md
+          page: docs/operations/fail-over.md#stale-nodes
 
       - alert: MetadNodeBehind
         # Far behind, or behind without any progress.
@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has absent invited learners: {{ $value }}"
           action: metadctl status names them, and says when they will be removed. Start them, or run metadctl member remove.
-          page: docs/operations/monitoring.md#invited-learners
+          page: docs/operations/learners.md#monitoring
 
       - alert: MetadNodeQuarantined
         expr: metad_quarantined == 1
