@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { REFUSAL_CAUSES } from '../client/guests.ts';
 import { StepMeter, type Steps } from '../steps.ts';
+import { parsed } from './parsed.ts';
 import { NEVER, type Refusal } from './refusal.ts';
 import type { RequestLog } from './request-log.ts';
 import type { Standings } from './standings.ts';
-import { parsed } from './survey.ts';
 
 // This survey asks a node when it has last served and refused each registered address.
 

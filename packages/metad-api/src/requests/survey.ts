@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { itemsOf } from '../few.ts';
 import { StepMeter, type Steps } from '../steps.ts';
 import { type ClientRecord, MAX_EARLIER_VERSIONS, type PathEntry, REQUEST_KINDS } from './client-record.ts';
+import { parsed } from './parsed.ts';
 import { MAX_TEXT_CHARACTERS } from './recorder.ts';
 import type { RequestLog } from './request-log.ts';
 import { REQUEST_LIMITS } from './room.ts';
@@ -85,14 +86,6 @@ export type SurveyAnswer = z.output<typeof ANSWER>;
 
 export function readAnswer(text: string): SurveyAnswer | null {
   return parsed(ANSWER, text);
-}
-
-export function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
-  try {
-    return schema.safeParse(JSON.parse(text)).data ?? null;
-  } catch {
-    return null;
-  }
 }
 
 /** Answers a survey from this node's log, whose state has `version`. The answer to an unknown question is empty. */

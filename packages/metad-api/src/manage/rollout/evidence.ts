@@ -69,7 +69,7 @@ export class Evidence {
 
   /** Why requests of the machine may be missing; null if none is. */
   *findGap(machine: Machine, { reads, forgotten }: Known): Steps<string | null> {
-    const general = this.findLoss(yield* this.#birthOf(machine)) ?? this.#findUntracked(machine);
+    const general = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
     if (general !== null) return general;
     const lost = forgotten.find(
       ({ time, isOnlyBoot }) => time >= this.#activeSince && !(isOnlyBoot && this.#hasSameBoot(machine)),
@@ -97,15 +97,17 @@ export class Evidence {
     return null;
   }
 
-  /** The version since which the machine may have asked. */
-  *#birthOf({ host, clients }: Machine): Steps<number> {
-    if (host === null) return 0;
+  /** Leaves out the losses from before the machine may have asked. */
+  *#findLossOf({ host, clients }: Machine): Steps<string | null> {
+    const any = this.findLoss(0);
+    if (any === null || host === null) return any;
     // Under the Metad API, the address may have had a mapping before it named a host.
-    if ([...clients.values()].some((binding) => !binding?.bindsTokens)) return 0;
-    if (this.findLoss(0) === this.findLoss(host.born)) return host.born;
+    if ([...clients.values()].some((binding) => !binding?.bindsTokens)) return any;
+    const later = this.findLoss(host.born);
+    if (later === any) return any;
     this.#endedIds ??= yield* this.#readEndedIds();
     // An undo has brought it back.
-    return this.#endedIds.has(host.id) ? 0 : host.born;
+    return this.#endedIds.has(host.id) ? any : later;
   }
 
   *#readEndedIds(): Steps<Set<string>> {

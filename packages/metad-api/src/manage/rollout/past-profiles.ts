@@ -20,6 +20,8 @@ import { isKnownByName, type Machine } from './machine.ts';
 import { at, type Moment, type Timeline } from './timeline.ts';
 
 const MAX_SHARED_CHARACTERS = 1024 * 1024;
+/** Most profiles are used once. If many were kept, they would reach the old heap, and cause full collections. */
+const MIN_WEIGHT = MAX_SHARED_CHARACTERS / 64;
 
 /** The profiles of machines at any moment of a timeline. Equal profiles are usually one object. */
 export class PastProfiles {
@@ -170,7 +172,7 @@ export class PastProfiles {
     if (known !== undefined) return known;
     this.#lastId -= 1;
     const profile = { ...profileOfGrant({ mapping, rules }, more), id: this.#lastId };
-    this.#shared.set(content, profile, content.length);
+    this.#shared.set(content, profile, Math.max(content.length, MIN_WEIGHT));
     return profile;
   }
 }
