@@ -169,7 +169,9 @@ describe('a voter and a learner', () => {
     await logs(cluster, 2, /"warn".*this node is stale: the voters of this node belong to another cluster/);
     expect(cluster.process(2).log).not.toContain('member remove 1');
     expect((await cluster.manage(2, 'GET', '/ready')).text).toMatch(remedy);
-    await expect(cluster.metadata(2, '/', '10.0.0.1')).rejects.toThrow();
+    await expect(cluster.metadata(2, '/', '10.0.0.1')).rejects.toMatchObject({
+      code: expect.stringMatching(/^ECONN(REFUSED|RESET)$/),
+    });
 
     await cluster.stop(2);
     rmSync(learner.dataDir, { recursive: true });

@@ -219,7 +219,9 @@ describe('TLS connections', () => {
       await meet({ name: 'node-1', ...step }, { name: 'node-2', ...earlier });
       await meet({ name: 'node-1', ...earlier }, { name: 'node-2', ...step });
     }
-    await expect(meet({ name: 'node-1', ...steps[0] }, { name: 'node-2', ...steps[3] })).rejects.toThrow();
+    await expect(
+      meet({ name: 'node-1', ...steps[0] }, { name: 'node-2', ...steps[3] }),
+    ).rejects.toMatchObject({ code: 'SELF_SIGNED_CERT_IN_CHAIN' });
   });
 });
 

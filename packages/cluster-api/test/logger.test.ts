@@ -33,7 +33,7 @@ test('a terminal gets text, written before the call returns', async () => {
   const { logger, lines } = await captureLines({ pretty: true });
   logger.warn('behind');
   expect(lines.join('')).toMatch(/WARN.*behind/);
-  expect(() => JSON.parse(lines.join(''))).toThrow();
+  expect(() => JSON.parse(lines.join(''))).toThrow(SyntaxError);
 });
 
 test('messages below the configured level are dropped', async () => {

@@ -104,7 +104,7 @@ test('after an interrupt no file is left', async () => {
     response.write(whole.subarray(0, 5000));
   });
   const running = run(url, user.signal);
-  const ended = expect(running).rejects.toThrow();
+  const ended = expect(running).rejects.toThrow('operation was aborted');
   await waitFor(() => expect(readdirSync(dir)).toEqual(['metad.backup.part']));
   user.abort();
   await ended;

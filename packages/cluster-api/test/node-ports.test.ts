@@ -70,6 +70,8 @@ test.each(['listen', 'listen_manage', 'listen_cluster'] as const)(
     const other = setting === 'listen_cluster' ? 'listen' : 'listen_cluster';
     const opening = open(config({ [setting]: taken.number, [other]: port }));
     await expect(opening).rejects.toThrow(ListenError);
-    await expect(fetch(`http://127.0.0.1:${port}`)).rejects.toThrow();
+    await expect(fetch(`http://127.0.0.1:${port}`)).rejects.toMatchObject({
+      cause: { code: 'ECONNREFUSED' },
+    });
   },
 );

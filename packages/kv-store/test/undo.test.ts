@@ -319,7 +319,7 @@ test('a state that is closed while a worker applies an entry has all of the entr
   const applying = state.applyLarge(deletion);
   expect(() => state.apply([deletion])).toThrow('a worker is applying an entry');
   state.close();
-  await expect(applying).rejects.toThrow();
+  await expect(applying).rejects.toMatchObject({ name: 'AbortError' });
   const again = StateMachine.open(file);
   onTestFinished(() => again.close());
   if (again.applied.index === 1) {

@@ -150,7 +150,9 @@ describe('a route', () => {
           },
         }),
     );
-    await expect(ask().then((response) => response.text())).rejects.toThrow();
+    await expect(ask().then((response) => response.text())).rejects.toMatchObject({
+      cause: { code: 'UND_ERR_SOCKET' },
+    });
     await waitFor(() => expect([errors, statuses]).toEqual([[broken], [500]]));
   });
 

@@ -166,7 +166,9 @@ test('a removed learner stops serving, and stays out until it is started with a 
     async () => (await cluster.manage(FIRST, 'GET', '/ready')).text.includes('was removed'),
     'the refusal',
   );
-  await expect(readSelf(FIRST)).rejects.toThrow();
+  await expect(readSelf(FIRST)).rejects.toMatchObject({
+    code: expect.stringMatching(/^ECONN(REFUSED|RESET)$/),
+  });
   await cluster.kill9(FIRST);
   await cluster.addInvited(FIRST, (await invite({ uses: null, removeAfter: '1s' })).invitation);
   await cluster.start(FIRST);
