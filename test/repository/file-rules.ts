@@ -1,0 +1,44 @@
+import { dirname, join } from 'node:path';
+import { eachAt, type File, type Rule } from './rule.ts';
+
+const REQUIRED = ['.ci', 'LICENSE', 'README.md', 'examples', 'packages', 'test'];
+const OPTIONAL = [
+  ...['.github', '.gitignore', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'release'],
+  ...['biome.json', 'package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'tsconfig.json'],
+];
+
+/** For the files that Git tracks. */
+export const TOP_LEVEL_RULE: Rule = {
+  name: 'the top level contains only the expected files',
+  breaches(files) {
+    const entries = new Set(files.map(({ path }) => path.split('/')[0] ?? ''));
+    return [
+      ...[...entries].filter((name) => !REQUIRED.includes(name) && !OPTIONAL.includes(name)),
+      ...REQUIRED.filter((name) => !entries.has(name)).map((name) => `${name} is missing`),
+    ];
+  },
+  refuses: [{ 'NOTES.md': '' }, { 'scripts/build.sh': '' }, { LICENSE: null }],
+};
+
+export const LINK_RULE: Rule = {
+  name: 'the documents link only to files that exist',
+  breaches(files) {
+    const targets = new Set(files.flatMap(({ path }) => withFolders(path)));
+    return files
+      .filter(({ path }) => path.endsWith('.md'))
+      .flatMap((file) =>
+        linksOf(file)
+          .filter((link) => !targets.has(join(dirname(file.path), link).replace(/\/$/, '')))
+          .map((link) => `${file.path}: ${link}`),
+      );
+  },
+  refuses: eachAt('docs/api.md', '[design](design.md)', '[license](LICENSE#terms)', '![logo](../logo.svg)'),
+};
+
+function withFolders(path: string): string[] {
+  return path === '.' ? [path] : [path, ...withFolders(dirname(path))];
+}
+
+function linksOf({ text }: File): string[] {
+  return [...text.matchAll(/\]\((?!https?:|#)([^)#\s]+)[^)]*\)/g)].map(([, link]) => link ?? '');
+}

@@ -1,0 +1,30 @@
+import { LAYERS } from './package-rules.ts';
+import { CHAIN, type Texts } from './rule.ts';
+
+/**
+ * A small repository that keeps every rule, although some of it looks like a breach. Each example changes it in one way, so a
+ * rule can refuse the example for no other reason.
+ */
+export const SOUND: Texts = {
+  ...Object.fromEntries([
+    ...CHAIN.map((name) => [`packages/${name}/package.json`, '{}']),
+    ...CHAIN.map((name) => [`packages/${name}/DESIGN.md`, '']),
+    ...LAYERS.map((name) => [`packages/cluster-api/src/${name}/one.ts`, '']),
+  ]),
+  '.ci/run': '',
+  LICENSE: '',
+  'README.md': '[license](LICENSE#terms), [examples](examples/), [Raft](https://raft.github.io), [top](#top)',
+  'examples/start.mjs': '',
+  'packages/raft-core/src/index.ts': "import './log.ts'; // No Date is used.\nconst role = 'async learner';",
+  'packages/kv-store/src/index.ts': "export { open } from './deprecated.ts';",
+  'packages/kv-store/src/deprecated.ts': '/** @deprecated Use Store. */\nexport function open() {}',
+  'packages/metad-api/package.json': '{ "dependencies": { "@metad/kv-store": "workspace:*", "zod": "4" } }',
+  'packages/metad-api/src/index.ts':
+    "import '@metad/kv-store/internal';\nimport 'zod/mini';\nimport 'node:fs';",
+  'packages/metad-api/src/problem.ts': [
+    "if (error.message === '' || typeof error.message === 'string') log(error.message.slice(0, 200));",
+    'sync().catch((error) => fail(error));',
+  ].join('\n'),
+  'packages/cluster-api/src/metadctl/program.ts': "import '../base/one.ts';\nimport '../deprecated.ts';",
+  'test/open.test.ts': "expect(open).not.toThrow();\nexpect(close).toThrow('closed');",
+};
