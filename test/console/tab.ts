@@ -2,17 +2,12 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { waitUntil } from '../harness/wait-until.ts';
 
 const LIMIT_MS = 60_000;
-/** The form may close before the click, so it can't have the whole limit. */
-const RETRY_CLICK_MS = 10_000;
 export const PATIENT = { timeout: LIMIT_MS, interval: 25 };
 const WIDE = { width: 1280, height: 800 };
 const NARROW = { width: 360, height: 800 };
 const AXE = fileURLToPath(import.meta.resolve('axe-core/axe.min.js'));
-/** On a loaded machine, a write can end like this. A user then presses the button again. */
-const TRY_AGAIN = /The cluster is not available|No answer arrived/;
 
 /** One tab with the console. It finds things as a user does, by role and text, and waits for them. */
 export class Tab {
@@ -123,24 +118,13 @@ export class Tab {
     await expect.poll(read, PATIENT).toEqual(texts);
   }
 
-  /** Presses a button that sends a write, and waits until its form has closed. */
+  /** Presses a button that sends a write, and waits until its form has closed. A failure shows the alerts of the page. */
   async submit(name: string): Promise<void> {
-    await this.button(name).click();
-    await this.settle(name, async () => (await this.button(name).count()) === 0);
-  }
-
-  /** Waits for the outcome of a write. Presses its button again only if the console asks for that. */
-  async settle(name: string, isDone: () => Promise<boolean>): Promise<void> {
-    await waitUntil(
-      async () => {
-        if (await isDone()) return true;
-        if (await this.page.getByRole('alert').getByText(TRY_AGAIN).isVisible())
-          await this.button(name).click({ timeout: RETRY_CLICK_MS });
-        return false;
-      },
-      `the outcome of "${name}"`,
-      2 * LIMIT_MS,
-    );
+    const button = this.button(name);
+    await button.click();
+    const outcome = async () =>
+      (await button.count()) === 0 ? 'closed' : await this.page.getByRole('alert').allInnerTexts();
+    await expect.poll(outcome, PATIENT).toBe('closed');
   }
 
   /** Expects that axe-core finds nothing in the light and the dark theme, and that a narrow window needs no scrolling sideways. */
