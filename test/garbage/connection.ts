@@ -19,7 +19,7 @@ const ENDINGS: readonly Ending[] = ['none', 'none', 'none', 'end', 'malformed'];
 const NO_HTTP = '\x01 is not HTTP\r\n\r\n';
 
 /** The longest silence of a node that still has to answer, or to close the connection. */
-const LIMIT_MS = 30_000;
+export const LIMIT_MS = 30_000;
 /**
  * How long a client waits for an answer to invalid data. Often there is none, because the node waits for
  * more.

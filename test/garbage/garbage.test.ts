@@ -14,10 +14,11 @@ import { ValidClients } from './valid-clients.ts';
 // requests.
 
 const isByHand = process.env.GARBAGE_REQUESTS !== undefined;
-const requests = Number(process.env.GARBAGE_REQUESTS ?? (isLong ? 3_400 : 1_500));
+const requests = Number(process.env.GARBAGE_REQUESTS ?? (isLong ? 50_000 : 1_500));
 const seed = Number(process.env.GARBAGE_SEED ?? 1);
-/** Limits for time and memory. They apply only to `npm run garbage`, on an otherwise idle machine. */
+/** Applies only to `npm run garbage`, on an otherwise idle machine. Other runs check only that no request hangs. */
 const MAX_ANSWER_MS = 250;
+/** Applies to the long tests too. A short run ends before the caches are full. */
 const MAX_GROWTH_MIB = 64;
 const MAX_MS_PER_REQUEST = 10;
 
@@ -57,13 +58,14 @@ test.each(PORT_NAMES)(
     expect([...report.faults, ...validClients.faults]).toEqual([]);
     expect(validClients.answers).toBeGreaterThan(0);
     expect(cluster.process(1).log).not.toMatch(/^\{"level":"(?:error|fatal)"/m);
+    if (!isByHand && !isLong) return;
+    // Memory may grow during the first half, while caches fill.
+    const [, half = 0, end = 0] = memoryMib;
+    expect(end - half, `MiB at the start, middle and end: ${memoryMib}`).toBeLessThan(MAX_GROWTH_MIB);
     if (!isByHand) return;
     expect(Math.max(...validClients.slowest.values())).toBeLessThan(
       MAX_ANSWER_MS + validClients.longestStallMs,
     );
-    // Memory may grow during the first half, while caches fill.
-    const [, half = 0, end = 0] = memoryMib;
-    expect(end - half).toBeLessThan(MAX_GROWTH_MIB);
   },
   150_000 + requests * MAX_MS_PER_REQUEST,
 );

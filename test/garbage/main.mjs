@@ -1,7 +1,7 @@
 // npm run garbage -- [--requests N] [--seed N]
 //
-// Runs garbage.test.ts with any number of requests. Only here the test also checks the time of answers and
-// the memory of the node, so the machine should be otherwise idle.
+// Runs garbage.test.ts with any number of requests. Only here the test also checks the time of answers, so the
+// machine should be otherwise idle.
 
 import { readOptions, runTests } from '../harness/run-tests.mjs';
 

@@ -1,6 +1,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Node } from '../harness/node-set.ts';
+import { LIMIT_MS } from './connection.ts';
 
 type Ports = Node['ports'];
 
@@ -9,7 +10,7 @@ const PAUSE_MS = 25;
 
 /**
  * Clients that send valid requests, one after another, while others send invalid ones. They record wrong
- * answers and the slowest answers.
+ * answers, requests that hang, and the slowest answers.
  */
 export class ValidClients {
   readonly faults: string[] = [];
@@ -72,10 +73,16 @@ export class ValidClients {
     body: string | null = null,
   ): Promise<number> {
     const startedMs = performance.now();
-    const answer = await fetch(`http://127.0.0.1:${url}`, { method, body }).then(
-      async (response) => ({ text: await response.text(), version: response.headers.get('x-metad-version') }),
-      (error: unknown) => ({ text: `${error}`, version: null }),
-    );
+    const answer = await fetch(`http://127.0.0.1:${url}`, {
+      method,
+      body,
+      signal: AbortSignal.timeout(LIMIT_MS),
+    })
+      .then(async (response) => ({
+        text: await response.text(),
+        version: response.headers.get('x-metad-version'),
+      }))
+      .catch((error: unknown) => ({ text: `${error}`, version: null }));
     this.slowest.set(name, Math.max(this.slowest.get(name) ?? 0, performance.now() - startedMs));
     this.answers += 1;
     if (answer.text !== right) this.faults.push(`${name}: ${answer.text.slice(0, 300)} instead of ${right}`);
