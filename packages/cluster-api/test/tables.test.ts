@@ -238,6 +238,12 @@ test('no host gets an address that several machines have', () => {
   });
 });
 
+test('no host gets an address that an unnamed device has too', () => {
+  const text = 'Name,IP\nUnnamed device,10.2.0.5\nUnnamed device,10.2.0.5\napp,10.2.0.5 10.2.0.6';
+  expect(() => read(text)).toThrow(':4: the address 10.2.0.5 is also in line 2; keep one');
+  expect(read(text, { skip_invalid: true }).hosts).toEqual(['app 10.2.0.6']);
+});
+
 test('names can be fixed', () => {
   const text = 'name,ip\nMail server,10.2.0.5\n(Café) - 2/b,10.2.0.6\nok--1,10.2.0.7\nSpare 1,\n';
   expect(() => read(text)).toThrow('With --fix-names, it becomes Mail-server;');

@@ -9,7 +9,7 @@ import { addressTexts, bare, cellText, keyOf, parseInterfaceAddress, unguarded }
 import { type ColumnFlags, type Columns, chooseColumns, listOf, type Row } from '../tables/columns.ts';
 import { parseTables } from '../tables/parse-tables.ts';
 import { findRepetitions, type Repetition } from '../tables/repeated-names.ts';
-import { fixName, type NamedRow, namePartsOf } from '../tables/row-names.ts';
+import { fixName, machineOf, type NamedRow, namePartsOf } from '../tables/row-names.ts';
 
 export interface TableFlags extends ColumnFlags {
   /** For the addresses without `@NETWORK`, and the hosts without addresses. */
@@ -183,7 +183,8 @@ class RowReader {
   }
 
   /** Any of these machines could ask from a shared address, so it must not identify one. That holds for invalid rows too. */
-  #claim({ name, line }: NamedRow, addresses: readonly string[]): void {
+  #claim(row: NamedRow, addresses: readonly string[]): void {
+    const [name, line] = [machineOf(row), row.line];
     const { shared } = this.#definition;
     for (const address of name === '' ? [] : addresses) {
       const first = this.#claims.get(address) ?? { name, line };

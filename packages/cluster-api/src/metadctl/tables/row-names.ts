@@ -18,6 +18,11 @@ export function namePartsOf(row: Row, { prefixes, name }: Columns): string[] {
   return [...prefixes, name].map((at) => textAt(row, at)).filter((part) => part !== '');
 }
 
+/** Tells the machines of a table apart. All devices without a name count as one. Empty if the row has no machine. */
+export function machineOf(row: NamedRow): string {
+  return textAt(row, row.columns.name) === UNNAMED ? UNNAMED : row.name;
+}
+
 /**
  * Drops accents, and puts hyphens for spaces and punctuation. Returns the text unchanged if it is a valid name, or if that
  * makes none. Other letters are never dropped, as the rest would not tell the machine.
