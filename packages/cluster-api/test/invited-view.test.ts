@@ -120,6 +120,16 @@ test.each<[string, Situation, isAwaited: boolean]>([
   expect(isAwaited(situation)).toBe(awaited);
 });
 
+test('another trouble does not hide that the certificate of a learner expires', () => {
+  const expiries = [{ kind: 'certificate', name: 'tls_cert', left_ms: DAY_MS }] as const;
+  const warning = `warning learners: 1 of 2 invited learners with a certificate that expires soon or has expired: node ${FIRST}`;
+  expect(findings({ report: { expiries } })).toEqual([warning]);
+  expect(findings({ report: { expiries, dropped_log_lines: 3 } })).toEqual([
+    expect.stringContaining('with dropped log lines'),
+    warning,
+  ]);
+});
+
 test('a learner that only the asked follower misses is not absent', () => {
   const situation: Situation = { asked: 2, silence: { cause: 'noLink' } };
   expect(findings(situation)).toEqual([]);

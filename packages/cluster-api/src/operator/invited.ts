@@ -16,6 +16,12 @@ const anyOf =
 
 const WAIT_OR_LOOK = 'wait for those that have just started. Check the disks and the network of the others';
 
+const EXPIRING: Trouble = {
+  name: 'with a certificate that expires soon or has expired',
+  has: ({ status }) => Boolean(status?.expiries?.length),
+  remedy: 'renew their certificates. No restart is needed',
+};
+
 /** A learner counts for the first one that it has. */
 const TROUBLES: readonly Trouble[] = [
   {
@@ -45,11 +51,7 @@ const TROUBLES: readonly Trouble[] = [
     has: ({ status }) => Boolean(status?.dropped_log_lines),
     remedy: 'check the program that reads their logs, such as journald',
   },
-  {
-    name: 'with a certificate that expires soon or has expired',
-    has: ({ status }) => Boolean(status?.expiries?.length),
-    remedy: 'renew their certificates. No restart is needed',
-  },
+  EXPIRING,
 ];
 
 export function troubleOf(learner: InvitedMember, view: ClusterView): Trouble | undefined {
@@ -60,8 +62,12 @@ export function troubleOf(learner: InvitedMember, view: ClusterView): Trouble | 
 export function findInvitedFaults(view: ClusterView): Fault[] {
   const groups = Map.groupBy(view.invited, (learner) => troubleOf(learner, view));
   return TROUBLES.flatMap((trouble) => {
-    const group = groups.get(trouble);
-    if (group === undefined) return [];
+    // Another trouble may last until the expiry, so it must not hide this one.
+    const group =
+      trouble === EXPIRING
+        ? view.invited.filter((one) => trouble.has(one, view))
+        : (groups.get(trouble) ?? []);
+    if (group.length === 0) return [];
     const fault = `${group.length} of ${countInvited(view)} ${trouble.name}: ${listNodes(group)}`;
     return [{ fault, remedy: trouble.remedy }];
   });
