@@ -23,7 +23,7 @@ const FOR_EACH_CHANGE: Patterns = {
     'test/e2e/identity/tokens',
     'test/e2e/learners/metadctl',
     'test/e2e/membership/join',
-    'test/e2e/operation/{backup,delivery,metadctl-data,metadctl-host,npm-start}',
+    'test/e2e/operation/{backup,delivery,metadctl-data,metadctl-host,tours}',
     'test/e2e/security/credentials',
   ],
   api: ['test/{conformance,garbage}/**/*', 'test/e2e/{api,identity,proxies}/*'],
