@@ -1,6 +1,5 @@
 import { closeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert, type Entry, type LogId, type StoredMembership, ZERO_LOG_ID } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import type { AppliedBatch, Change } from '../apply/change.ts';
@@ -27,8 +26,7 @@ import {
   STATE_WORKER_CONNECTION,
 } from '../apply/state-schema.ts';
 import { hasOldLayout } from '../apply/table-layout.ts';
-import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
-import { CommandFormatError, decodeCommand } from '../commands/command-codec.ts';
+import type { WriteCommand, WriteResult } from '../commands/command.ts';
 import { ERASED_SETTING } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openForWriting } from '../files/database.ts';
@@ -38,7 +36,8 @@ import { setPragmas } from '../files/pragmas.ts';
 import { StickyError } from '../files/sticky-error.ts';
 import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
-import { runInWorker } from '../files/worker.ts';
+import { readCommand } from './entry-command.ts';
+import { FileLoans } from './file-loans.ts';
 import { type Preview, Previewer } from './preview.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
 
@@ -47,13 +46,6 @@ export interface AppliedEntries {
   readonly batch: AppliedBatch;
   /** One for each entry. */
   readonly results: readonly WriteResult[];
-}
-
-/** Input of the apply worker. */
-export interface ApplyInput {
-  readonly file: string;
-  readonly job: { readonly entry: Entry } | { readonly write: WriteCommand };
-  readonly limits: StateLimits;
 }
 
 /**
@@ -84,11 +76,8 @@ export class StateMachine {
   readonly hasOldLayout: boolean;
   /** Whether this is the second connection of a worker: then the first one moves the write-ahead log. */
   readonly #isInWorker: boolean;
-  /** Set while a worker is writing to the file. `ended` never rejects. */
-  #loan: { readonly isPreview: boolean; readonly ended: Promise<unknown> } | null = null;
+  readonly #loans: FileLoans;
   #previewer: Previewer | null = null;
-  /** Ends the worker. */
-  readonly #closing = new AbortController();
   #position: Position;
   /** Starts at zero, as the writes of the last process may not be on the disk. */
   #durable: LogId = ZERO_LOG_ID;
@@ -101,6 +90,7 @@ export class StateMachine {
     this.#error = new StickyError(file);
     this.#db = db;
     this.#commands = new CommandApplier(db, limits);
+    this.#loans = new FileLoans(file, limits);
     this.#settings = new SettingsTable(db);
     this.#checkpoints = new StateCheckpoints(file, db, this.#error);
     this.#size = new DatabaseSize(file, db);
@@ -177,7 +167,7 @@ export class StateMachine {
     return this.#position.featureLevel;
   }
 
-  /** Time of the last write, in milliseconds since 1970; 0 if there was none. Never decreases. */
+  /** Time of the last write, in milliseconds since 1970; 0 if there was none. It can go back: see `timeOfWrite`. */
   get time(): number {
     return this.#position.time;
   }
@@ -234,7 +224,7 @@ export class StateMachine {
 
   /** Applies the entries before the first large one, which may be none. During a large preview, each entry counts as large. */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
-    if (!this.#loan?.isPreview) return this.#apply(entries, true);
+    if (!this.#loans.isPreviewing) return this.#apply(entries, true);
     return { batch: { applied: this.applied, version: this.version, changes: [] }, results: [] };
   }
 
@@ -243,14 +233,14 @@ export class StateMachine {
    * process then applies the entry. Rejects with `full` if the disk is full; the entry can be applied again.
    */
   async applyLarge(entry: Entry): Promise<AppliedEntries> {
-    while (this.#loan?.isPreview) {
-      await this.#loan.ended;
-      this.#closing.signal.throwIfAborted();
+    while (this.#loans.isPreviewing) {
+      await this.#loans.ended();
+      this.#loans.throwIfClosed();
       const applied = this.applyUpToLarge([entry]);
       if (applied.results.length > 0) return applied;
     }
     return await this.#error.attemptAsync(async () => {
-      const applied = await this.#lend<AppliedEntries>({ entry: withOwnBytes(entry) });
+      const applied = await this.#loans.lend<AppliedEntries>({ entry });
       this.#position = this.#readPosition();
       this.#recount();
       this.#checkpoints.runIfLong();
@@ -264,10 +254,10 @@ export class StateMachine {
    * @internal
    */
   async preview(write: WriteCommand): Promise<Preview> {
-    while (this.#loan !== null) await this.#loan.ended;
-    this.#closing.signal.throwIfAborted();
+    while (this.#loans.isLent) await this.#loans.ended();
+    this.#loans.throwIfClosed();
     const isLarge = this.#error.run(() => this.#commands.isLarge(write));
-    return isLarge ? await this.#lend<Preview>({ write }) : this.previewHere(write);
+    return isLarge ? await this.#loans.lend<Preview>({ write }) : this.previewHere(write);
   }
 
   /**
@@ -317,37 +307,26 @@ export class StateMachine {
   /** Moves the write-ahead log into the file, however short it is. Throws `full` if the file cannot grow. */
   moveLog(): void {
     // A worker that is writing would block this thread.
-    if (this.#loan === null) this.#checkpoints.run();
+    if (!this.#loans.isLent) this.#checkpoints.run();
   }
 
   /**
    * Keeps the write-ahead log short. Call it now and then while the disk has little space. Needs `startCheckpoints`.
    */
   shortenLog(): void {
-    if (this.#loan === null) this.#checkpoints.shorten();
+    if (!this.#loans.isLent) this.#checkpoints.shorten();
   }
 
   close(): void {
     if (!this.#db.open) return;
-    this.#closing.abort();
+    this.#loans.close();
     this.#checkpoints.close();
     this.#db.close();
     closeSync(this.#walIndex);
   }
 
-  #lend<Result>(job: ApplyInput['job']): Promise<Result> {
-    const input: ApplyInput = { file: this.#file, job, limits: this.#limits };
-    const worker = { caller: import.meta.url, name: 'apply-worker', input };
-    const result = runInWorker<Result>(worker, this.#closing.signal).finally(() => {
-      this.#loan = null;
-    });
-    // A further turn, so that the lender has taken the result before the next one begins.
-    this.#loan = { isPreview: 'write' in job, ended: Promise.allSettled([result]).then(() => nextTurn()) };
-    return result;
-  }
-
   #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
-    assert(this.#loan === null, 'a worker is applying an entry');
+    assert(!this.#loans.isLent, 'a worker is applying an entry');
     const [position, result] = this.#commit(entries, stopsAtLarge);
     this.#position = position;
     if (!this.#isInWorker) this.#checkpoints.runIfLong();
@@ -373,7 +352,7 @@ export class StateMachine {
     const results: WriteResult[] = [];
     let position = this.#position;
     for (const entry of entries) {
-      const command = this.#readCommand(entry, position);
+      const command = readCommand(entry, position, this.#file);
       if (stopsAtLarge && command !== null && this.#commands.isLarge(command)) break;
       const effect =
         command === null ? this.#applyOther(entry, position) : this.#commands.apply(command, position);
@@ -392,22 +371,6 @@ export class StateMachine {
     return payload.type === 'membership'
       ? this.#commands.applyMembership(payload.membership, before)
       : unchanged(before);
-  }
-
-  /** Null for an entry without a command. */
-  #readCommand(entry: Entry, before: Position): Command | null {
-    assert(
-      entry.index === before.applied.index + 1,
-      () => `entry ${entry.index} does not follow ${before.applied.index}`,
-    );
-    assert(entry.term >= before.applied.term, 'terms never decrease along the log');
-    if (entry.payload.type !== 'command') return null;
-    const command = decodeEntryCommand(entry, entry.payload.data);
-    if (command.type === 'setFeatureLevel') {
-      const what = `${this.#file}: entry ${entry.index} of term ${entry.term} raises the cluster to`;
-      checkKnownLevel(command.level, what, UPGRADE_ADVICE);
-    }
-    return command;
   }
 
   #readPosition(): Position {
@@ -429,22 +392,4 @@ export class StateMachine {
 
 function unchanged({ version }: Position): Effect {
   return { result: { type: 'applied', version }, changes: [], moves: {} };
-}
-
-function decodeEntryCommand(entry: Entry, bytes: Uint8Array): Command {
-  try {
-    return decodeCommand(bytes);
-  } catch (error) {
-    if (!(error instanceof CommandFormatError)) throw error;
-    const what = `entry ${entry.index} of term ${entry.term} holds a command that cannot be read: ${error.message}`;
-    throw new StoreError('damaged', `${what}; run the release that wrote it`, { cause: error });
-  }
-}
-
-/** The bytes of a command may be a view of a larger buffer, and postMessage would copy all of that. */
-function withOwnBytes(entry: Entry): Entry {
-  const { payload } = entry;
-  return payload.type === 'command'
-    ? { ...entry, payload: { ...payload, data: Uint8Array.from(payload.data) } }
-    : entry;
 }

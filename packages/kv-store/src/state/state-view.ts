@@ -23,7 +23,7 @@ export interface StateReader {
 /** A version that a write made. */
 export interface HistoryEntry {
   readonly version: Version;
-  /** When the leader proposed the write, in milliseconds since 1970. Never decreases. */
+  /** When the leader proposed the write, in milliseconds since 1970. From feature level 4, it can go back if clocks are set back. */
   readonly time: number;
   /** See WriteCommand. */
   readonly author: string;
