@@ -102,7 +102,6 @@ export interface ExplainedLeaf {
   readonly reason?: string;
 }
 
-/** The content that a client sees at a path, and the reasons. */
 /** A reason why the metadata port refuses a client, whatever its rules allow. */
 export interface Refusal {
   readonly cause: 'maxLag' | 'network' | 'neutron' | 'session';
@@ -113,6 +112,7 @@ export interface Refusal {
   readonly reason: string;
 }
 
+/** The content that a client sees at a path, and the reasons. */
 export interface Explanation {
   readonly version: number;
   readonly ip: string;
