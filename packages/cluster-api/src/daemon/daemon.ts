@@ -106,7 +106,7 @@ export class Daemon {
     parts.digests.start();
     parts.clocks.start();
     parts.peerDisks.start();
-    parts.startLearners();
+    parts.learnerTicker.start();
     node.onState(({ caughtUp }, last) => {
       if (caughtUp && !last.caughtUp && this.#config.start.type !== 'invited') void this.#loadClusterApi();
     });
@@ -185,7 +185,7 @@ export class Daemon {
     // Writes that arrive until the ports are closed are still executed.
     const httpClosed = this.#ports.closeHttp();
     await Promise.race([httpClosed, node.until(() => false, graceTicks)]);
-    await parts.stopLearners();
+    await parts.learnerTicker.stop();
     // New calls get a definite refusal from now on. Later they would be cut off, with an unknown outcome.
     router.close();
     backups.stop();

@@ -1,6 +1,5 @@
-import { randomUUID } from 'node:crypto';
 import { StateDatabase, type Store } from '@metad/kv-store';
-import { LostCommitError, type NodeId } from '@metad/raft-core';
+import { LostCommitError } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { Backups } from '../api/routes/backups.ts';
 import { ClusterApi } from '../api/routes/cluster-api.ts';
@@ -17,7 +16,6 @@ import { StateQuota } from '../node/calls/state-quota.ts';
 import { ClockCheck } from '../node/checks/clock-check.ts';
 import { DigestCheck } from '../node/checks/digest-check.ts';
 import { RememberedDisks } from '../node/checks/remembered-disks.ts';
-import { reachesQuorum } from '../node/consensus/members.ts';
 import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
@@ -25,32 +23,22 @@ import { SyncProbe } from '../node/disk/sync-probe.ts';
 import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
 import type { Replicated } from '../node/learners/replicated.ts';
 import { Rosters } from '../node/learners/rosters.ts';
-import { admitPeer } from '../node/membership/admission.ts';
-import {
-  lostCommitMessage,
-  quarantineMessage,
-  setBackMessage,
-  writeQuarantine,
-} from '../node/membership/data-directory.ts';
+import { lostCommitMessage, quarantineMessage } from '../node/membership/data-directory.ts';
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { OwnMembership } from '../node/membership/own-membership.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
 import { Snapshots } from '../node/snapshots/snapshots.ts';
-import { type LinkDirection, type PeerEvent, PeerEventLog } from '../peers/events.ts';
+import { PeerEventLog } from '../peers/events.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
-import {
-  type Admission,
-  type PeerIdentity,
-  type SupportedLevels,
-  supportedLevels,
-} from '../peers/handshake/peer-identity.ts';
-import { Strays } from '../peers/strays.ts';
+import { type SupportedLevels, supportedLevels } from '../peers/handshake/peer-identity.ts';
 import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
 import type { PeerHandlers } from '../peers/transport.ts';
+import { LearnerTicker } from './learner-ticker.ts';
+import { PeerGate } from './peer-gate.ts';
+import { Quarantine } from './quarantine.ts';
 
 const IDENTIFY_TIMEOUT_MS = 3_000;
 const MEMBERSHIP_TIMEOUT_MS = 30_000;
-const LEARNERS_TICK_MS = 250;
 
 export interface NodePartsOptions {
   readonly config: NodeConfig;
@@ -81,26 +69,24 @@ export class NodeParts {
   readonly peerDisks: RememberedDisks;
   readonly node: Node;
   readonly learners: InvitedLearners;
+  readonly learnerTicker: LearnerTicker;
   readonly snapshots: Snapshots;
   readonly digests: DigestCheck;
   readonly clocks: ClockCheck;
+  readonly leaderCalls: LeaderCalls;
   readonly router: CallRouter;
   readonly previews: Previews;
   readonly clusterApi: ClusterApi;
+  readonly quarantine: Quarantine;
   readonly #options: NodePartsOptions;
-  readonly #strays = new Strays();
-  readonly #run = randomUUID();
+  readonly #gate: PeerGate;
   readonly #levels: SupportedLevels;
   readonly #key: KeyPair | null;
   readonly #rosters: Rosters;
   readonly #replicated: Replicated;
-  /** Null unless this node is an invited learner. */
-  readonly #ownMembership: OwnMembership | null;
   readonly #features: FeatureLevels;
-  readonly #leaderCalls: LeaderCalls;
-  #learnersTicker: NodeJS.Timeout | null = null;
 
-  /** Creates the parts in order of dependency. A part that needs a later one gets a function that returns it. */
+  /** Creates the parts in order of dependency. A part that needs a later one gets a function that returns it, or `this`. */
   constructor(options: NodePartsOptions) {
     const { config, logger, store } = options;
     this.#options = options;
@@ -112,6 +98,8 @@ export class NodeParts {
       transport: () => this.transport,
     });
     this.#key = config.start.type === 'invited' ? null : openNodeKey(config.dataDir);
+    this.#gate = new PeerGate(this, { levels: this.#levels, key: this.#key, http: options.http });
+    this.quarantine = new Quarantine(this, { ...options, dataDir: config.dataDir });
     this.state = StateDatabase.open(store.stateFile);
     this.#rosters = new Rosters(this.state, () => store.state.version);
     this.#replicated = {
@@ -142,34 +130,29 @@ export class NodeParts {
     });
     this.node = this.#createNode();
     this.learners = this.#createLearners();
-    this.#ownMembership = this.#createOwnMembership();
-    this.transport = this.#ownMembership?.transport ?? this.#createTransport();
+    const ownMembership = this.#createOwnMembership();
+    this.transport = ownMembership?.transport ?? this.#createTransport();
+    this.learnerTicker = new LearnerTicker({ node: this.node, learners: this.learners, ownMembership });
     this.snapshots = this.#createSnapshots();
     this.digests = this.#createDigestCheck();
     this.clocks = this.#createClockCheck();
     this.#features = this.#createFeatureLevels();
-    this.#leaderCalls = this.#createLeaderCalls();
+    this.leaderCalls = this.#createLeaderCalls();
     this.router = this.#createRouter();
-    this.previews = new Previews(store, this.#leaderCalls);
+    this.previews = new Previews(store, this.leaderCalls);
     this.clusterApi = this.#createClusterApi();
   }
 
   #createTransport(): TcpTransport {
     return createTcpTransport({
-      handlers: this.#peerHandlers(),
+      handlers: this.#gate.handlers(),
       token: this.#options.credentials.token,
       security: this.#options.credentials,
       limits: { maxFrameBytes: MAX_FRAME_BYTES },
       locate: (node, recorded) => this.moved.locate(node, recorded),
       learners: this.learners.links,
-      onEvent: (event) => this.#notePeerEvent(event),
+      onEvent: (event) => this.#gate.note(event),
     });
-  }
-
-  #notePeerEvent(event: PeerEvent): void {
-    this.metrics.peerLinks.inc({ event: event.type });
-    this.peerLog.write(event);
-    this.#strays.note(event);
   }
 
   #createLearners(): InvitedLearners {
@@ -179,18 +162,19 @@ export class NodeParts {
       state: this.#replicated,
       rosters: this.#rosters,
       key: this.#key,
-      identity: () => this.#identity(),
+      identity: () => this.#gate.identity(),
       keyOf: (member) => this.transport.linkedPeer(member)?.key,
       requiredLevel: () => this.#features.required,
       membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
-      leaderCalls: { executeForwarded: (call) => this.#leaderCalls.executeForwarded(call) },
+      leaderCalls: { executeForwarded: (call) => this.leaderCalls.executeForwarded(call) },
       signToken: http.signToken,
       snapshot: (frame, channel) => this.snapshots.receive(frame, channel),
-      onEvent: (event) => this.#notePeerEvent(event),
+      onEvent: (event) => this.#gate.note(event),
       logger,
     });
   }
 
+  /** Null unless this node is an invited learner. */
   #createOwnMembership(): OwnMembership | null {
     const { config, logger } = this.#options;
     if (config.start.type !== 'invited') return null;
@@ -200,92 +184,11 @@ export class NodeParts {
       node: this.node,
       state: this.#replicated,
       rosters: this.#rosters,
-      handlers: { ...this.#peerHandlers(), status: () => this.clusterApi.statusText() },
+      handlers: { ...this.#gate.handlers(), status: () => this.clusterApi.statusText() },
       clusterId: () => this.self.current.cluster,
-      onEvent: (event) => this.#notePeerEvent(event),
+      onEvent: (event) => this.#gate.note(event),
       logger,
     });
-  }
-
-  /** Looks after the invited learners, or after this node's membership as one. */
-  startLearners(): void {
-    this.#ownMembership?.start();
-    this.#learnersTicker = setInterval(() => {
-      try {
-        if (!this.node.isStopped) (this.#ownMembership ?? this.learners).tick();
-      } catch (error) {
-        this.node.fail(error);
-      }
-    }, LEARNERS_TICK_MS);
-  }
-
-  async stopLearners(): Promise<void> {
-    if (this.#learnersTicker) clearInterval(this.#learnersTicker);
-    await this.#ownMembership?.leaveIfAsked();
-  }
-
-  #identity(to?: NodeId): PeerIdentity {
-    const { logId } = this.node.status().committedMembership;
-    const { current, founding } = this.self;
-    const remembers = to === undefined ? undefined : this.peerDisks.of(to);
-    return {
-      ...current,
-      run: this.#run,
-      membership: logId,
-      levels: this.#levels,
-      ...(this.#key === null ? {} : { key: this.#key.publicKey }),
-      ...(founding === null ? {} : { founding }),
-      ...(remembers === undefined ? {} : { remembers }),
-    };
-  }
-
-  #peerHandlers(): PeerHandlers {
-    return {
-      identity: (to) => this.#identity(to),
-      admit: (peer, direction) => this.#admit(peer, direction),
-      receive: (messages, from) => {
-        this.self.adopt(from.cluster);
-        const problem = this.node.receive(messages);
-        if (problem === null) this.peerDisks.receive(messages, from);
-        return problem;
-      },
-      call: async (call) => {
-        const outcome = await this.#leaderCalls.executeForwarded(call);
-        this.node.sendCommitIndex();
-        return outcome;
-      },
-      ...this.#options.http,
-      snapshot: (frame, channel) => {
-        this.self.adopt(channel.peer.cluster);
-        this.snapshots.receive(frame, channel);
-      },
-      digests: (marks, from) => {
-        this.digests.receive(marks, from.node);
-        this.peerDisks.receiveDigests(marks, from);
-      },
-      clock: (reading, { node }) => this.clocks.receive(reading, node),
-      disk: (writableBytes, { node }) => this.diskWatch.reports.note(node, writableBytes),
-      notMember: (without) => this.node.reportNotMember(without),
-      otherCluster: (peer) => this.node.reportOtherCluster(peer),
-      unreachable: (peer) => this.node.reportUnreachable(peer),
-      down: (peer) => {
-        // A node that has lost other links too may be the one that is cut off. It waits for its election timeout.
-        if (this.node.state.leader === peer && reachesQuorum(this.node.status(), this.transport))
-          this.node.reportDown(peer);
-      },
-    };
-  }
-
-  /** Checks the peer, then whether this node's disk has lost something that the peer remembers. */
-  #admit(peer: PeerIdentity, direction: LinkDirection): Admission {
-    const admission = admitPeer(this.self.current, peer, this.node.status());
-    if (admission.type === 'refused') return admission;
-    const loss = this.peerDisks.describeLoss(peer, this.self.current.instance);
-    if (loss === null) return admission;
-    const { id } = this.node;
-    // Quarantine is final, and anyone can connect to this port. So only a node at a member's address is believed.
-    if (direction === 'dialled') this.#quarantineSoon(setBackMessage(id, loss));
-    return { type: 'refused', reason: `node ${id} can't take part, because ${loss}`, without: null };
   }
 
   #createDiskWatch(): DiskWatch {
@@ -326,7 +229,8 @@ export class NodeParts {
       lastStateTicks: Math.ceil(config.limits.lastStateAfterMs / tickMs),
       maxInflightProposals: config.limits.maxInflightProposals,
       onFault: (error) => {
-        if (error instanceof LostCommitError) this.#quarantineSoon(lostCommitMessage(node.id, error.message));
+        if (error instanceof LostCommitError)
+          this.quarantine.enterSoon(lostCommitMessage(node.id, error.message));
         else onFault(error);
       },
       disk: this.diskWatch,
@@ -362,7 +266,7 @@ export class NodeParts {
       onCondemned: (reason) => {
         // The state of this node is wrong, so its backups would be too.
         this.backups.stop();
-        this.#quarantineSoon(quarantineMessage(this.node.id, reason));
+        this.quarantine.enterSoon(quarantineMessage(this.node.id, reason));
       },
       logger: this.#options.logger,
     });
@@ -418,7 +322,7 @@ export class NodeParts {
     const { limits, heartbeatIntervalMs } = this.#options.config;
     return new CallRouter({
       node: this.node,
-      leaderCalls: this.#leaderCalls,
+      leaderCalls: this.leaderCalls,
       transport: this.transport,
       metrics: this.metrics,
       tickMs: heartbeatIntervalMs,
@@ -450,38 +354,12 @@ export class NodeParts {
       disk: this.reserve,
       diskReports: this.diskWatch.reports,
       syncProbe: this.syncProbe,
-      strays: this.#strays,
+      strays: this.#gate.strays,
       learners: this.learners,
       replicated: this.#replicated,
       rosters: this.#rosters,
       tickMs: this.#options.config.heartbeatIntervalMs,
       security: this.#options.credentials,
     });
-  }
-
-  /** Waits for the end of the current turn: the caller may be inside the consensus loop. Only the first reason counts. */
-  #quarantineSoon(message: string): void {
-    setImmediate(() => {
-      if (this.node.state.quarantine === null) this.#quarantine(message);
-    });
-  }
-
-  /**
-   * The data of this node, or of the other nodes, can't be trusted. This node stops voting, acknowledging and serving, and
-   * so does every later process on this data directory. The process stays up to report the reason.
-   */
-  #quarantine(message: string): void {
-    const { logger, config } = this.#options;
-    this.digests.stop();
-    this.node.quarantine(message);
-    this.router.close();
-    void this.snapshots.stop();
-    void this.transport.stop(`this node is ${message}`);
-    logger.fatal(`this node is ${message}`);
-    try {
-      writeQuarantine(config.dataDir, message);
-    } catch (error) {
-      this.#options.onFault(error);
-    }
   }
 }
