@@ -20,7 +20,7 @@ export { readExpiry, readSpan } from './http/expiry.ts';
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange } from './http/node-http.ts';
 export { MALFORMED_ROUTE } from './http/observer.ts';
-export { isAmong } from './http/prefix-set.ts';
+export { isAmong, PrefixSet } from './http/prefix-set.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';

@@ -1,7 +1,7 @@
-import { BlockList } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
+import { PrefixSet } from '@metad/metad-api/internal';
 import { differencesBetween } from '../../operator/differences.ts';
 import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../operator/hosts/host.ts';
@@ -282,18 +282,14 @@ function forbids({ rules }: Grant): boolean {
 
 /** Returns a test for being in one of these ranges. */
 function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean {
-  const familyOf = (ip: string) => (ip.includes(':') ? 'ipv6' : 'ipv4');
-  const byNetwork = new Map<string, BlockList>();
-  for (const range of new Set(ranges)) {
-    const [ip = '', bits] = range.split(/[/@]/);
-    const subnets = byNetwork.get(networkNameOf(range)) ?? new BlockList();
-    subnets.addSubnet(ip, Number(bits), familyOf(ip));
-    byNetwork.set(networkNameOf(range), subnets);
+  const withoutNetwork = (name: string) => name.replace(/@.*/, '');
+  const byNetwork = new Map<string, PrefixSet>();
+  for (const range of ranges) {
+    const prefixes = byNetwork.get(networkNameOf(range)) ?? new PrefixSet();
+    prefixes.add(withoutNetwork(range));
+    byNetwork.set(networkNameOf(range), prefixes);
   }
-  return (address) => {
-    const [ip = ''] = address.split('@');
-    return byNetwork.get(networkNameOf(address))?.check(ip, familyOf(ip)) ?? false;
-  };
+  return (address) => byNetwork.get(networkNameOf(address))?.covers(withoutNetwork(address)) ?? false;
 }
 
 /** Leaves out unchanged settings, as some need more rights. `networks` stays, or a new address would reset it. */
