@@ -737,6 +737,7 @@ test.each([
   ['max_body_size', '1.5 MiB', '1536KiB'],
   ['election_timeout', '1.5s', '1500ms'],
   ['wait_timeout', '1m30s', '90s'],
+  ['wait_timeout', '0.001d', '86400ms'],
 ])('%s may be written as %s', (name, written, plain) => {
   const [one, other] = [written, plain].map((value) => loadConfig([`--${name}=${value}`], {}));
   expect(one).toMatchObject({ type: 'config' });

@@ -152,6 +152,7 @@ describe('a credential', () => {
     ['ci', { scopes: { read: [] } }, /expected true, or a list of paths/],
     ['ci', { scopes: { rules: ['/apps'] } }, /expected true/],
     ['ci', { scopes: { read: true }, expires: 'soon' }, /expires: expected a date such as/],
+    ['ci', { scopes: { read: true }, expires: '90' }, /expires: expected a date such as/],
     ['ci', { scopes: { read: true }, expires: '2027-02-31' }, /expires: expected a date such as/],
     ['ci', { scopes: { read: true }, expires: '2001-01-01' }, /is in the past/],
     ['a%20b', { scopes: { read: true } }, /"a b" can't be the name/],

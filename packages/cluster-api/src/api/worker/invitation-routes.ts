@@ -13,8 +13,8 @@ import {
   FEW_VALUES,
   jsonBody,
   type RequestVariables,
+  readDuration,
   readExpiry,
-  readSpan,
   response,
   WRITE_HEADERS,
 } from '@metad/metad-api/internal';
@@ -42,7 +42,8 @@ const TERMS = z.strictObject({
     .default('1h'),
   removeAfter: z
     .string(SPAN)
-    .refine((text) => readSpan(text) > 0, SPAN)
+    .refine((text) => readDuration(text) > 0, { error: SPAN, abort: true })
+    .refine((text) => readDuration(text) % 1000 === 0, 'expected a time of whole seconds')
     .nullable()
     .default('1d')
     .describe('How long a learner may be absent before it is removed'),
@@ -107,7 +108,7 @@ export function invitationRoutes(
   });
   addRoute(app, make, async (c) => {
     const { removeAfter, ...given } = c.req.valid('json');
-    const terms = { ...given, removeAfterMs: removeAfter === null ? null : readSpan(removeAfter) };
+    const terms = { ...given, removeAfterMs: removeAfter === null ? null : readDuration(removeAfter) };
     const author = authorOf(c.var, c.req.valid('header')['x-metad-author']);
     return respond(c, await run(c.var, { type: 'invitations', action: 'make', terms, author }));
   });

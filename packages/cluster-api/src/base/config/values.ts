@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isAddressRange } from '@metad/metad-api';
-import { EXPECTED_NETWORK, NETWORK_NAME } from '@metad/metad-api/internal';
+import { EXPECTED_NETWORK, NETWORK_NAME, readDuration, readQuantity } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { homeFolder } from '../process/home-folder.ts';
@@ -107,13 +107,11 @@ export function isToken(value: string): boolean {
   return /^[\x21-\x7e]{1,1024}$/.test(value);
 }
 
-const MS_PER: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-
-/** A time, written `250`, `250ms`, `1.5s` or `1m30s`. Bounds and result are in milliseconds. */
+/** A time, written `250ms`, `1.5s`, `1m30s` or `1d`. Bounds, result and a bare number are in milliseconds. */
 export function duration({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a time from ${formatMs(min)} to ${formatMs(max)}, such as 250ms, 5s or 10m`;
   return text((raw) => {
-    const value = scaled(raw, MS_PER);
+    const value = bare(raw) ?? readDuration(raw);
     return value >= min && value <= max ? value : reject(allowed);
   });
 }
@@ -133,7 +131,7 @@ const BYTES_PER: Readonly<Record<string, number>> = {
 export function size({ min, max }: { readonly min: number; readonly max: number }) {
   const allowed = `expected a size from ${formatSize(min)} to ${formatSize(max)}, such as 512B, 64KiB or 8MiB`;
   return text((raw) => {
-    const value = scaled(raw, BYTES_PER);
+    const value = bare(raw) ?? readQuantity(raw, BYTES_PER);
     return value >= min && value <= max ? value : reject(allowed);
   });
 }
@@ -235,15 +233,9 @@ function parseNodeAddress(raw: string): string {
   return formatAddress(address);
 }
 
-/** Adds up numbers with units. Only a whole number alone may lack its unit. Returns NaN for any other text. */
-function scaled(raw: string, scale: Readonly<Record<string, number>>): number {
-  if (/^\d{1,12}$/.test(raw)) return Number(raw);
-  if (!/^(?:\d{1,12}(?:\.\d{1,6})? ?[a-z]{1,3}){1,4}$/i.test(raw)) return Number.NaN;
-  let sum = 0;
-  for (const [, number, unit = ''] of raw.matchAll(/([\d.]+) ?([a-z]+)/gi))
-    sum += Number(number) * (scale[unit] ?? Number.NaN);
-  // A fraction of the smallest unit must not become 0, which often means "no limit".
-  return sum > 0 && sum < 1 ? Number.NaN : Math.round(sum);
+/** A whole number without a unit, or null. */
+function bare(raw: string): number | null {
+  return /^\d{1,12}$/.test(raw) ? Number(raw) : null;
 }
 
 /** Writes a time as in a setting, without rounding. */

@@ -1,4 +1,5 @@
 import type { ClusterStatus, Invitation, NewInvitation } from '@metad/metad-api/client';
+import { readDuration } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { isLoopback, parseAddress } from '../../base/config/address.ts';
 import { formatSpan, printable, shortTime } from '../../operator/text.ts';
@@ -94,17 +95,16 @@ function checked(isValid: (text: string) => boolean, expected: string): (text: s
 }
 
 // The node checks the ranges.
-const SPAN = /^[1-9]\d*[smhdwy]$/;
 const checkUses = checked(
   (text) => isUnlimited(text) || /^[1-9]\d{0,14}$/.test(text),
   'a number from 1, or unlimited',
 );
 const checkSpan = checked(
-  (text) => isUnlimited(text) || SPAN.test(text),
+  (text) => isUnlimited(text) || readDuration(text) > 0,
   'a time such as 10m or 1d, or never',
 );
 const checkExpiry = checked(
-  (text) => isUnlimited(text) || SPAN.test(text) || /^\d{4}-\d\d-\d\d/.test(text),
+  (text) => isUnlimited(text) || readDuration(text) > 0 || /^\d{4}-\d\d-\d\d/.test(text),
   'a time such as 1h or 90d, a date such as 2027-01-31, or never',
 );
 

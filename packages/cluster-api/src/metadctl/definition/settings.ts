@@ -1,6 +1,6 @@
 import { SESSION_MODES } from '@metad/kv-store/internal';
 import type { HostIdentity, ManagedHost, ManagedNetwork, ManagedRange } from '@metad/metad-api/client';
-import { HOST_IDENTITY, NETWORK_NAME } from '@metad/metad-api/internal';
+import { HOST_IDENTITY, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
 import { z } from 'zod';
 
 // The settings that export and apply carry. A new member of a host, a range or a network fails to compile until it is here.
@@ -37,10 +37,11 @@ const SESSION = orNull(
     .pipe(z.enum(SESSION_MODES, `expected ${SESSION_MODES.join(', ')} or null`)),
 );
 const SWITCH = z.stringbool('expected true or false');
+/** The node checks the range. */
 const SECONDS = z
   .string()
-  .regex(/^\d{1,5}(?:\.\d+)?(?:e-\d+)?s?$/, 'expected seconds, or null')
-  .transform(Number.parseFloat);
+  .refine((text) => readSeconds(text) < 100_000, 'expected seconds, or null')
+  .transform(readSeconds);
 
 const IDENTITY = z
   .strictObject({

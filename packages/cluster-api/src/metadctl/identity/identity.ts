@@ -1,6 +1,6 @@
 import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
 import type { IdentityState, ManagedKey, SigningAlgorithm } from '@metad/metad-api/client';
-import { noticeMs } from '@metad/metad-api/internal';
+import { noticeMs, readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError } from 'commander';
 import { printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
@@ -199,10 +199,11 @@ function parseAlgorithms(text: string): SigningAlgorithm[] {
 }
 
 function parseSeconds(text: string): number {
-  const unit = Object.entries(UNIT_SECONDS).find(([name]) => text.endsWith(name));
-  if (unit === undefined || !/^\d{1,8}[a-z]$/.test(text))
+  const seconds = readDuration(text) / 1000;
+  if (Number.isNaN(seconds))
     throw new InvalidArgumentError('Expected a duration such as 90s, 5m, 12h or 30d.');
-  return Number.parseInt(text, 10) * unit[1];
+  if (!Number.isInteger(seconds)) throw new InvalidArgumentError('Expected a duration of whole seconds.');
+  return seconds;
 }
 
 function formatSeconds(seconds: number): string {

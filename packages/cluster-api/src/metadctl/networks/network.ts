@@ -1,4 +1,5 @@
 import type { ManagedNetwork, NetworkSettings, SessionMode } from '@metad/metad-api/client';
+import { readSeconds } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../operator/differences.ts';
 import { printable } from '../../operator/text.ts';
@@ -167,7 +168,7 @@ function cellsOf({ name, maxLag, session, neutron, reports, proxies = [] }: Mana
 
 function parseLag(text: string): number | 'none' {
   if (text === 'none') return text;
-  const seconds = /^\d+(\.\d+)?s?$/.test(text) ? Number.parseFloat(text) : Number.NaN;
+  const seconds = readSeconds(text);
   if (seconds <= MAX_LAG_SECONDS) return seconds;
   throw new InvalidArgumentError(`Expected 0 to ${MAX_LAG_SECONDS} seconds, or "none".`);
 }
