@@ -36,7 +36,7 @@ export type { RequestVariables } from './routes/context.ts';
 export { withdrawalBetween } from './routes/guard.ts';
 export { parseJson } from './routes/json-body.ts';
 export { FEW_VALUES } from './routes/json-shape.ts';
-export { jsonBody, queryOf, response } from './routes/schemas.ts';
+export { jsonBody, queryOf, response, type SchemaOf, type ShapeOf } from './routes/schemas.ts';
 export { restoredSessionSettings } from './sessions/policy.ts';
 // From the sources, the main entry would make metadctl load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './settings.ts';

@@ -77,6 +77,22 @@ export function descriptionOf(schema: z.ZodType): z.ZodType {
   return descriptions.get(schema) ?? schema;
 }
 
+/**
+ * Ties a schema to a type of the client, which must not depend on zod: `z.object({ … } satisfies ShapeOf<Reader>)`. Both
+ * have the same fields. The client's may be wider or optional, for the answers of older nodes.
+ */
+export type ShapeOf<Document> = { readonly [Name in keyof Document]-?: SchemaOf<Document[Name]> };
+
+/** A schema whose values are all of this type of the client. */
+export type SchemaOf<Document> = z.ZodType<WithUndefined<Document>>;
+
+/** The type of zod's optional fields includes `undefined`, which JSON does not have. */
+type WithUndefined<Value> = Value extends readonly (infer Item)[]
+  ? readonly WithUndefined<Item>[]
+  : {
+      [Name in keyof Value]: WithUndefined<Value[Name]> | (undefined extends Value[Name] ? undefined : never);
+    };
+
 /** A whole number in a query. */
 export function wholeNumber({ min, max }: { readonly min: number; readonly max: number }, expected: string) {
   const read = (text: unknown) => (typeof text === 'string' && /^\d{1,16}$/.test(text) ? Number(text) : text);

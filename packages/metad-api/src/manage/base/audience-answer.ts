@@ -6,12 +6,19 @@ import { type Document, record } from '../../render/document.ts';
 import type { Gathering } from '../../requests/gathering.ts';
 import type { PortContext } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
+import type { ShapeOf } from '../../routes/schemas.ts';
 import { documentAnswer } from './common.ts';
 
 // What the answers about readers, requests and rollouts share.
 
 export const SILENT = z
-  .array(z.object({ node: z.int(), reason: z.string(), awaySince: z.iso.datetime().optional() }))
+  .array(
+    z.object({
+      node: z.int(),
+      reason: z.string(),
+      awaySince: z.iso.datetime().optional(),
+    } satisfies ShapeOf<SilentNode>),
+  )
   .describe('The members that have not answered');
 
 export function silentNodes({ nodes }: Gathering): SilentNode[] {

@@ -1,10 +1,11 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
+import type { Reader } from '../../client/audience.ts';
 import { ok } from '../../http/problem.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, REST, response } from '../../routes/schemas.ts';
+import { needs, queryOf, REST, response, type ShapeOf } from '../../routes/schemas.ts';
 import { respondWith } from '../base/audience-answer.ts';
 import {
   cursorOf,
@@ -39,7 +40,7 @@ const READER = z
     keys: z.array(z.string()).describe('Up to 16 keys of its mapping that show such values below /self'),
     rule: z.string().nullable().describe('The path of the rule that allows `value`. Null if it has no rules'),
     bootFiles: z.array(z.string()).describe('Its boot files at or below the path'),
-  })
+  } satisfies ShapeOf<Reader>)
   .meta({ id: 'Reader' });
 const READER_PAGE = z
   .object({ readers: z.array(READER), cursor: z.string().nullable() })

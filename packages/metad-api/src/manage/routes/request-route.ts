@@ -1,7 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { z } from 'zod';
-import type { GuestRequest } from '../../client/audience.ts';
+import type { GuestRequest, GuestRequests } from '../../client/audience.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../requests/client-record.ts';
@@ -11,7 +11,7 @@ import { MAX_LATEST } from '../../requests/survey.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response } from '../../routes/schemas.ts';
+import { needs, queryOf, response, type ShapeOf } from '../../routes/schemas.ts';
 import { sorted } from '../../sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
@@ -56,7 +56,7 @@ const REQUEST = z
     waiting: z.boolean(),
     count: z.int(),
     reason: z.string().nullable().describe('Why it was refused'),
-  })
+  } satisfies ShapeOf<GuestRequest>)
   .meta({ id: 'GuestRequest' });
 const REQUESTS = z
   .object({
@@ -68,7 +68,7 @@ const REQUESTS = z
         z.object({ node: z.int(), cause: z.enum(['restart', 'removal', 'limit']), time: z.iso.datetime() }),
       )
       .describe('Requests before these times may be missing'),
-  })
+  } satisfies ShapeOf<GuestRequests>)
   .meta({ id: 'GuestRequests' });
 
 /** `/v1/requests`: who has asked the metadata ports of all members. */

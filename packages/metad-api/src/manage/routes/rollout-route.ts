@@ -1,11 +1,12 @@
 import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { z } from 'zod';
+import type { RolloutHost, Rollout as ShownRollout } from '../../client/audience.ts';
 import { ok, type Problem, refuse } from '../../http/problem.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response, wholeNumber } from '../../routes/schemas.ts';
+import { needs, queryOf, response, type ShapeOf, wholeNumber } from '../../routes/schemas.ts';
 import { respondWith, SILENT, silentNodes } from '../base/audience-answer.ts';
 import {
   documentContent,
@@ -58,7 +59,7 @@ const HOST = z
     waiting: z.boolean(),
     reason: z.string().nullable().describe('Why it is unknown, or why its last request was refused'),
     supersededBy: z.int().nullable().describe('The later version that has replaced a change that it lacks'),
-  })
+  } satisfies ShapeOf<RolloutHost>)
   .meta({ id: 'RolloutHost' });
 const ROLLOUT = z
   .object({
@@ -74,7 +75,7 @@ const ROLLOUT = z
     hosts: z.array(HOST),
     truncated: z.boolean(),
     silent: SILENT,
-  })
+  } satisfies ShapeOf<ShownRollout>)
   .meta({ id: 'Rollout' });
 
 /** `/v1/rollout/:version`: who has been sent a change. */
