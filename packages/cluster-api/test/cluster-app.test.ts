@@ -20,6 +20,7 @@ import {
 } from '../../metad-api/src/credentials/credential.ts';
 import type { BackupOutcome } from '../src/api/routes/backups.ts';
 import { createClusterApp } from '../src/api/routes/cluster-app.ts';
+import type { NodeStatus } from '../src/api/routes/status-schema.ts';
 import { loadConfig } from '../src/base/config/load-config.ts';
 import { WriteTrace } from '../src/node/metrics/write-trace.ts';
 import { ClusterToken } from '../src/peers/handshake/cluster-token.ts';
@@ -75,7 +76,7 @@ function app(clusterToken: string | null = null) {
     limits: { ...outcome.config.limits, maxBodyBytes: 4096, maxValueBytes: 64, maxPathDepth: 4 },
     clusterToken: new ClusterToken(clusterToken === null ? [] : [clusterToken]),
     moved: { accept: (addresses) => [...addresses.keys()].find((node) => node > 3) ?? null },
-    metrics: () => ({ Ok: { id: 1 } }),
+    status: () => ({ id: 1 }) as NodeStatus,
     allowFounding: () => null,
     takeSnapshot: () => store.takeSnapshot(),
     shrink: async () => ({ before: 2, after: 1 }),

@@ -1,12 +1,18 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { StateDatabase, Store } from '@metad/kv-store';
 import { logIndex, nodeId, type RaftStatus, term } from '@metad/raft-core';
-import { describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
+import { statusOf } from '../src/api/routes/node-status.ts';
 import {
-  type BigJson,
   callAnswer,
   clusterProblems,
-  metricsAnswer,
+  statusAnswer,
   stringifyBigJson,
 } from '../src/api/routes/openraft-json.ts';
+import { STATUS_ANSWER } from '../src/api/routes/status-schema.ts';
+import { loadConfig } from '../src/base/config/load-config.ts';
 import { problemOf } from '../src/node/calls/problem.ts';
 import { QuorumContact } from '../src/node/consensus/members.ts';
 
@@ -19,7 +25,7 @@ const membership = {
   ]),
 };
 
-function parse(json: BigJson): unknown {
+function parse(json: unknown): unknown {
   return JSON.parse(stringifyBigJson(json));
 }
 
@@ -110,29 +116,60 @@ describe('metrics', () => {
       transferElapsedTicks: 0,
     },
   };
-  const answer = (now: RaftStatus, contact = new QuorumContact(), isQuarantined = false) =>
-    parse(
-      metricsAnswer({
-        status: now,
-        identity: { cluster: 'a cluster', instance: 'one' },
-        applied: logId,
-        snapshot: null,
-        logIdOf: (index) => (index === 9 ? logId : undefined),
-        contact,
-        isRemoved: false,
-        links: new Map([[nodeId(2), false]]),
-        faultTolerance: 0,
-        waitsFor: null,
-        isQuarantined,
-        featureLevel: { present: 1, max: 2 },
-        disk: { freeBytes: 5000, isShort: true },
-        writableBytes: new Map([[nodeId(1), 4000]]),
-        version: 7,
-        stuckThreads: [],
-        droppedLogLines: 0,
-        exposures: [],
-      }),
+  const dir = mkdtempSync(join(tmpdir(), 'status-'));
+  const store = Store.open(dir);
+  const state = StateDatabase.open(store.stateFile);
+  afterAll(() => {
+    state.close();
+    store.close();
+    rmSync(dir, { recursive: true });
+  });
+  const loaded = loadConfig([], {});
+  if (loaded.type !== 'config') throw new Error(loaded.output);
+
+  const answer = (now: RaftStatus, contact = new QuorumContact(), isQuarantined = false) => {
+    const own = {
+      caughtUp: true,
+      isRemoved: false,
+      waitsFor: null,
+      quarantine: isQuarantined ? 'wrong' : null,
+    };
+    const log = {
+      compacted: { index: -1 },
+      clearedVersion: 0,
+      logId: (index: number) => (index === 9 ? logId : undefined),
+    };
+    const shown = parse(
+      statusAnswer(
+        statusOf({
+          node: {
+            status: () => now,
+            state: own,
+            contact,
+            version: 7,
+            proofAgeMs: 0,
+            isLeftBehind: false,
+          } as never,
+          store: { log, state: store.state, snapshots: store.snapshots } as never,
+          state,
+          identity: () => ({ node: nodeId(1), cluster: 'a cluster', instance: 'one' }),
+          transport: { linkedPeer: () => null },
+          maxFeatureLevel: 2,
+          disk: { room: { freeBytes: 5000, isShort: true } as never },
+          diskReports: { writableBytes: new Map([[nodeId(1), 4000]]) },
+          currentConfig: () => loaded.config,
+          snapshots: { rewrites: { progress: null } } as never,
+          syncProbe: { fault: null },
+          strays: { list: () => [] },
+          learners: { describe: () => ({}), links: { refused: { list: () => [] } } as never },
+          now: () => null,
+        }),
+      ),
     );
+    // Parsing drops the fields that are not declared.
+    expect(STATUS_ANSWER.parse(shown)).toEqual(shown);
+    return shown;
+  };
 
   test('a leader shows heartbeats and replication, at top level and inside Ok', () => {
     const shown = answer(status) as { Ok: Record<string, unknown>; heartbeat: unknown; replication: unknown };

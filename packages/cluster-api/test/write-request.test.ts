@@ -89,7 +89,7 @@ beforeEach(async () => {
     },
     state,
     backups: { open: absent },
-    metrics: absent,
+    status: absent,
     allowFounding: () => null,
     takeSnapshot: absent,
     shrink: absent,

@@ -1,33 +1,14 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
-import { z } from 'zod';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send } from '../../harness/http.ts';
+import { type Description, type Operation, schemaOf, strictAnswerOf } from '../../harness/openapi.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
 
 // Both administrative ports describe themselves at /openapi.json. These tests compare the descriptions with a
 // running node. Every described operation has an example here, and every other method must be refused.
 
 const cluster = useCluster();
-
-type Schema = Parameters<typeof z.fromJSONSchema>[0];
-
-interface Operation {
-  readonly operationId: string;
-  readonly parameters: readonly { readonly name: string; readonly in: string; readonly required: boolean }[];
-  readonly requestBody?: { readonly content: Readonly<Record<string, { readonly schema: Schema }>> };
-  readonly responses: Readonly<
-    Record<
-      string,
-      { readonly headers?: object; readonly content?: Readonly<Record<string, { readonly schema: Schema }>> }
-    >
-  >;
-}
-
-interface Description {
-  readonly openapi: string;
-  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
-  readonly components: { readonly schemas?: Readonly<Record<string, Schema>> };
-}
 
 interface Example {
   /** Replaces the path from its first parameter on, or is appended to the path. */
@@ -306,10 +287,61 @@ describe.each(['manage', 'cluster'] as const)('the %s port', (port) => {
   });
 });
 
-function schemaOf(schema: Schema, { components }: Description): z.ZodType {
-  const text = JSON.stringify({ ...Object(schema), $defs: components.schemas ?? {} });
-  return z.fromJSONSchema(JSON.parse(text.replaceAll('#/components/schemas/', '#/$defs/')));
-}
+describe('the status', () => {
+  const [LEADER, FOLLOWER, LEARNER, INVITED] = [1, 2, 3, 11];
+  const STATUS = '/v1/cluster/status';
+  const MEMBERS = '/v1/cluster/members';
+  const read = async (id: number, port: 'manage' | 'cluster', path: string) =>
+    json(await send({ port: cluster.node(id).ports[port], method: 'GET', path }));
+  const strict = async (port: 'manage' | 'cluster', path: string) =>
+    strictAnswerOf((await read(LEADER, port, '/openapi.json')) as Description, path);
+
+  beforeAll(async () => {
+    for (const id of [FOLLOWER, LEARNER]) {
+      await cluster.add(id, '--standby');
+      cluster.launch(id);
+      await cluster.listening(id);
+      await cluster.addLearner(LEADER, id);
+    }
+    await cluster.changeMembership(LEADER, [LEADER, FOLLOWER]);
+    await cluster.addInvited(INVITED, (await cluster.client([LEADER]).cluster.invite()).invitation);
+    await cluster.start(INVITED);
+  }, 180_000);
+
+  test('of each role has exactly the described fields, on both ports', async () => {
+    const states: string[] = [];
+    for (const id of [LEADER, FOLLOWER, LEARNER]) states.push((await cluster.metrics(id)).Ok.state);
+    expect(states.sort()).toEqual(['Follower', 'Leader', 'Learner']);
+    const [onManage, onCluster] = [await strict('manage', STATUS), await strict('cluster', '/metrics')];
+    for (const id of [LEADER, FOLLOWER, LEARNER]) {
+      onManage.parse(await read(id, 'manage', STATUS));
+      onCluster.parse(await read(id, 'cluster', '/metrics'));
+    }
+  });
+
+  test('is refused with a field too many, too few, or of another type', async () => {
+    const schema = await strict('manage', STATUS);
+    const answer = (await read(LEADER, 'manage', STATUS)) as { readonly Ok: Record<string, unknown> };
+    const fits = (Ok: object) => schema.safeParse({ ...answer, Ok }).success;
+    expect(fits(answer.Ok)).toBe(true);
+    expect(fits({ ...answer.Ok, other: 1 })).toBe(false);
+    expect(fits({ ...answer.Ok, strays: [{ id: 1, host: 'a', other: 1 }] })).toBe(false);
+    for (const [name, value] of Object.entries(answer.Ok)) {
+      const { [name]: _, ...others } = answer.Ok;
+      expect(fits(others), `without ${name}`).toBe(false);
+      expect(fits({ ...others, [name]: Array.isArray(value) ? 1 : [] }), `a wrong ${name}`).toBe(false);
+    }
+  });
+
+  test('of all members is as described, also while one is silent', async () => {
+    const schema = await strict('manage', MEMBERS);
+    const listed = (count: number) => async () =>
+      (schema.parse(await read(LEADER, 'manage', MEMBERS)) as { Ok: unknown[] }).Ok.length === count;
+    await waitUntil(listed(4), 'the status of all members');
+    await cluster.kill9(LEARNER);
+    await waitUntil(listed(3), 'a silent member');
+  });
+});
 
 function checkAnswer(reply: Reply, responses: Operation['responses'], description: Description): void {
   const { content = {}, headers = {} } = responses[reply.status] ?? responses.default ?? {};

@@ -9,6 +9,7 @@ import { isLong, isShortPass } from '../../effort.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
+import { type Description, strictAnswerOf } from '../../harness/openapi.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
@@ -105,6 +106,13 @@ async function rowsOf(id: number): Promise<string[]> {
   });
 }
 
+/** Node 1 is new. Its OpenAPI document must describe the statuses of the old nodes too. */
+async function checkMemberStatuses(): Promise<void> {
+  const read = async (path: string) => json(await cluster.manage(1, 'GET', path));
+  const schema = strictAnswerOf((await read('/openapi.json')) as Description, '/v1/cluster/members');
+  expect(schema.parse(await read('/v1/cluster/members'))).toHaveProperty('Ok.0.id', 1);
+}
+
 /** Node 1 is new, and node 2 is old. Each must understand what the other knows of its guests. */
 async function followRollouts(): Promise<void> {
   const [manage, hosts] = [cluster.client([1]), ['10.0.7.1', '10.0.7.2']];
@@ -170,6 +178,7 @@ test.for(releases)(
     expect(
       status.split('\n').filter((line) => /^\d/.test(line) && line.includes(` ${release} `)),
     ).toHaveLength(2);
+    await checkMemberStatuses();
     const { silent } = await cluster.client([1]).audience.requests();
     if (level >= SURVEYS_LEVEL) await followRollouts();
     else {

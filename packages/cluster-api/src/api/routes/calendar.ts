@@ -9,6 +9,7 @@ import type { TlsConfig } from '../../base/config/tls.ts';
 import { invitationIdOf } from '../../base/invitations/key-pair.ts';
 import { INVITATION_SETTING, type StoredInvitation, stateOf } from '../../node/learners/invitations.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
+import { EXPIRY } from './status-schema.ts';
 
 // The calendar has everything whose expiry would stop service. Signing keys are missing: voters replace them by themselves.
 
@@ -23,7 +24,7 @@ const NOTICE_SHARE = 1 / 4;
 const MAX_LISTED = 20;
 const MAX_NAME_CHARACTERS = 200;
 
-const KINDS = ['certificate', 'authority', 'invitation', 'credential'] as const;
+const KINDS = EXPIRY.shape.kind.options;
 
 /** Something that expires. Times are in ms since 1970. */
 interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {

@@ -90,11 +90,11 @@ export class ClusterApi {
 
   /** The status of this node as JSON. It loads little code, because voters ask all their learners at once. */
   async statusText(): Promise<string> {
-    const [{ metricsOf }, { stringifyBigJson }] = await Promise.all([
+    const [{ statusOf }, { statusAnswer, stringifyBigJson }] = await Promise.all([
       import('./node-status.ts'),
       import('./openraft-json.ts'),
     ]);
-    return this.#parts.node.isStopped ? '' : stringifyBigJson(metricsOf(this.#parts));
+    return this.#parts.node.isStopped ? '' : stringifyBigJson(statusAnswer(statusOf(this.#parts)));
   }
 
   async #open(): Promise<RequestListener> {

@@ -30,7 +30,7 @@ import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
 import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
-import { metricsOf } from './node-status.ts';
+import { statusOf } from './node-status.ts';
 import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
 import { clusterProblems } from './openraft-json.ts';
 import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
@@ -144,7 +144,7 @@ type TaskParts = Omit<ClusterParts, 'transfers' | 'isOwnName' | 'onRequest' | 'o
 export function nodeTaskDepsOf(parts: TaskParts): NodeTaskDeps {
   return {
     ...parts,
-    metrics: () => metricsOf(parts),
+    status: () => statusOf(parts),
     memberStatuses: (own) => readMemberStatuses(parts, own),
     takeSnapshot: () => parts.snapshots.take(),
     shrink: () => shrink(parts),

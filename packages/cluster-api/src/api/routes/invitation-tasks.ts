@@ -48,15 +48,13 @@ export async function runInvitationTask(task: InvitationTask, desk: InvitationDe
     return conflict(
       `invitations need feature level ${INVITATIONS_LEVEL}: upgrade all nodes, and see metadctl status`,
     );
-  if (task.action === 'list') return jsonAnswer({ Ok: list(replicated).map((one) => ({ ...one })) });
+  if (task.action === 'list') return jsonAnswer({ Ok: list(replicated) });
   if (task.action === 'make') return await make(task.terms, task.author, desk);
   const found = replicated.read((stored) => readInvitation(stored, task.id));
   if (found === null) return { reason: 'notFound', message: `there is no invitation ${task.id}` };
   const revoked = { ...found, isRevoked: true };
   const problem = await store([settingOfInvitation(revoked)], task.author, replicated);
-  return (
-    problem ?? jsonAnswer({ Ok: { ...replicated.read((stored) => describe(revoked, stored, replicated)) } })
-  );
+  return problem ?? jsonAnswer({ Ok: replicated.read((stored) => describe(revoked, stored, replicated)) });
 }
 
 async function make({ expires, ...terms }: Terms, author: string, desk: InvitationDesk): Promise<Result> {

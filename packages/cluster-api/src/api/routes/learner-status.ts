@@ -1,34 +1,34 @@
 import { type Membership, type NodeId, voters } from '@metad/raft-core';
 import { z } from 'zod';
 import { printable } from '../../peers/handshake/handshake.ts';
-import type { Status } from './member-statuses.ts';
+import { EXPIRY, LOG_ID, type MemberStatus, NODE_STATUS, type NodeStatus } from './status-schema.ts';
 
-const COUNT = z.int().min(0);
+const { shape } = NODE_STATUS;
 const TEXT = z.string().transform((text) => printable(text).slice(0, 200));
 
-/** What an invited learner may say about itself. Nothing here decides about another node. */
+/** What an invited learner may say about itself, with bounds on its texts. Nothing here decides about another node. */
 const TOLD = z.object({
-  current_term: COUNT,
-  current_leader: COUNT.nullable(),
-  last_log_index: COUNT,
-  last_applied: z.object({ index: COUNT }).nullable(),
-  version: COUNT,
-  release: z.string().regex(/^[\w.+-]{1,40}$/),
-  links: z.record(z.string(), z.boolean()),
-  feature_level: COUNT,
-  max_feature_level: COUNT,
-  disk_free_bytes: z.number().nullable(),
-  disk_short: z.boolean(),
-  erased_version: COUNT,
-  cleared_version: COUNT,
+  current_term: shape.current_term,
+  current_leader: shape.current_leader,
+  last_log_index: shape.last_log_index,
+  last_applied: LOG_ID.pick({ index: true }).nullable(),
+  version: shape.version,
+  release: shape.release.regex(/^[\w.+-]{1,40}$/),
+  links: shape.links,
+  feature_level: shape.feature_level,
+  max_feature_level: shape.max_feature_level,
+  disk_free_bytes: shape.disk_free_bytes.nullable(),
+  disk_short: shape.disk_short,
+  erased_version: shape.erased_version,
+  cleared_version: shape.cleared_version,
   rewrite: TEXT.nullable(),
   stuck_threads: z.array(TEXT).max(4),
-  dropped_log_lines: COUNT,
-  stale: z.boolean(),
+  dropped_log_lines: shape.dropped_log_lines,
+  stale: shape.stale,
   sync_fault: TEXT.nullable(),
-  clock_skew_ms: z.number().nullable(),
+  clock_skew_ms: shape.clock_skew_ms,
   expiries: z
-    .array(z.object({ kind: z.enum(['certificate', 'authority']), name: TEXT, left_ms: z.number() }))
+    .array(EXPIRY.extend({ kind: EXPIRY.shape.kind.extract(['certificate', 'authority']), name: TEXT }))
     .max(40)
     .default([]),
 });
@@ -37,12 +37,12 @@ interface Asker {
   /** The learner. */
   readonly id: NodeId;
   /** The status of the voter that has asked. */
-  readonly own: Status;
+  readonly own: NodeStatus;
   readonly membership: Membership;
 }
 
 /** Makes a member's status of the answer of an invited learner. Returns null if that is malformed. */
-export function readLearnerStatus(text: string, { id, own, membership }: Asker): Status | null {
+export function readLearnerStatus(text: string, { id, own, membership }: Asker): MemberStatus | null {
   const told = TOLD.safeParse(parse(text)).data;
   if (told === undefined) return null;
   const byVoter = <T>(value: (voter: NodeId) => T) =>
@@ -51,13 +51,13 @@ export function readLearnerStatus(text: string, { id, own, membership }: Asker):
     ...told,
     id,
     state: 'Learner',
-    cluster: own.cluster ?? null,
-    erased_version: Math.min(told.erased_version, Number(own.erased_version)),
+    cluster: own.cluster,
+    erased_version: Math.min(told.erased_version, own.erased_version),
     links: byVoter((voter) => told.links[voter] === true),
     // Without the learners. Otherwise the list of all statuses would grow with the square of their number.
     membership_config: {
       membership: {
-        configs: membership.configs,
+        configs: membership.configs.map((config) => [...config]),
         nodes: byVoter((voter) => ({ addr: membership.nodes.get(voter)?.addr ?? '' })),
       },
     },

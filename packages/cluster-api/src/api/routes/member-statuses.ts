@@ -10,7 +10,7 @@ import type { ClusterToken } from '../../peers/handshake/cluster-token.ts';
 import { printable, TOKEN_ADVICE } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { readLearnerStatus } from './learner-status.ts';
-import type { BigJson } from './openraft-json.ts';
+import type { MemberStatus, NodeStatus } from './status-schema.ts';
 
 /** A member that takes longer is shown without its own status. */
 const PATIENCE_MS = 1_500;
@@ -26,12 +26,7 @@ const DOWN: ReadonlySet<unknown> = new Set([
   'ENOTFOUND',
 ]);
 
-export type Status = { readonly [name: string]: BigJson };
-type Answer = { readonly status: Status } | Silence;
-
-function isRecord(value: BigJson | undefined): value is Status {
-  return value !== null && typeof value === 'object' && !Array.isArray(value);
-}
+type Answer = { readonly status: MemberStatus } | Silence;
 
 /** The fields that members of release 0.1.0 don't report. */
 const FIRST_RELEASE = {
@@ -43,18 +38,7 @@ const FIRST_RELEASE = {
   disk_free_bytes: null,
   disk_short: false,
   writable_bytes: {},
-};
-
-/** The fields of a status that are equal on all members that have caught up. */
-const SHARED = new Set([
-  'cluster',
-  'current_term',
-  'current_leader',
-  'last_log_index',
-  'membership_config',
-  'feature_level',
-  'removed',
-]);
+} satisfies Partial<MemberStatus>;
 
 export interface MemberStatusesParts {
   readonly node: Pick<Node, 'id' | 'state' | 'status'>;
@@ -68,8 +52,10 @@ export interface MemberStatusesParts {
  * Returns `own`, which is the status of this node, and then that of each member that answers. `silent` in the first says why
  * the others are missing. Members without a link are asked too: a node in quarantine has none, but can say so.
  */
-export async function readMemberStatuses(parts: MemberStatusesParts, own: BigJson): Promise<BigJson[]> {
-  if (!isRecord(own)) return [];
+export async function readMemberStatuses(
+  parts: MemberStatusesParts,
+  own: NodeStatus,
+): Promise<MemberStatus[]> {
   const { node, transport, clusterToken } = parts;
   const ask = async (id: NodeId, { addr, invitation }: NodeRecord): Promise<Answer> => {
     if (invitation !== undefined) return await askLearner(id, own, parts);
@@ -80,12 +66,16 @@ export async function readMemberStatuses(parts: MemberStatusesParts, own: BigJso
   };
   const others = [...node.status().membership.membership.nodes].filter(([id]) => id !== node.id);
   const answers = await Promise.all(others.map(async ([id, record]) => [id, await ask(id, record)] as const));
-  const silent = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, { ...answer }]]));
+  const silent = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, answer] as const]));
   const statuses = answers.flatMap(([, answer]) => ('status' in answer ? [answer.status] : []));
   return [{ ...own, silent: Object.fromEntries(silent) }, ...statuses];
 }
 
-async function askLearner(id: NodeId, own: Status, { node, learners }: MemberStatusesParts): Promise<Answer> {
+async function askLearner(
+  id: NodeId,
+  own: NodeStatus,
+  { node, learners }: MemberStatusesParts,
+): Promise<Answer> {
   const text = await learners.links.linkTo(id)?.askStatus(PATIENCE_MS);
   if (typeof text !== 'string') return { cause: text === null ? 'timeout' : 'noLink' };
   const status = readLearnerStatus(text, { id, own, membership: node.status().membership.membership });
@@ -93,32 +83,41 @@ async function askLearner(id: NodeId, own: Status, { node, learners }: MemberSta
 }
 
 /** Returns why the node that has answered at the address of a member is not that member, or null. */
-function findImpostor(found: Status, id: NodeId, own: Status): Silence | null {
+function findImpostor(found: MemberStatus, id: NodeId, own: NodeStatus): Silence | null {
   if (found.cluster && own.cluster && found.cluster !== own.cluster) return { cause: 'otherCluster' };
   if (found.id !== id) return { cause: 'otherNode', detail: printable(String(found.id)) };
-  const recorded = isRecord(own.instances) ? own.instances[id] : null;
+  const recorded = own.instances[id];
   // A later membership may have recorded its new data directory.
   const isSame =
     !recorded || recorded === found.instance || membershipIndexOf(found) > membershipIndexOf(own);
   return isSame ? null : { cause: 'otherDisk' };
 }
 
-function membershipIndexOf({ membership_config: config }: Status): number {
-  return isRecord(config) && isRecord(config.log_id) ? Number(config.log_id.index) : 0;
+function membershipIndexOf({ membership_config: config }: MemberStatus): number {
+  return config.log_id?.index ?? 0;
 }
 
 /**
  * Release 0.1.0 has no TLS, so asking it would reveal the token. This node knows the member's role, but not its progress. The log
  * of this node stands for that of the leader, which is true only after this node has caught up.
  */
-function inferStatus(id: NodeId, own: Status, { node }: MemberStatusesParts): Answer {
+function inferStatus(id: NodeId, own: NodeStatus, { node }: MemberStatusesParts): Answer {
   if (!node.state.caughtUp) return { cause: 'noTls' };
   const { leader, membership } = node.status();
   const role = isVoter(membership.membership, id) ? 'Follower' : 'Learner';
-  const status = {
-    ...Object.fromEntries(
-      Object.entries(own).map(([name, value]) => [name, SHARED.has(name) ? value : null]),
-    ),
+  const status: MemberStatus = {
+    ...Object.fromEntries(Object.keys(own).map((name) => [name, null])),
+    // These are equal on all members that have caught up.
+    cluster: own.cluster,
+    current_term: own.current_term,
+    current_leader: own.current_leader,
+    last_log_index: own.last_log_index,
+    membership_config: own.membership_config,
+    feature_level: own.feature_level,
+    removed: own.removed,
+
+    last_applied: null,
+    replication: null,
     ...FIRST_RELEASE,
     id,
     inferred: true,
@@ -150,8 +149,8 @@ async function readStatus(
     const text = await readStart(answer, MAX_STATUS_BYTES);
     if (answer.statusCode === 401)
       return token === null ? { cause: 'noToken' } : { cause: 'failed', detail: TOKEN_ADVICE };
-    const status = answer.statusCode === 200 ? okOf(JSON.parse(text)) : null;
-    return isRecord(status) && isRecord(status.membership_config)
+    const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
+    return isStatus(status)
       ? { status: { ...FIRST_RELEASE, ...status } }
       : { cause: 'failed', detail: `its address answers HTTP ${answer.statusCode}, and no status` };
   } catch (error) {
@@ -161,7 +160,8 @@ async function readStatus(
   }
 }
 
-/** The part of an answer that is also in the list of all members. */
-export function okOf(answer: BigJson): BigJson {
-  return answer !== null && typeof answer === 'object' && 'Ok' in answer ? answer.Ok : null;
+/** A member may run any release, so its fields are passed on unchecked. */
+function isStatus(found: unknown): found is MemberStatus {
+  const config: unknown = Object(found).membership_config;
+  return typeof config === 'object' && config !== null && !Array.isArray(config);
 }

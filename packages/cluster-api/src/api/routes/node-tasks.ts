@@ -7,18 +7,18 @@ import { problemOf } from '../../node/calls/problem.ts';
 import type { Call } from '../../peers/wire/call.ts';
 import type { Backups } from './backups.ts';
 import { findStaleness, type KvDeps } from './kv-routes.ts';
-import { okOf } from './member-statuses.ts';
-import { type BigJson, callAnswer, jsonAnswer, snapshotAnswer } from './openraft-json.ts';
+import { callAnswer, jsonAnswer, snapshotAnswer, statusAnswer } from './openraft-json.ts';
 import { BACKUP_TYPE, type NodeTask } from './operator-routes.ts';
+import type { MemberStatus, NodeStatus } from './status-schema.ts';
 
 /** Sends calls to the leader. */
 export type CallExecutor = Pick<CallRouter, 'execute'>;
 
 export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly router: CallExecutor;
-  readonly metrics: () => BigJson;
+  readonly status: () => NodeStatus;
   /** Returns `own`, which is the status of this node, and then that of each other member that answers. */
-  readonly memberStatuses: (own: BigJson) => Promise<readonly BigJson[]>;
+  readonly memberStatuses: (own: NodeStatus) => Promise<readonly MemberStatus[]>;
   readonly backups: Pick<Backups, 'open'>;
   /** Rejects with a StoreError when none can be taken. */
   readonly takeSnapshot: () => Promise<SnapshotManifest>;
@@ -37,9 +37,9 @@ export async function runNodeTask(
 ): Promise<Result> {
   switch (task.type) {
     case 'status':
-      return jsonAnswer(deps.metrics());
+      return jsonAnswer(statusAnswer(deps.status()));
     case 'members':
-      return jsonAnswer({ Ok: await deps.memberStatuses(okOf(deps.metrics())) });
+      return jsonAnswer({ Ok: await deps.memberStatuses(deps.status()) });
     case 'call':
       return execute(deps.router, task.call);
     case 'moved': {

@@ -1,4 +1,4 @@
-import type { NodeIdentity, SnapshotManifest } from '@metad/kv-store';
+import type { SnapshotManifest } from '@metad/kv-store';
 import {
   type Answer,
   answerOf,
@@ -8,40 +8,23 @@ import {
   STATUS_OF,
 } from '@metad/metad-api';
 import { response } from '@metad/metad-api/internal';
-import {
-  type LogId,
-  type Membership,
-  type NodeId,
-  type RaftStatus,
-  type Role,
-  unreachable,
-} from '@metad/raft-core';
+import type { LogId, Membership, NodeId } from '@metad/raft-core';
 import { z } from 'zod';
-import type { Exposure } from '../../base/config/exposures.ts';
-import { PACKAGE_VERSION } from '../../base/process/program.ts';
-import { type QuorumContact, wallClockNanos } from '../../node/consensus/members.ts';
-import type { DiskRoom } from '../../node/disk/disk-reserve.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
+import { LOG_ID, MEMBERSHIP, type NodeStatus, type STATUS_ANSWER } from './status-schema.ts';
 
-/** JSON with integers of any size: times in nanoseconds are too large for a double. */
-export type BigJson =
-  null | boolean | number | bigint | string | readonly BigJson[] | { readonly [name: string]: BigJson };
+/** Node.js has it, but TypeScript's library does not. */
+const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown };
 
-/** Like JSON.stringify, but a bigint becomes a plain JSON integer with every digit. */
-export function stringifyBigJson(value: BigJson): string {
-  if (typeof value === 'bigint') return value.toString();
-  if (value === null || typeof value !== 'object') return JSON.stringify(value);
-  if (Array.isArray(value)) return `[${value.map(stringifyBigJson).join(',')}]`;
-  const members = Object.entries(value).map(
-    ([name, member]) => `${JSON.stringify(name)}:${stringifyBigJson(member)}`,
-  );
-  return `{${members.join(',')}}`;
+/** Like JSON.stringify, but a bigint becomes an integer with every digit: times in nanoseconds are too large for a double. */
+export function stringifyBigJson(document: unknown): string {
+  return JSON.stringify(document, (_, value) => (typeof value === 'bigint' ? rawJSON(String(value)) : value));
 }
 
 export const JSON_FORM: Parameters<typeof answerOf>[0]['form'] = { format: 'json', pretty: false };
 
 export function jsonAnswer(
-  document: BigJson,
+  document: unknown,
   more: Partial<Pick<Answer, 'status' | 'version' | 'headers'>> = {},
 ): Answer {
   return answerOf({ form: JSON_FORM, body: stringifyBigJson(document), version: null, ...more });
@@ -53,11 +36,6 @@ export function callAnswer({ logId, membership }: Extract<CallOutcome, { type: '
   return jsonAnswer({ Ok: shown });
 }
 
-const LOG_ID = z.object({ leader_id: z.object({ term: z.int(), node_id: z.int() }), index: z.int() });
-const MEMBERSHIP = z.object({
-  configs: z.array(z.array(z.int())),
-  nodes: z.record(z.string(), z.object({ addr: z.string() })),
-});
 const CHANGED = z.object({ log_id: LOG_ID, data: z.object({ value: z.null() }), membership: MEMBERSHIP });
 
 export const MEMBERSHIP_CHANGED = {
@@ -112,7 +90,7 @@ const PROBLEM = z.union([
 function apiError(
   { reason, message, details = {} }: Problem,
   addressOf: (node: number) => string | null,
-): BigJson {
+): object | null {
   switch (reason) {
     case 'badRequest':
     case 'tooLarge':
@@ -150,92 +128,9 @@ function apiError(
   }
 }
 
-/**
- * The answer to `GET /metrics`: the fields of openraft's RaftMetrics, then our own. Only the leader knows the heartbeats and
- * the replication.
- */
-export function metricsAnswer(options: {
-  readonly status: RaftStatus;
-  readonly identity: Pick<NodeIdentity, 'cluster' | 'instance'>;
-  readonly applied: LogId;
-  /** The last entry of the newest snapshot taken here. */
-  readonly snapshot: LogId | null;
-  readonly logIdOf: (index: RaftStatus['committed']) => LogId | undefined;
-  readonly contact: QuorumContact;
-  /** Whether this node knows that it was removed. */
-  readonly isRemoved: boolean;
-  /** Whether this node is connected to each other member. */
-  readonly links: ReadonlyMap<NodeId, boolean>;
-  /** See faultTolerance. */
-  readonly faultTolerance: number;
-  /** Why this node has no cluster yet. */
-  readonly waitsFor: string | null;
-  /** A quarantined node has no role, whatever `status` says. */
-  readonly isQuarantined: boolean;
-  /** The present level of the cluster, and the highest one that this node allows. */
-  readonly featureLevel: { readonly present: number; readonly max: number };
-  readonly disk: Pick<DiskRoom, 'freeBytes' | 'isShort'>;
-  /** How many bytes of writes fit on each node's disk, as last reported. */
-  readonly writableBytes: ReadonlyMap<NodeId, number>;
-  /** The version of the state. */
-  readonly version: number;
-  /** The last erase in the state, the last one that has left the files, and what a rewrite of them does. */
-  readonly erasure?: { readonly erased: number; readonly cleared: number; readonly progress: string | null };
-  readonly stuckThreads: readonly string[];
-  readonly droppedLogLines: number;
-  readonly exposures: readonly Exposure[];
-  /** More fields, for `metadctl check health`. */
-  readonly health?: { readonly [name: string]: BigJson };
-}): BigJson {
-  const { status, applied, contact, isQuarantined } = options;
-  const { membership } = status.membership;
-  const leads = status.role === 'leader' && !isQuarantined;
-  const acked = leads ? contact.lastQuorumAcked(status.id, membership) : null;
-  const heartbeat = leads ? nodesJson(contact.heartbeats(status.id, membership), (nanos) => nanos) : null;
-  const matched = new Map(
-    [...status.peers].map(([node, peer]) => [node, options.logIdOf(peer.matched) ?? null]),
-  );
-  const replication = leads ? nodesJson(matched, (logId) => logId && logIdJson(logId)) : null;
-  const metrics = {
-    running_state: { Ok: null },
-    id: status.id,
-    current_term: status.term,
-    vote: voteJson(status),
-    last_log_index: status.lastLog.index,
-    last_applied: optionalLogIdJson(applied),
-    snapshot: options.snapshot && optionalLogIdJson(options.snapshot),
-    purged: optionalLogIdJson(status.compacted),
-    state: isQuarantined ? 'Shutdown' : stateName(status.role),
-    current_leader: isQuarantined ? null : status.leader,
-    millis_since_quorum_ack: acked === null ? null : Number((wallClockNanos() - acked) / 1_000_000n),
-    last_quorum_acked: acked,
-    membership_config: {
-      log_id: optionalLogIdJson(status.membership.logId),
-      membership: membershipJson(membership),
-    },
-    cluster: options.identity.cluster,
-    instance: options.identity.instance,
-    instances: nodesJson(membership.nodes, ({ instance }) => instance ?? null),
-    links: nodesJson(options.links, (isLinked) => isLinked),
-    fault_tolerance: options.faultTolerance,
-    removed: options.isRemoved,
-    waits_for: options.waitsFor,
-    feature_level: options.featureLevel.present,
-    max_feature_level: options.featureLevel.max,
-    disk_free_bytes: options.disk.freeBytes,
-    disk_short: options.disk.isShort,
-    writable_bytes: nodesJson(options.writableBytes, (bytes) => bytes),
-    version: options.version,
-    erased_version: options.erasure?.erased ?? 0,
-    cleared_version: options.erasure?.cleared ?? 0,
-    rewrite: options.erasure?.progress ?? null,
-    release: PACKAGE_VERSION,
-    stuck_threads: options.stuckThreads,
-    dropped_log_lines: options.droppedLogLines,
-    exposures: options.exposures.map(({ fault, remedy }) => ({ fault, remedy })),
-    ...options.health,
-  };
-  return { Ok: { ...metrics, heartbeat, replication }, heartbeat, replication };
+/** The answer to `GET /metrics`. */
+export function statusAnswer(status: NodeStatus): z.input<typeof STATUS_ANSWER> {
+  return { Ok: status, heartbeat: status.heartbeat, replication: status.replication };
 }
 
 /** The answer to `POST /snapshot`. */
@@ -243,41 +138,20 @@ export function snapshotAnswer({ meta, version, bytes }: SnapshotManifest): Answ
   return jsonAnswer({ Ok: { log_id: logIdJson(meta.last), version, bytes } });
 }
 
-function voteJson({ term, leader, votedFor }: RaftStatus): BigJson {
-  return { leader_id: { term, node_id: leader ?? votedFor }, committed: leader !== null };
-}
-
-function logIdJson({ term, leader, index }: LogId): BigJson {
+export function logIdJson({ term, leader, index }: LogId): z.input<typeof LOG_ID> {
   return { leader_id: { term, node_id: leader }, index };
 }
 
-function optionalLogIdJson(logId: LogId): BigJson {
-  return logId.index === 0 ? null : logIdJson(logId);
-}
-
-function membershipJson({ configs, nodes }: Membership): BigJson {
+export function membershipJson({ configs, nodes }: Membership): z.input<typeof MEMBERSHIP> {
   return {
     configs: configs.map((config) => [...config]),
     nodes: nodesJson(nodes, ({ addr }) => ({ addr })),
   };
 }
 
-function nodesJson<T>(nodes: ReadonlyMap<NodeId, T>, json: (value: T) => BigJson): BigJson {
+export function nodesJson<T, Json>(
+  nodes: ReadonlyMap<NodeId, T>,
+  json: (value: T) => Json,
+): Record<string, Json> {
   return Object.fromEntries([...nodes].map(([node, value]) => [node, json(value)]));
-}
-
-function stateName(role: Role): string {
-  switch (role) {
-    case 'leader':
-      return 'Leader';
-    case 'follower':
-      return 'Follower';
-    case 'learner':
-      return 'Learner';
-    case 'preCandidate':
-    case 'candidate':
-      return 'Candidate';
-    default:
-      return unreachable(role);
-  }
 }

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { readNodeAddress } from '../../base/config/address.ts';
 import type { Call } from '../../peers/wire/call.ts';
 import { MEMBERSHIP_CHANGED, SNAPSHOT } from './openraft-json.ts';
+import { STATUS_ANSWER } from './status-schema.ts';
 
 /** A request of an operator. Only the consensus thread can carry it out. */
 export type NodeTask =
@@ -203,7 +204,7 @@ export function statusRoute(app: PortApp, path: string, run: RunTask): void {
     summary: 'Show the status of this node and its view of the cluster, in the form of openraft',
     ...needs(['metrics']),
     responses: {
-      200: response('Metrics', { 'application/json': z.object({ Ok: z.looseObject({}) }).loose() }),
+      200: response('Metrics', { 'application/json': STATUS_ANSWER }),
     },
   });
   addRoute(app, route, async (c) => respond(c, await run({ type: 'status' })));

@@ -3,6 +3,7 @@ import { needs, type PortApp, respond } from '@metad/metad-api';
 import { addRoute, response } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { operatorRoutes, type RunTask, statusRoute } from '../routes/operator-routes.ts';
+import { MEMBER_STATUS } from '../routes/status-schema.ts';
 
 const PREFIX = '/v1/cluster';
 
@@ -22,7 +23,7 @@ export function clusterRoutes(app: PortApp, run: RunTask): void {
     ...needs(['metrics']),
     responses: {
       200: response('The status of each, as in /v1/cluster/status', {
-        'application/json': z.object({ Ok: z.array(z.looseObject({ id: z.int() })) }),
+        'application/json': z.object({ Ok: z.array(MEMBER_STATUS) }),
       }),
     },
   });
