@@ -29,14 +29,21 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
 /** Names what guests would ignore or fail on in the boot files of a host. Each warning starts with the name of its file. */
 export function* bootWarnings(files: Files): Steps<string[]> {
-  const warnings: string[] = [];
+  return [...(yield* bootWarningsByFile(files)).values()].flat();
+}
+
+export function* bootWarningsByFile(files: Files): Steps<Map<string, string[]>> {
+  const warnings = new Map<string, string[]>();
   for (const [name, check] of Object.entries(CHECKS)) {
     const bytes = files(name);
     if (bytes === undefined) continue;
     const found = [...check(bytes, files)];
     const more = found.splice(MAX_WARNINGS_PER_FILE).length;
     if (more > 0) found.push(`${more} more warnings`);
-    warnings.push(...found.map((text) => `${name}: ${text}`));
+    warnings.set(
+      name,
+      found.map((text) => `${name}: ${text}`),
+    );
     yield;
   }
   return warnings;

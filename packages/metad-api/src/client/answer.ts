@@ -1,6 +1,8 @@
 import { toBase64 } from '#platform';
 import type { NoAnswer, NodeAnswer } from './exchange.ts';
 import { finalKind, MetadError } from './metad-error.ts';
+import { detailsInText } from './older-nodes.ts';
+import { type ProblemDetails, readDetails, type Warned } from './problem-details.ts';
 
 /** The content of a path: one value, or a tree of values by name. */
 export type MetadataValue = string | MetadataTree;
@@ -82,11 +84,25 @@ export function judgeProblem<T>(answer: NodeAnswer): Judgement<T> {
   const isBusy = status === 409 && answer.headers['retry-after'] !== undefined;
   const kind = finalKind(status);
   if (kind !== null && !isBusy) {
-    return { type: 'refused', error: new MetadError(kind, message, { status, version: versionOf(answer) }) };
+    const details = detailsOf(message, Object(documentOf(answer)).details);
+    return {
+      type: 'refused',
+      error: new MetadError(kind, message, { status, version: versionOf(answer), details }),
+    };
   }
   // No other status promises that the node has done nothing.
   const mayHaveApplied = !isBusy && status !== 503 && status !== 429;
   return { type: 'failed', reason: `answered ${status}: ${message}`, mayHaveApplied };
+}
+
+function detailsOf(message: string, sent: unknown): ProblemDetails | null {
+  return readDetails(sent) ?? detailsInText(message);
+}
+
+/** `sent` is the list of details that came with the warnings, if any. */
+export function warningDetailsOf(warnings: readonly string[], sent: unknown): Pick<Warned, 'warningDetails'> {
+  const warningDetails = warnings.map((warning, i) => detailsOf(warning, Object(sent)[i]));
+  return warningDetails.some((one) => one !== null) ? { warningDetails } : {};
 }
 
 /** Parses the body of an answer. Returns undefined if it is not JSON, so the answer does not come from a node. */

@@ -72,8 +72,8 @@ function judge<T>({ result }: Attempt, plan: Plan<T>): Judgement<T> {
 
 function afterAttempts(error: MetadError, mayHaveApplied: boolean): MetadError {
   if (!mayHaveApplied) return error;
-  const { kind, message, status, version } = error;
-  return new MetadError(kind, message, { status, version, mayHaveApplied });
+  const { kind, message, status, version, details } = error;
+  return new MetadError(kind, message, { status, version, details, mayHaveApplied });
 }
 
 function givenUp({ attempt, reason }: Failure, mayHaveApplied: boolean): MetadError {

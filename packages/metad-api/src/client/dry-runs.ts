@@ -1,4 +1,4 @@
-import { isString } from './answer.ts';
+import { isString, warningDetailsOf } from './answer.ts';
 import type { Reach } from './audience.ts';
 import type { CallOptions } from './call.ts';
 import {
@@ -14,9 +14,11 @@ import { targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type WriteCondition, type WriteRequest } from './manage-call.ts';
 import { type NetworkSettings, type SessionMode, segmentOf } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
+import { isMissingRoute } from './older-nodes.ts';
+import type { Warned } from './problem-details.ts';
 
 /** What a write would do. The ids of a new host will be others. */
-export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'truncated'> {
+export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'truncated'>, Warned {
   /** The version on which the write was tried. */
   readonly version: number;
   readonly warnings: readonly string[];
@@ -126,17 +128,13 @@ export class DryRuns {
     const target = reach ? `${request.target}?reach=true` : request.target;
     try {
       const { version, document } = await this.#calls.preview({ ...request, target }, options);
-      return { version, ...expectDocument(document, isPreview, 'the preview of a write') };
+      const { warningDetails, ...preview } = expectDocument(document, isPreview, 'the preview of a write');
+      return { version, ...preview, ...warningDetailsOf(preview.warnings, warningDetails) };
     } catch (error) {
       if (error instanceof MetadError && isMissingRoute(error)) return null;
       throw error;
     }
   }
-}
-
-/** A write can be refused with 404, too, but then the message names the host. Every release has this one for a route. */
-function isMissingRoute({ status, message }: MetadError): boolean {
-  return status === 404 && message === 'Not found';
 }
 
 function isPreview(document: unknown): document is Omit<WritePreview, 'version'> {

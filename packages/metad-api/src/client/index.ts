@@ -123,4 +123,5 @@ export type {
 } from './managed-tree.ts';
 export { MetadClient, type MetadClientOptions, type ReadOptions } from './metad-client.ts';
 export { MetadError, type MetadErrorKind } from './metad-error.ts';
+export type { ProblemDetails, Remedy, Warned } from './problem-details.ts';
 export type { WatchFailure, WatchOptions } from './watch.ts';

@@ -5,17 +5,20 @@ import {
   documentOf,
   done,
   isManagedValue,
+  isString,
   type Judgement,
   judgeProblem,
   type MetadataState,
   tooOld,
   unusable,
   versionOf,
+  warningDetailsOf,
 } from './answer.ts';
 import { type CallOptions, call, type Plan } from './call.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
+import type { Warned } from './problem-details.ts';
 import { type WatchOptions, type WatchSettings, watch } from './watch.ts';
 
 /** How long a node may take to copy a large state before it answers. */
@@ -59,7 +62,7 @@ export interface WriteOptions extends CallOptions {
   readonly idempotencyKey?: string | undefined;
 }
 
-export interface WriteResult {
+export interface WriteResult extends Warned {
   /** The version that the write created. */
   readonly version: number;
   /** Whether the write had already been applied by an earlier attempt. */
@@ -296,20 +299,21 @@ function judgeWrite(answer: NodeAnswer): Judgement<WriteResult> {
   const version = versionOf(answer);
   if (version === null) return unusable('answered without a version');
   const isFinal = answer.headers['x-metad-undo'] === 'none';
-  const warnings = warningsOf(answer);
+  const warnings = listIn(answer, 'x-metad-warning').filter(isString);
   return done({
     version,
     replayed: answer.headers['idempotency-replayed'] === 'true',
     ...(isFinal ? { isFinal } : {}),
     ...(answer.headers['x-metad-undo'] === 'blocked' ? { isUndoBlocked: true } : {}),
     ...(warnings.length > 0 ? { warnings } : {}),
+    ...warningDetailsOf(warnings, listIn(answer, 'x-metad-warning-details')),
   });
 }
 
 /** The write was applied, so a damaged header is no failure. */
-function warningsOf({ headers }: NodeAnswer): readonly string[] {
-  const list = documentOf({ text: String(headers['x-metad-warning'] ?? '[]') });
-  return Array.isArray(list) ? list.filter((warning) => typeof warning === 'string') : [];
+function listIn({ headers }: NodeAnswer, header: string): readonly unknown[] {
+  const list = documentOf({ text: String(headers[header] ?? '[]') });
+  return Array.isArray(list) ? list : [];
 }
 
 function judgeMade(answer: NodeAnswer): Judgement<WriteResult & { readonly document: unknown }> {

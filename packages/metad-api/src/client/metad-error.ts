@@ -1,3 +1,5 @@
+import type { ProblemDetails } from './problem-details.ts';
+
 export type MetadErrorKind =
   /** A condition of the write does not hold. Nothing was changed. */
   | 'preconditionFailed'
@@ -31,6 +33,8 @@ export class MetadError extends Error {
    * A slow node may continue with an earlier attempt later.
    */
   readonly mayHaveApplied: boolean;
+  /** The parts of the message, if it has a position, a subject or a remedy. Read these: its words may change. */
+  readonly details: ProblemDetails | null;
 
   constructor(
     kind: MetadErrorKind,
@@ -39,6 +43,7 @@ export class MetadError extends Error {
       readonly status?: number | null;
       readonly version?: number | null;
       readonly mayHaveApplied?: boolean;
+      readonly details?: ProblemDetails | null;
       readonly cause?: unknown;
     } = {},
   ) {
@@ -47,6 +52,7 @@ export class MetadError extends Error {
     this.status = more.status ?? null;
     this.version = more.version ?? null;
     this.mayHaveApplied = more.mayHaveApplied ?? false;
+    this.details = more.details ?? null;
   }
 }
 

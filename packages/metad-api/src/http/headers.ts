@@ -59,3 +59,5 @@ export function tagHeaders(version: Version, format: Format): Readonly<Record<st
 
 /** A JSON list of texts about a write that was applied, but is probably a mistake. */
 export const WARNING_HEADER = 'X-Metad-Warning';
+/** A JSON list with the details of each of those texts, or null. Absent if none has details. */
+export const WARNING_DETAILS_HEADER = 'X-Metad-Warning-Details';

@@ -1,3 +1,5 @@
+import type { ProblemDetails, Remedy } from '../client/problem-details.ts';
+
 /** All reasons to refuse a request, on all ports, and their HTTP statuses. No other code chooses an error status. */
 export const STATUS_OF = {
   badRequest: 400,
@@ -39,9 +41,12 @@ export interface Problem {
   /** Says what is wrong and what to do. */
   readonly message: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Further members of the error body, for programs. Only the cluster port sends them. */
-  readonly details?: Readonly<Record<string, Detail>>;
+  /** For programs. The manage port sends those that have a `cause`; the cluster port has members of its own. */
+  readonly details?: Partial<ProblemDetails> & Readonly<Record<string, Detail>>;
 }
+
+/** A problem or a warning. */
+export type Worded = Pick<Problem, 'message' | 'details'>;
 
 type Detail = null | number | string | { readonly [name: string]: Detail };
 
@@ -64,6 +69,28 @@ export function badRequest(text: string): Problem {
   const isLong = text.length > MAX_MESSAGE_CHARACTERS;
   const message = isLong ? `${text.slice(0, MAX_MESSAGE_CHARACTERS).toWellFormed()}...` : text;
   return { reason: 'badRequest', message };
+}
+
+/** Adds details, and keeps the message. That is the cause, unless the details have one. */
+export function detailed<T extends Worded>(worded: T, more: Partial<ProblemDetails>): T & Worded {
+  return { ...worded, details: { cause: worded.message, ...worded.details, ...more } };
+}
+
+/** Ends the message with advice that other interfaces, such as `metadctl`, give in their own terms. */
+export function advised<T extends Worded>(worded: T, advice: string, remedy: Remedy): T & Worded {
+  return { ...detailed(worded, { advice, remedy }), message: `${worded.message}; ${advice}` };
+}
+
+/** Starts the message with the position of an item of a batch: `do[3]: `. */
+export function atItem(list: 'if' | 'do', index: number, problem: Problem): Problem {
+  return {
+    ...detailed(problem, { position: { list, index } }),
+    message: `${list}[${index}]: ${problem.message}`,
+  };
+}
+
+export function badParameter(parameter: string, cause: string): Problem {
+  return { ...detailed(badRequest(cause), { parameter }), ...badRequest(`${parameter}: ${cause}`) };
 }
 
 export function invalidJson(reason: string): Problem {

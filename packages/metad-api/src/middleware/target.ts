@@ -1,6 +1,6 @@
 import { ROOT } from '@metad/kv-store';
 import { allows } from '../credentials/credential.ts';
-import { badRequest, type Problem } from '../http/problem.ts';
+import { badParameter, badRequest, type Problem } from '../http/problem.ts';
 import { findPathProblem, splitTarget } from '../http/target.ts';
 import type { Endpoint, PortContext } from '../routes/context.ts';
 import type { Endpoints } from '../routes/endpoints.ts';
@@ -74,5 +74,5 @@ function findUnsupported(
   );
   return empty === undefined
     ? null
-    : badRequest(`${empty}: the value is empty; give one, or leave the parameter out`);
+    : badParameter(empty, 'the value is empty; give one, or leave the parameter out');
 }

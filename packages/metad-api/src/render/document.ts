@@ -21,6 +21,15 @@ export function record(members: Readonly<Record<string, Document>>): Document {
   return new Map(Object.entries(members));
 }
 
+/** For values without undefined members. */
+export function documentOf(value: unknown): Document {
+  if (Array.isArray(value)) return value.map(documentOf);
+  if (typeof value !== 'object' || value === null) return value as Document;
+  return record(
+    Object.fromEntries(Object.entries(value).map(([name, member]) => [name, documentOf(member)])),
+  );
+}
+
 /**
  * Writes a document in one format, from a sequence of calls in document order. `name` comes before each value of an object,
  * and `item` before each value of an array.

@@ -4,7 +4,7 @@ import type { Form } from '../http/negotiate.ts';
 import { headersOf, type Problem, STATUS_OF } from '../http/problem.ts';
 import { compareUtf8 } from '../sort.ts';
 import { StepMeter } from '../steps.ts';
-import { type Document, type DocumentWriter, record, writePart } from './document.ts';
+import { type Document, type DocumentWriter, documentOf, record, writePart } from './document.ts';
 import { JsonWriter, writeJson } from './json-writer.ts';
 import type { Found, Tree } from './read-result.ts';
 import { textLines, writeTree } from './tree-writer.ts';
@@ -60,8 +60,9 @@ export function renderConfirmation(form: Form, message?: string): string {
 
 export function renderProblem(problem: Problem, form: Form): string {
   if (form.format === 'text') return `${problem.message}\n`;
-  const { reason, message } = problem;
-  return renderDocument(record({ code: STATUS_OF[reason], message, type: 'ERROR' }), form);
+  const { reason, message, details } = problem;
+  const more = details?.cause === undefined ? {} : { details: documentOf(details) };
+  return renderDocument(record({ code: STATUS_OF[reason], message, type: 'ERROR', ...more }), form);
 }
 
 export function problemAnswer(problem: Problem, form: Form, version: Version | null): Answer {

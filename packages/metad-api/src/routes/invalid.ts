@@ -1,8 +1,20 @@
 import type { z } from 'zod';
-import { badRequest, type Checked, invalidJson, ok, type Problem, refuse } from '../http/problem.ts';
+import type { ProblemDetails } from '../client/problem-details.ts';
+import {
+  badParameter,
+  badRequest,
+  type Checked,
+  detailed,
+  invalidJson,
+  ok,
+  type Problem,
+  refuse,
+} from '../http/problem.ts';
 import type { JsonValue } from './json-body.ts';
 
 // Words for what a schema has refused. Only the first error is described.
+
+const ANOTHER_VALUE = 'expected another value';
 
 export function invalidParameter(
   { issues: [issue] }: z.ZodError,
@@ -11,14 +23,14 @@ export function invalidParameter(
   const name = String(issue?.path[0]);
   const value = given[name];
   if (Array.isArray(value) && issue?.path.length === 1)
-    return badRequest(`${name}: given ${value.length} times; pass it once`);
+    return badParameter(name, `given ${value.length} times; pass it once`);
   const found = value === undefined ? 'but it is missing' : `not ${JSON.stringify(value)}`;
-  return badRequest(`${name}: ${issue?.message ?? 'expected another value'}, ${found}`);
+  return badParameter(name, `${issue?.message ?? ANOTHER_VALUE}, ${found}`);
 }
 
 export function invalidDocument({ issues: [issue] }: z.ZodError, at: readonly PropertyKey[] = []): Problem {
   const position = describePosition([...at, ...(issue?.path ?? [])]);
-  return invalidJson(`${position}${issue?.message ?? 'expected another value'}`);
+  return invalidJson(`${position}${issue?.message ?? ANOTHER_VALUE}`);
 }
 
 /** Checks a document against a schema. The problem describes the first error and its position, below `at`. */
@@ -31,12 +43,29 @@ export function checkDocument<Body extends z.ZodType>(
   return parsed.success ? ok(parsed.data) : refuse(invalidDocument(parsed.error, at));
 }
 
+/** Checks an item of a batch. The message has its position after `invalid json: `. */
+export function checkItem<Item extends z.ZodType>(
+  document: JsonValue,
+  schema: Item,
+  { list, index }: NonNullable<ProblemDetails['position']>,
+): Checked<z.output<Item>> {
+  const parsed = schema.safeParse(document);
+  if (parsed.success) return ok(parsed.data);
+  const [{ path = [], message = ANOTHER_VALUE } = {}] = parsed.error.issues;
+  const member = path.length === 0 ? '' : `${stepsOf(path).trimStart()}: `;
+  const cause = invalidJson(member + message).message;
+  return refuse(detailed(invalidDocument(parsed.error, [list, index]), { cause, position: { list, index } }));
+}
+
 /** Returns `"do": `, `do[3]: ` or `do[3] value: `, or the empty string for the whole document. */
 function describePosition([first, ...rest]: readonly PropertyKey[]): string {
   if (first === undefined) return '';
   if (rest.length === 0) return `${JSON.stringify(String(first))}: `;
-  const steps = rest.map((step) => (typeof step === 'number' ? `[${step}]` : ` ${String(step)}`));
-  return `${String(first)}${steps.join('')}: `;
+  return `${String(first)}${stepsOf(rest)}: `;
+}
+
+function stepsOf(path: readonly PropertyKey[]): string {
+  return path.map((step) => (typeof step === 'number' ? `[${step}]` : ` ${String(step)}`)).join('');
 }
 
 /** A record that was read can be written back with its name. Another name means that the client has mixed up two records. */

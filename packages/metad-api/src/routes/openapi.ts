@@ -6,6 +6,7 @@ import {
   REQUEST_ID_HEADER,
   UNDO_HEADER,
   VERSION_HEADER,
+  WARNING_DETAILS_HEADER,
   WARNING_HEADER,
 } from '../http/headers.ts';
 import { addRoute } from './add-route.ts';
@@ -99,6 +100,7 @@ const EVERY_RESPONSE = {
 };
 const WRITTEN = {
   [WARNING_HEADER]: header('A JSON list of texts, if the write is probably a mistake'),
+  [WARNING_DETAILS_HEADER]: header('A JSON list with the ProblemDetails of each warning, or null'),
   'Idempotency-Replayed': header('"true" if an earlier request with this key made the write'),
   [UNDO_HEADER]: header(
     '"none" if the write cannot be undone; "blocked" if the feature level is too low for that',

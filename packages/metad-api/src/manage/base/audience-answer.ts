@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { SilentNode } from '../../client/audience.ts';
 import type { Checked } from '../../http/problem.ts';
-import { type Document, record } from '../../render/document.ts';
+import { documentOf } from '../../render/document.ts';
 import type { Gathering } from '../../requests/gathering.ts';
 import type { PortContext } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
@@ -34,14 +34,5 @@ export function respondWith(c: PortContext, made: Checked<Made>): Response {
   return respond(
     c,
     c.var.findWithdrawal() ?? documentAnswer(documentOf(body), c.var.form, { version, headers }),
-  );
-}
-
-/** For values without undefined members. */
-export function documentOf(value: unknown): Document {
-  if (Array.isArray(value)) return value.map(documentOf);
-  if (typeof value !== 'object' || value === null) return value as Document;
-  return record(
-    Object.fromEntries(Object.entries(value).map(([name, member]) => [name, documentOf(member)])),
   );
 }

@@ -26,6 +26,7 @@ import type { Clock } from '../../wait/deadlines.ts';
 import type { Crossings } from '../crossings/crossings.ts';
 import type { Scans } from '../delivery/scans.ts';
 import { findLevelProblem } from '../hosts/level.ts';
+import { DETAILS } from './details-schema.ts';
 
 /** The parts of a node that the routes of the manage port use. */
 export interface ManageParts {
@@ -106,7 +107,9 @@ export function documentContent(document: z.ZodType): Content {
 }
 
 const PROBLEM = contentOf(
-  z.object({ code: z.int(), message: z.string(), type: z.literal('ERROR') }).meta({ id: 'Problem' }),
+  z
+    .object({ code: z.int(), message: z.string(), type: z.literal('ERROR'), details: DETAILS.optional() })
+    .meta({ id: 'Problem' }),
 );
 
 /**

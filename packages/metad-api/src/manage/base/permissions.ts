@@ -12,7 +12,7 @@ import { isRecordKind, isRegistryCommand } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { findLack, type Need } from '../../credentials/permission.ts';
-import type { Problem } from '../../http/problem.ts';
+import { advised, atItem, type Problem } from '../../http/problem.ts';
 import { needsOfCommand, needsOfUndo } from '../hosts/host-permissions.ts';
 
 /** Mappings and rules belong to no part of the data, and each of them can open all of it. */
@@ -34,7 +34,7 @@ interface SentWrite {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
   /** See `Plan`. */
-  readonly listedAs?: string;
+  readonly listedAs?: 'if';
   readonly items?: readonly number[];
 }
 
@@ -49,10 +49,8 @@ export function findWriteLack(
 ): Problem | null {
   if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
   if (identity.scopes.admin !== undefined) return null;
-  const at = (list: string, i: number, { message, ...rest }: Problem): Problem => ({
-    ...rest,
-    message: listedAs === undefined ? message : `${list}[${i}]: ${message}`,
-  });
+  const at = (list: 'if' | 'do', index: number, lack: Problem): Problem =>
+    listedAs === undefined ? lack : atItem(list, index, lack);
   for (const [i, condition] of preconditions.entries()) {
     const lack = findLack(identity, needOfCondition(condition));
     if (lack !== null) return at('if', i, lack);
@@ -119,10 +117,11 @@ const CHANGED_MORE: Problem = {
   reason: 'forbidden',
   message: 'this version changed more than the credential may write',
 };
-const NOT_YET: Problem = {
-  reason: 'noLongerKept',
-  message: 'this version does not exist; GET /v1/history shows which versions can be undone',
-};
+const NOT_YET: Problem = advised(
+  { reason: 'noLongerKept', message: 'this version does not exist' },
+  'GET /v1/history shows which versions can be undone',
+  'readHistory',
+);
 
 const CHANGED_SETTINGS: Problem = {
   reason: 'conflict',

@@ -112,7 +112,9 @@ class Flattener {
     if (excess !== null) return badRequest(describePathExcess(excess, this.#limits));
     const { maxValueBytes } = this.#limits;
     const isTooLong = value.length * 3 > maxValueBytes && Buffer.byteLength(value) > maxValueBytes;
-    return isTooLong ? tooLarge(`the value of ${path} is larger than ${maxValueBytes} bytes`) : null;
+    if (!isTooLong) return null;
+    // Without a cause, only a batch sends the path. The routes of the original API keep their body.
+    return { ...tooLarge(`the value of ${path} is larger than ${maxValueBytes} bytes`), details: { path } };
   }
 }
 

@@ -1,11 +1,12 @@
 import type { Operations } from '@metad/kv-store';
 import type { Preview } from '@metad/kv-store/internal';
 import type { Reach } from '../../client/audience.ts';
-import { type Checked, ok } from '../../http/problem.ts';
+import { type Checked, detailed, ok } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import type { Gathering } from '../../requests/gathering.ts';
 import type { Observations } from '../../requests/observations.ts';
 import type { RequestVariables } from '../../routes/context.ts';
+import type { Warning } from '../base/warning-list.ts';
 import type { Scan, Scans, Work } from '../delivery/scans.ts';
 import { findLevelProblem } from '../hosts/level.ts';
 import { AccessState } from './access-state.ts';
@@ -19,7 +20,7 @@ import { findShownChanges } from './shown-changes.ts';
 export interface Forecast extends Effects {
   readonly reach: Reach;
   readonly emptyTargets: readonly string[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 /** Null unless the preview has `reach=true`. Below feature level 3 there is no list of the clients. */
@@ -66,6 +67,9 @@ function* forecast(
   };
 }
 
-function describeEmpty(target: string): string {
-  return `the mapping target ${quote(target)} has no data`;
+function describeEmpty(path: string): Warning {
+  return detailed(
+    { message: `the mapping target ${quote(path)} has no data` },
+    { path, remedy: 'fillTarget' },
+  );
 }

@@ -6,7 +6,7 @@ import {
   networkNameOf,
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
-import { badRequest, type Problem, tooLarge } from '../../http/problem.ts';
+import { advised, badRequest, type Problem, tooLarge } from '../../http/problem.ts';
 
 export function noSuchHost(name: string): Problem {
   return { reason: 'notFound', message: `no host is called ${JSON.stringify(name)}` };
@@ -24,10 +24,15 @@ export function describeConflict(
         host === ''
           ? 'has a mapping or rules of its own'
           : `belongs to ${mayRead ? `the host ${name}` : 'another host'}`;
-      const advice = isUndoing
-        ? 'an undo never takes an address from its new owner'
-        : `release it first${mayRead ? ', or take it over ("takeOver": true, or take_over=true)' : ''}`;
-      return { reason: 'conflict', message: `${address} ${owner}; ${advice}` };
+      const taken: Problem = { reason: 'conflict', message: `${address} ${owner}` };
+      if (mayRead && !isUndoing)
+        return advised(
+          taken,
+          'release it first, or take it over ("takeOver": true, or take_over=true)',
+          'takeOver',
+        );
+      const advice = isUndoing ? 'an undo never takes an address from its new owner' : 'release it first';
+      return { ...taken, message: `${taken.message}; ${advice}` };
     }
     case 'noHost':
     case 'foreignNetwork':

@@ -4,7 +4,16 @@ import { BOOT_FILES, HOST_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
-import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
+import {
+  advised,
+  badRequest,
+  type Checked,
+  detailed,
+  ok,
+  type Problem,
+  refuse,
+  tooLarge,
+} from '../../http/problem.ts';
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
 import { checkDocument, findOtherName } from '../../routes/invalid.ts';
 import type { JsonValue } from '../../routes/json-body.ts';
@@ -93,10 +102,12 @@ const PATCH_BODY = PUT_BODY.partial({ addresses: true });
 export function readClient(text: string): Checked<string> {
   const client = canonicalClient(text);
   if (client !== null) return ok(client);
-  const advice = text.includes('/')
-    ? 'ranges are at /v1/ranges'
-    : 'expected one such as 10.0.0.5 or 10.0.0.5@red';
-  return refuse(badRequest(`${JSON.stringify(text.slice(0, 200))} is not an address; ${advice}`));
+  const cause = `${JSON.stringify(text.slice(0, 200))} is not an address`;
+  return refuse(
+    text.includes('/')
+      ? advised(badRequest(cause), 'ranges are at /v1/ranges', 'useRange')
+      : badRequest(`${cause}; expected one such as 10.0.0.5 or 10.0.0.5@red`),
+  );
 }
 
 /** PUT `creates` a host; PATCH only changes one, which may have any name that a mapping gave it. */
@@ -191,16 +202,17 @@ function* readBoot(
   const files: [string, string][] = [];
   let instanceId = given;
   for (const [name, file] of Object.entries(cloudInit)) {
+    const refuseFile = (problem: Problem) => refuse(detailed(problem, { file: name }));
     const bytes = typeof file === 'string' ? Buffer.from(file) : Buffer.from(file.base64, 'base64');
     if (bytes.length > maxValueBytes)
-      return refuse(tooLarge(`${name} is larger than ${maxValueBytes} bytes`));
+      return refuseFile(tooLarge(`${name} is larger than ${maxValueBytes} bytes`));
     const base64 = bytes.toString('base64');
     // Node.js skips what it can't decode.
     if (typeof file !== 'string' && file.base64.replace(/[\r\n]+/g, '') !== base64)
-      return refuse(badRequest(`${name}: expected standard base64, with padding`));
+      return refuseFile(badRequest(`${name}: expected standard base64, with padding`));
     files.push([name, base64]);
     const found = name === 'meta-data' ? instanceIdIn(bytes, given) : ok(instanceId);
-    if (found.type === 'problem') return found;
+    if (found.type === 'problem') return refuseFile(found.problem);
     instanceId = found.value;
     yield;
   }

@@ -7,7 +7,7 @@ import {
 } from '@metad/kv-store/internal';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import { findSessionProblem } from '../../hosts/networks.ts';
-import { type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
 import { bootPathOf } from './host-permissions.ts';
 
@@ -51,7 +51,7 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
     );
     if (problem !== null) return refuse(problem);
     const early = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;
-    if (early !== null) return refuse(early);
+    if (early !== null) return refuse(detailed(early, { file: 'meta-data' }));
     if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
       warnings.push(...warningsAbout(view, operation, present, operations));
   }

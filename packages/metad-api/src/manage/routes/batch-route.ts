@@ -10,11 +10,11 @@ import {
 import { z } from 'zod';
 import { allows } from '../../credentials/credential.ts';
 import { readRange } from '../../hosts/range.ts';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { atItem, badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { findPathProblem, findWrittenExcess, readPath, splitTarget } from '../../http/target.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
-import { checkDocument } from '../../routes/invalid.ts';
+import { checkDocument, checkItem } from '../../routes/invalid.ts';
 import type { JsonValue } from '../../routes/json-body.ts';
 import { respond } from '../../routes/respond.ts';
 import { jsonBody, jsonDescribedBy, needs } from '../../routes/schemas.ts';
@@ -144,36 +144,32 @@ export function batchRoute(app: PortApp, kinds: TreeKinds, parts: ManageParts): 
   }
 }
 
-/** The message of a problem begins with the position of the item: `do[3]: …`. */
+/** A problem has the position of its item. */
 function* readBatch(document: JsonValue, rules: BatchRules): Steps<Checked<Batch>> {
   const lists = checkDocument(document, LISTS);
   if (lists.type === 'problem') return lists;
   const preconditions: Precondition[] = [];
   for (const [i, sent] of lists.value.if.entries()) {
-    const item = checkDocument(sent, CONDITION, ['if', i]);
+    const item = checkItem(sent, CONDITION, { list: 'if', index: i });
     if (item.type === 'problem') return item;
     const condition = readCondition(item.value, rules);
-    if (condition.type === 'problem') return refuse(atItem(`if[${i}]`, condition.problem));
+    if (condition.type === 'problem') return refuse(atItem('if', i, condition.problem));
     preconditions.push(condition.value);
     if (rules.size.steps.isFullWith(1, item.value.path.length)) yield;
   }
   const operations: ContentCommand[] = [];
   const items: number[] = [];
   for (const [i, sent] of lists.value.do.entries()) {
-    const item = checkDocument(sent, OPERATION, ['do', i]);
+    const item = checkItem(sent, OPERATION, { list: 'do', index: i });
     if (item.type === 'problem') return item;
     const operation = yield* readOperation(item.value, rules);
-    if (operation.type === 'problem') return refuse(atItem(`do[${i}]`, operation.problem));
+    if (operation.type === 'problem') return refuse(atItem('do', i, operation.problem));
     for (const command of [operation.value].flat()) {
       operations.push(command);
       items.push(i);
     }
   }
   return ok({ preconditions, operations, items });
-}
-
-function atItem(position: string, problem: Problem): Problem {
-  return { ...problem, message: `${position}: ${problem.message}` };
 }
 
 function readCondition(item: ConditionItem, rules: BatchRules): Checked<Precondition> {

@@ -6,6 +6,7 @@ import type { HostActivity } from '../../client/fleet.ts';
 import { MAX_NETWORKS, readNetwork } from '../../hosts/networks.ts';
 import { type Checked, ok } from '../../http/problem.ts';
 import type { Document } from '../../render/document.ts';
+import { documentOf } from '../../render/document.ts';
 import type { SeenClient } from '../../requests/gathering.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
@@ -13,7 +14,7 @@ import { respond } from '../../routes/respond.ts';
 import { needs, queryOf, response } from '../../routes/schemas.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
 import { inTurns, LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
-import { documentOf, respondWith, SILENT, silentNodes } from '../base/audience-answer.ts';
+import { respondWith, SILENT, silentNodes } from '../base/audience-answer.ts';
 import {
   answerDocument,
   documentContent,

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { MAX_NETWORKS, NETWORK, type Network, readNetwork, tokensDropped } from '../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { tagHeaders } from '../../http/headers.ts';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp, PortContext, Result } from '../../routes/context.ts';
@@ -173,7 +173,7 @@ async function findConflict(name: string, network: Network, parts: ManageParts):
   const { standard, clients } = parts.sessions.policy;
   if (network.session === 'required') return tokensDropped(name, '"session"');
   if (network.session === null && standard === 'required')
-    return tokensDropped(name, 'the default mode', '; add "session": "off"');
+    return advised(tokensDropped(name, 'the default mode'), 'add "session": "off"', 'sessionOff');
   if (before?.neutron) return null;
   for (const [client, mode] of clients)
     if (mode === 'required' && networkNameOf(client) === name) return tokensDropped(name, client);

@@ -1,11 +1,12 @@
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Identity } from '../../credentials/credential.ts';
-import { type Document, record } from '../../render/document.ts';
+import { type Document, documentOf, record } from '../../render/document.ts';
 import { queryOf, response } from '../../routes/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
-import { documentOf } from '../base/audience-answer.ts';
 import { documentContent, FORMAT_QUERY } from '../base/common.ts';
+import { DETAILS } from '../base/details-schema.ts';
+import { detailsOf, textOf } from '../base/warning-list.ts';
 import type { Forecast } from '../forecast/forecast.ts';
 import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from '../history/changes.ts';
 import { mayReadChange } from '../history/history-scope.ts';
@@ -49,6 +50,10 @@ export const PREVIEW_RESPONSES = {
           records: RECORDS,
           truncated: z.boolean().describe('Whether there are more changes than these'),
           warnings: z.array(z.string()),
+          warningDetails: z
+            .array(z.union([DETAILS, z.null()]))
+            .optional()
+            .describe('One item for each warning. Absent if none has details'),
           undo: z.boolean().describe('Whether the write could be undone'),
           reach: REACH.optional().describe('With `reach=true`, if the sender may read hosts and rules'),
           effects: z
@@ -83,9 +88,12 @@ export function* previewDocument(
   const undo = !isUndoBlocked && !('isFinal' in result);
   const { warnings: foreseen = [], ...found } = forecast ?? {};
   const members = Object.entries(found).map(([name, value]) => [name, documentOf(value)]);
+  const all = [...foreseen, ...warnings];
+  const details = detailsOf(all);
   const more = {
     truncated: isTruncated,
-    warnings: [...foreseen, ...warnings],
+    warnings: all.map(textOf),
+    ...(details !== null && { warningDetails: documentOf(details) }),
     undo,
     ...Object.fromEntries(members),
   };

@@ -2,7 +2,9 @@ import { type AccessRule, type Leaf, type Operations, segmentsOf } from '@metad/
 import { targetsOf } from '@metad/kv-store/internal';
 import { canonicalRange } from '../../hosts/range.ts';
 import { addressOf } from '../../http/client-name.ts';
+import { advised } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
+import { textOf, type Warning } from '../base/warning-list.ts';
 import { findLosses, type Loss } from './losing-rules.ts';
 
 const MAX_WARNINGS = 5;
@@ -12,18 +14,19 @@ const MAX_CHECKS = 2000;
 const MIN_USUAL_PREFIX = 8;
 
 /** One item for each check: its warning, or null. */
-type Checks = Iterable<string | null>;
+type Checks = Iterable<Warning | null>;
 
 /** Describes mappings and rules that are valid, but probably don't mean what their author thinks. */
-export function warningsOf(operations: Operations): string[] {
-  const warnings: string[] = [];
+export function warningsOf(operations: Operations): Warning[] {
+  const warnings: Warning[] = [];
   for (const loss of findLosses(operations))
     if (warnings.push(describeLoss(loss)) >= MAX_WARNINGS) return warnings;
   let checks = 0;
   for (const operation of operations) {
     if ('tree' in operation && operation.tree === 'data') continue;
     for (const warning of checkOperation(operation)) {
-      if (warning !== null && !warnings.includes(warning)) warnings.push(warning);
+      if (warning !== null && !warnings.some((one) => textOf(one) === textOf(warning)))
+        warnings.push(warning);
       checks += 1;
       if (warnings.length >= MAX_WARNINGS || checks >= MAX_CHECKS) return warnings;
     }
@@ -48,7 +51,7 @@ function* checkOperation(operation: Operations[number]): Checks {
   }
 }
 
-function* checkMapping(leaves: readonly Leaf[], checkKey: (path: string) => string | null): Checks {
+function* checkMapping(leaves: readonly Leaf[], checkKey: (path: string) => Warning | null): Checks {
   for (const [path, value] of leaves) yield checkKey(path) ?? findStarredTarget(value);
 }
 
@@ -75,7 +78,7 @@ function findStarredTarget(value: string): string | null {
   return `the mapping target ${quote(target)} has a literal "*"; only rules have wildcards`;
 }
 
-function findPrefixKey(path: string): string | null {
+function findPrefixKey(path: string): Warning | null {
   const [, client, key = '', digits] = /^\/([^/]+)\/((\d{1,3})(?:@[^/]*)?)(?:\/|$)/.exec(path) ?? [];
   if (client === undefined) return null;
   const length = Number(digits);
@@ -84,7 +87,8 @@ function findPrefixKey(path: string): string | null {
       ? canonicalRange(`${addressOf(client)}/${length}`) !== null
       : length <= (client.includes(':') ? 128 : 32);
   if (!isPrefix) return null;
-  return `${quote(key)} is a mapping key of the single address ${client}, not a prefix length; for a range, use /v1/ranges`;
+  const message = `${quote(key)} is a mapping key of the single address ${client}, not a prefix length`;
+  return advised({ message }, 'for a range, use /v1/ranges', 'useRange');
 }
 
 function findBootKey(path: string): string | null {

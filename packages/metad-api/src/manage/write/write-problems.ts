@@ -1,14 +1,14 @@
 import { isUndo, type Obstacle, type Operations, type Precondition, type Version } from '@metad/kv-store';
 import { dataPathOf } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
-import { type Problem, unknownOutcome } from '../../http/problem.ts';
+import { advised, atItem, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';
 import { describeConflict } from '../hosts/conflicts.ts';
 
 interface Plan {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
-  readonly listedAs?: string;
+  readonly listedAs?: 'if';
 }
 
 /** Translates the outcome of a write that was not applied. */
@@ -19,7 +19,7 @@ export function problemOf(
 ): Problem {
   switch (outcome.type) {
     case 'preconditionFailed':
-      return { reason: 'preconditionFailed', message: describeFailed(plan, outcome) };
+      return describeFailed(plan, outcome);
     case 'keyReused':
       return {
         reason: 'keyReused',
@@ -44,23 +44,28 @@ export function problemOf(
 function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
   switch (obstacle.type) {
     case 'notKept':
-      return {
-        reason: 'noLongerKept',
-        message:
-          'the content that this version replaced is no longer kept; GET /v1/history shows which versions can be undone',
-      };
+      return advised(
+        { reason: 'noLongerKept', message: 'the content that this version replaced is no longer kept' },
+        'GET /v1/history shows which versions can be undone',
+        'readHistory',
+      );
     case 'overwrites':
-      return {
-        reason: 'preconditionFailed',
-        message: `${nameOfChanged(obstacle)} has changed after this version; add "overwrite": true to undo it anyway`,
-      };
-    case 'exposes':
-      return {
-        reason: 'preconditionFailed',
-        message:
-          `${mayReadRules ? obstacle.host : 'a client'} got rules, a mapping, a network or a tenant after this version, which could show it the restored content; ` +
-          'check them, then add "expose": true',
-      };
+      return advised(
+        {
+          reason: 'preconditionFailed',
+          message: `${nameOfChanged(obstacle)} has changed after this version`,
+        },
+        'add "overwrite": true to undo it anyway',
+        'overwrite',
+      );
+    case 'exposes': {
+      const message = `${mayReadRules ? obstacle.host : 'a client'} got rules, a mapping, a network or a tenant after this version, which could show it the restored content`;
+      return advised(
+        { reason: 'preconditionFailed', message },
+        'check them, then add "expose": true',
+        'expose',
+      );
+    }
     default:
       return unreachable(obstacle);
   }
@@ -75,11 +80,11 @@ function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrite
 function describeFailed(
   { preconditions = [], listedAs }: Plan,
   { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
-): string {
+): Problem {
   const condition = preconditions[index];
   assert(condition !== undefined, 'the failed precondition is one of the plan');
-  const position = listedAs === undefined ? '' : `${listedAs}[${index}]: `;
-  return `${position}${describeFailure(condition, version)}`;
+  const problem: Problem = { reason: 'preconditionFailed', message: describeFailure(condition, version) };
+  return listedAs === undefined ? problem : atItem(listedAs, index, problem);
 }
 
 /** Describes a condition that did not hold at the version `now`. */

@@ -3,13 +3,14 @@ import { type AccessChange, LEASES_LEVEL } from '@metad/kv-store/internal';
 import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
 import { isAdministrative } from '../base/permissions.ts';
+import type { Warning } from '../base/warning-list.ts';
 import { hasHandover } from '../crossings/own-machines.ts';
 import { warningsOfFiles } from '../hosts/file-warnings.ts';
 import { warningsOf } from './warnings.ts';
 
 /** What the sender learns of a write that is applied, or would be. */
 export interface Review {
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** An address has changed hands, which an undo can't reverse at the cluster's feature level. */
   readonly isUndoBlocked: boolean;
 }

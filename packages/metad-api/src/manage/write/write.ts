@@ -18,7 +18,7 @@ import { allows, type Identity } from '../../credentials/credential.ts';
 import { admitWrite } from '../../credentials/write-admission.ts';
 import { answerOf } from '../../http/answer.ts';
 import { readEtags } from '../../http/etag.ts';
-import { UNDO_HEADER, WARNING_HEADER } from '../../http/headers.ts';
+import { UNDO_HEADER } from '../../http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import type { Document } from '../../render/document.ts';
 import { renderConfirmation } from '../../render/render.ts';
@@ -28,6 +28,7 @@ import { response } from '../../routes/schemas.ts';
 import { inTurns } from '../../steps.ts';
 import { contentOf, documentAnswer, type ManageParts } from '../base/common.ts';
 import { findReadLack, findWriteLack, isAdministrative } from '../base/permissions.ts';
+import { textOf, warningHeaders } from '../base/warning-list.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { forecastIfAsked } from '../forecast/forecast.ts';
@@ -91,7 +92,7 @@ export interface Plan {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
   /** The member of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
-  readonly listedAs?: string;
+  readonly listedAs?: 'if';
   /** For each operation, the index of the item of a batch that made it. */
   readonly items?: readonly number[];
   /** Replaces the confirmation in the answer. */
@@ -177,7 +178,7 @@ async function replicate(
   );
   const lines = [
     ...(plan.note === undefined ? [] : [plan.note]),
-    ...warnings.map((one) => `warning: ${one}`),
+    ...warnings.map((one) => `warning: ${textOf(one)}`),
   ];
   const note = form.format === 'text' && lines.length > 0 ? lines.join('\n') : undefined;
   const marks = { ...(isUndoBlocked && BLOCKED), ...(isFinal && FINAL), ...(repeated && REPLAYED) };
@@ -185,7 +186,7 @@ async function replicate(
     form,
     body: renderConfirmation(form, isFinal ? NOT_KEPT : note),
     version,
-    headers: { ...marks, ...warningHeader(warnings) },
+    headers: { ...marks, ...warningHeaders(warnings) },
   });
 }
 
@@ -223,21 +224,6 @@ function adminMark(
     allows(identity, 'admin') &&
     (operations.some(isRegistryCommand) || feed.read((view) => view.featureLevel()) >= HOSTS_LEVEL);
   return isMarked ? { isByAdmin: true } : {};
-}
-
-/** Proxies refuse responses whose headers have more than 4 KiB. */
-const MAX_WARNING_BYTES = 2048;
-
-function warningHeader(warnings: readonly string[], shown = warnings.length): Record<string, string> {
-  if (warnings.length === 0) return {};
-  const lines = warnings.slice(0, shown).map((one) => one.slice(0, 320));
-  if (shown < warnings.length)
-    lines.push('there are more warnings; metadctl host show lists those of boot files');
-  const text = JSON.stringify(lines).replace(
-    /[^ -~]/g,
-    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-  return text.length > MAX_WARNING_BYTES ? warningHeader(warnings, shown - 1) : { [WARNING_HEADER]: text };
 }
 
 /** Returns the operations and the idempotency key to propose, if the sender may make the write. */

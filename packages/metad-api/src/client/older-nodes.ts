@@ -1,0 +1,46 @@
+// Nodes of release 0.4.0 and older send no details, so this file finds them in the words of those releases. No other code may
+// read a message. The patterns never follow a new wording: a node that has it sends details.
+
+import type { MetadError } from './metad-error.ts';
+import type { ProblemDetails, Remedy } from './problem-details.ts';
+
+/** `do[3]: …`, `invalid json: do[3]: …` or `invalid json: do[3] put: …`. */
+const POSITION = /^(invalid json: )?(if|do)\[(\d+)\]:? /;
+const PARAMETER = /^(ip|search|prefix|text): /;
+const PATH = /^the value of (\/.*) is larger than \d+ bytes$/s;
+const FILE = /^(user-data|meta-data|vendor-data|network-config|network_data\.json)[ :]/;
+
+/** Each ends a message, after a semicolon. */
+const ADVICE: readonly (readonly [advice: string, remedy: Remedy])[] = [
+  ['release it first, or take it over ("takeOver": true, or take_over=true)', 'takeOver'],
+  ['add "overwrite": true to undo it anyway', 'overwrite'],
+  ['check them, then add "expose": true', 'expose'],
+  ['GET /v1/history shows which versions can be undone', 'readHistory'],
+  ['ranges are at /v1/ranges', 'useRange'],
+  ['for a range, use /v1/ranges', 'useRange'],
+  ['add "session": "off"', 'sessionOff'],
+  ['metadctl host show lists those of boot files', 'listWarnings'],
+];
+
+/** The details that a newer node would send with this message or warning. Null if there are none. */
+export function detailsInText(message: string): ProblemDetails | null {
+  const [item = '', lead = '', list, index] = POSITION.exec(message) ?? [];
+  const [named = '', parameter] = PARAMETER.exec(message) ?? [];
+  const [advice, remedy] = ADVICE.find(([words]) => message.endsWith(`; ${words}`)) ?? [];
+  const end = advice === undefined ? undefined : -`; ${advice}`.length;
+  const cause = lead + message.slice(item.length + named.length, end);
+  const [path, file] = [PATH.exec(cause)?.[1], FILE.exec(cause)?.[1]];
+  const found: Omit<ProblemDetails, 'cause'> = {
+    ...((list === 'if' || list === 'do') && { position: { list, index: Number(index) } }),
+    ...(parameter !== undefined && { parameter }),
+    ...(path !== undefined && { path }),
+    ...(file !== undefined && { file }),
+    ...(advice !== undefined && remedy !== undefined && { advice, remedy }),
+  };
+  return Object.keys(found).length === 0 ? null : { cause, ...found };
+}
+
+/** A write can be refused with 404, too, but then the message names the host. The original API fixes this one for a route. */
+export function isMissingRoute({ status, message }: MetadError): boolean {
+  return status === 404 && message === 'Not found';
+}

@@ -1,0 +1,49 @@
+import type { ProblemDetails } from '../../client/problem-details.ts';
+import { WARNING_DETAILS_HEADER, WARNING_HEADER } from '../../http/headers.ts';
+import { advised, type Worded } from '../../http/problem.ts';
+
+// How a response carries warnings: a list of texts, and beside it a list of their details.
+
+export type Warning = string | Worded;
+
+export function textOf(warning: Warning): string {
+  return typeof warning === 'string' ? warning : warning.message;
+}
+
+/** One item for each warning. Null if none has details. */
+export function detailsOf(warnings: readonly Warning[]): (Partial<ProblemDetails> | null)[] | null {
+  const details = warnings.map((one) => (typeof one === 'string' ? null : (one.details ?? null)));
+  return details.some((one) => one !== null) ? details : null;
+}
+
+/** Proxies refuse responses whose headers have more than 4 KiB. */
+const MAX_BYTES = { texts: 2048, details: 1280 };
+const MAX_CHARACTERS = 320;
+
+const MORE = advised(
+  { message: 'there are more warnings' },
+  'metadctl host show lists those of boot files',
+  'listWarnings',
+);
+
+/** Lists as many warnings as fit. */
+export function warningHeaders(
+  warnings: readonly Warning[],
+  shown = warnings.length,
+): Record<string, string> {
+  if (warnings.length === 0) return {};
+  const listed = shown < warnings.length ? [...warnings.slice(0, shown), MORE] : warnings;
+  const texts = asciiJson(listed.map((one) => textOf(one).slice(0, MAX_CHARACTERS)));
+  const found = detailsOf(listed);
+  const details = found === null ? '' : asciiJson(found);
+  if (texts.length > MAX_BYTES.texts || details.length > MAX_BYTES.details)
+    return warningHeaders(warnings, shown - 1);
+  return { [WARNING_HEADER]: texts, ...(found !== null && { [WARNING_DETAILS_HEADER]: details }) };
+}
+
+function asciiJson(value: unknown): string {
+  return JSON.stringify(value).replace(
+    /[^ -~]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
