@@ -1,6 +1,7 @@
 import { MetadClient } from '@metad/metad-api/client';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
+import { printedChanges } from '../../packages/cluster-api/src/metadctl/command/changes.ts';
 import { type Difference, differencesIn } from '../../packages/cluster-api/src/operator/differences.ts';
 import { listening } from '../../packages/metad-api/test/listening.ts';
 import { isLong } from '../effort.ts';
@@ -136,7 +137,9 @@ class Model {
     const changes: readonly Difference[] = foretold.changes ?? [];
     const happened = await site.manage(`/v1/diff?from=${from}`);
     const rows = changes.filter(({ place }) => /^(\/|(mapping|rules) of \d)/.test(place));
-    expect(sorted(rows), 'preview lacks changes').toEqual(sorted(differencesIn(happened.changes)));
+    expect(sorted(rows), 'preview lacks changes').toEqual(
+      sorted(printedChanges(differencesIn(happened.changes))),
+    );
     return { ...real, changes };
   }
 }

@@ -195,7 +195,8 @@ function takeBackup(port: Port, print: Print, command: Command): Promise<void> {
     replaces: force,
     local,
     signal: port.signal,
-    print: (text) => print(text.replace(/, verified$/, ', checked')),
+    print,
+    verdict: 'checked',
   });
 }
 

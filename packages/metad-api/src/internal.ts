@@ -7,7 +7,7 @@
 
 export { readMetaData } from './boot/files/meta-data.ts';
 export { translateNetwork } from './boot/network/translation.ts';
-export { bootWarnings } from './boot/warnings.ts';
+export { bootWarningsByFile } from './boot/warnings.ts';
 export { settingOfCertificate } from './credentials/credential.ts';
 export { credentialsIn } from './credentials/stored-credentials.ts';
 export { admitWrite } from './credentials/write-admission.ts';

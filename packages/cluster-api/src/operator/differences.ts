@@ -11,9 +11,24 @@ export type Content = string | readonly AccessRule[] | null;
 
 /** A place with its old and its new content. Null means no content, undefined that the content is unknown. */
 export interface Difference {
+  /** `file` is the content of a boot file; `unknown` is a record that only a later release knows. */
+  readonly kind: Change['kind'] | 'record' | 'file' | 'unknown';
+  /** The path for `data`. For other kinds it is a label, which only people read. */
   readonly place: string;
   readonly from: Content | undefined;
   readonly to: Content | undefined;
+  /** For one member of a record. `record` is the label of the whole. */
+  readonly member?: { readonly name: string; readonly record: string };
+  /** For the kind `file`. */
+  readonly file?: { readonly host: string; readonly name: string };
+}
+
+/** This lists the harmless kinds, so that a new kind is secret until somebody decides otherwise. */
+const OPEN_KINDS: ReadonlySet<Difference['kind']> = new Set(['mapping', 'rule', 'record']);
+
+/** Whether the contents may be passwords or keys. */
+export function isSecret({ kind }: Difference): boolean {
+  return !OPEN_KINDS.has(kind);
 }
 
 export function differencesIn(
@@ -21,29 +36,48 @@ export function differencesIn(
   records: readonly RecordChange[] = [],
 ): Difference[] {
   return [
-    ...changes.map((change) => ({ place: placeOf(change), from: change.before, to: change.after })),
+    ...changes.map((change) => ({
+      kind: change.kind,
+      place: placeOf(change),
+      from: change.before,
+      to: change.after,
+    })),
     ...records.flatMap(({ kind, path, before, after }) =>
-      recordDifferences(`${kind} ${path}`, before, after),
+      recordDifferences(`${kind} ${path}`, before, after).map(
+        (one): Difference => (isKnown(kind, one) ? one : { ...one, kind: 'unknown' }),
+      ),
     ),
   ];
 }
 
-/** One difference for each member of a record that changes. Null means no record, undefined an unknown one. */
-export function recordDifferences(name: string, before: unknown, after: unknown): Difference[] {
-  const [from, to] = [membersOf(name, before), membersOf(name, after)];
-  // The record itself is listed if all its members are defaults. That is news only if it comes or goes.
-  if ([before, after].every((one) => typeof one === 'object' && one !== null))
-    for (const members of [from, to]) members.delete(name);
-  return differencesBetween(from, to).map((one) => (after === undefined ? { ...one, to: undefined } : one));
+/** The record of a boot file only describes the content. */
+function isKnown(recordKind: string, { member }: Difference): boolean {
+  if (recordKind === 'file') return member?.name === 'size' || member?.name === 'sha256';
+  return ['host', 'session', 'range', 'network'].includes(recordKind);
 }
 
-function membersOf(name: string, record: unknown): Map<string, string> {
+/** One difference for each member of a record that changes. Null means no record, undefined an unknown one. */
+export function recordDifferences(record: string, before: unknown, after: unknown): Difference[] {
+  const [from, to] = [membersOf(before), membersOf(after)];
+  // The record itself is listed if all its members are defaults. That is news only if it comes or goes.
+  if ([before, after].every((one) => typeof one === 'object' && one !== null))
+    for (const members of [from, to]) members.delete(null);
+  const differences = differencesBetween(from, to, (name) =>
+    name === null
+      ? { kind: 'record', place: record }
+      : { kind: 'record', place: `${name} of ${record}`, member: { name, record } },
+  );
+  return differences.map((one) => (after === undefined ? { ...one, to: undefined } : one));
+}
+
+/** The key null stands for the record itself. */
+function membersOf(record: unknown): Map<string | null, string> {
   if (record === null || record === undefined) return new Map();
-  if (typeof record !== 'object') return new Map([[name, String(record)]]);
+  if (typeof record !== 'object') return new Map([[null, String(record)]]);
   const members = Object.entries(record)
-    .map(([member, value]) => [`${member} of ${name}`, memberText(value)] as const)
+    .map(([member, value]) => [member, memberText(value)] as const)
     .filter(([, text]) => text !== '');
-  return new Map(members.length === 0 ? [[name, '(defaults)']] : members);
+  return new Map<string | null, string>(members.length === 0 ? [[null, '(defaults)']] : members);
 }
 
 function memberText(value: unknown): string {
@@ -53,20 +87,31 @@ function memberText(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-/** Compares texts by key. The place of a difference is `prefix` and the key. */
-export function differencesBetween(
-  before: ReadonlyMap<string, string>,
-  after: ReadonlyMap<string, string>,
-  prefix = '',
+export function dataDifference(place: string, { from, to }: Pick<Difference, 'from' | 'to'>): Difference {
+  return { kind: 'data', place, from, to };
+}
+
+/** The part of a difference that says what changes. */
+type Subject = Omit<Difference, 'from' | 'to'>;
+
+export function fileOf(host: string, name: string): Subject {
+  return { kind: 'file', place: `file ${host}/${name}`, file: { host, name } };
+}
+
+/** Compares texts by key. */
+export function differencesBetween<Key>(
+  before: ReadonlyMap<Key, string>,
+  after: ReadonlyMap<Key, string>,
+  subjectOf: (key: Key) => Subject,
 ): Difference[] {
   return [...new Set([...before.keys(), ...after.keys()])]
-    .map((key) => ({ place: prefix + key, from: before.get(key) ?? null, to: after.get(key) ?? null }))
-    .filter(({ from, to }) => from !== to);
+    .filter((key) => before.get(key) !== after.get(key))
+    .map((key) => ({ ...subjectOf(key), from: before.get(key) ?? null, to: after.get(key) ?? null }));
 }
 
 /** The difference that undoing the change makes. */
-export function reversed({ place, from, to }: Difference): Difference {
-  return { place, from: to, to: from };
+export function reversed(difference: Difference): Difference {
+  return { ...difference, from: difference.to, to: difference.from };
 }
 
 export function placeOf({ kind, path }: Pick<Change, 'kind' | 'path'>): string {

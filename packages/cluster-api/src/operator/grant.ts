@@ -91,9 +91,12 @@ export function targetsOf({ mapping }: Pick<Grant, 'mapping'>): string[] {
 
 /** `owner` is the address, host or range that has the grant. */
 export function grantDifferences(owner: string, before: Grant, after: Grant): Difference[] {
-  const mapped = differencesBetween(textsOf(before), textsOf(after), `mapping of ${owner}`);
+  const mapped = differencesBetween(textsOf(before), textsOf(after), (key) => ({
+    kind: 'mapping',
+    place: `mapping of ${owner}${key}`,
+  }));
   const hasNewRules = JSON.stringify(before.rules) !== JSON.stringify(after.rules);
-  const rules = { place: `rules of ${owner}`, from: before.rules, to: after.rules };
+  const rules: Difference = { kind: 'rule', place: `rules of ${owner}`, from: before.rules, to: after.rules };
   return hasNewRules ? [...mapped, rules] : mapped;
 }
 

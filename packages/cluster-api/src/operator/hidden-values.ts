@@ -7,7 +7,7 @@ import {
   MetadError,
   type MetadManageClient,
 } from '@metad/metad-api/client';
-import type { Difference } from './differences.ts';
+import { type Difference, dataDifference } from './differences.ts';
 import { branchesAbove } from './files/tree.ts';
 import { printable } from './text.ts';
 import type { Values } from './values.ts';
@@ -69,7 +69,7 @@ export async function findUncovered(
   }
   const differences = [...(hidden ?? [])]
     .filter(([place]) => findAtOrAbove(place, branches) !== null)
-    .map(([place, from]) => ({ place, from: from ?? undefined, to: null }));
+    .map(([place, from]) => dataDifference(place, { from: from ?? undefined, to: null }));
   return { branches: [...branches], differences, conditions, warnings, hidden: hidden ?? new Map() };
 }
 

@@ -60,7 +60,7 @@ function departures(changes: readonly Change[], records: readonly RecordChange[]
     const address = /^\/([^/]+)\/node$/.exec(path)?.[1] ?? '';
     const from =
       kind === 'mapping' && target !== null && !after.has(address) ? before.get(address) : undefined;
-    return from === undefined ? [] : [{ place: `host of ${address}`, from, to: null }];
+    return from === undefined ? [] : [{ kind: 'record', place: `host of ${address}`, from, to: null }];
   });
 }
 

@@ -1,5 +1,5 @@
 import type { BatchOperation, MetadataValue } from '@metad/metad-api/client';
-import type { Difference } from './differences.ts';
+import { type Difference, dataDifference } from './differences.ts';
 import { Leaves } from './files/leaves.ts';
 import type { Parsed } from './files/tree.ts';
 
@@ -19,11 +19,11 @@ export function valuesAt(path: string, document: Parsed): Values {
 }
 
 export function differencesOf({ before, after }: PlaceChange): Difference[] {
-  const set = [...after].map(([place, to]) => ({ place, from: before.get(place) ?? null, to }));
+  const set = [...after].map(([place, to]) => dataDifference(place, { from: before.get(place) ?? null, to }));
   const removed = [...before].filter(([place]) => !after.has(place));
   return [
     ...set.filter(({ from, to }) => from !== to),
-    ...removed.map(([place, from]) => ({ place, from, to: null })),
+    ...removed.map(([place, from]) => dataDifference(place, { from, to: null })),
   ];
 }
 

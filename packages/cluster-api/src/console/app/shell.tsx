@@ -3,7 +3,7 @@ import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { printable } from '../../operator/text.ts';
 import { Check, Switch } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { messageOf, Notice, plainWords } from '../parts/notice.tsx';
+import { asSentence, messageOf, Notice } from '../parts/notice.tsx';
 import { Secret } from '../parts/secret.tsx';
 import { shortened } from '../parts/text.tsx';
 import { setMasking, useMasking } from '../state/mask.ts';
@@ -159,7 +159,7 @@ function Toasts() {
             )}
             {toast.warnings.map((warning) => (
               <p key={warning}>
-                Warning: <Secret of={warning}>{plainWords(warning)}</Secret>
+                Warning: <Secret of={warning}>{asSentence(warning)}</Secret>
               </p>
             ))}
           </div>

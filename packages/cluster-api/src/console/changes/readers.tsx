@@ -8,6 +8,7 @@ import { DataLink, MachineLink, shortened, Text } from '../parts/text.tsx';
 import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
+import { warningsIn } from '../state/wording.ts';
 
 const PAGE_READERS = 50;
 const MAX_NAMED = 8;
@@ -110,7 +111,7 @@ export function Reach({
   const named = [...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one]))];
   return (
     <>
-      <Warnings of={preview?.warnings ?? []} />
+      <Warnings of={warningsIn(preview)} />
       <div class="reach" role="status">
         <strong>
           {preview?.reach ? describeReach(preview.reach) : 'Your token may not see whom this reaches.'}

@@ -15,6 +15,7 @@ import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
 import { isKind, useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
+import { warningsIn } from '../state/wording.ts';
 import { Effects } from './effects.tsx';
 
 /** A write that a batch can't contain. */
@@ -102,7 +103,7 @@ async function tryPlan(planOf: Props['plan'], planning: Planning) {
   return {
     differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
     warnings: [
-      ...new Set([...(plan.warnings ?? []), ...(preview?.warnings ?? [])]),
+      ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
       ...(preview?.truncated ? ['This has more changes than the preview lists.'] : []),
       ...(preview?.undo === false ? ['This is too large to be undone.'] : []),
     ],

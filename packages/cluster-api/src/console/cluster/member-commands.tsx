@@ -31,13 +31,14 @@ export function MemberCommands({ members }: { readonly members: readonly Member[
   );
   const name = names.includes(chosenName) ? chosenName : 'Add a voter';
   const { fits, words } = changeOf(name);
-  const nodes = members.filter(fits ?? always).map(({ id }) => `node ${id}`);
+  const ids = new Map(members.filter(fits ?? always).map(({ id }) => [`node ${id}`, String(id)]));
+  const nodes = [...ids.keys()];
   const node = nodes.includes(chosenNode) ? chosenNode : (nodes.at(-1) ?? '');
   return (
     <footer class="row">
       <Select label="Change of the members" options={names} value={name} onChange={setName} />
       {fits && <Select label="Member" options={nodes} value={node} onChange={setNode} />}
-      <Command text={`metadctl ${words(node.replace('node ', ''))}`} />
+      <Command text={`metadctl ${words(ids.get(node) ?? '')}`} />
     </footer>
   );
 }

@@ -82,7 +82,7 @@ export function sourceOf(path: string, values: Values): Source {
 /** Throws a FileError with the line. */
 export function valuesIn(path: string, { format, text }: Source): Values {
   if (format === 'Value') return new Map([[path, text]]);
-  const parsed = parseTree(text, 'line');
+  const parsed = parseTree(text, 'line', { nameLine: (line) => `Line ${line}` });
   return parsed.form === 'empty' ? new Map() : valuesAt(path, parsed);
 }
 

@@ -153,7 +153,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             {excess !== null && <Notice tone="bad" title={`${excess} Use metadctl put.`} />}
             {invalid !== null && (
               <Notice tone="bad" title="This is not valid YAML">
-                <p>{invalid.replace(/^line:/, 'Line ')}</p>
+                <p>{invalid}</p>
               </Notice>
             )}
           </>

@@ -3,7 +3,7 @@ import type { Difference } from '../../operator/differences.ts';
 import { findUncovered, type Uncovered } from '../../operator/hidden-values.ts';
 import { deletionOf } from '../../operator/values.ts';
 import { Differences } from '../parts/differences.tsx';
-import { Failure, Notice, plainWords } from '../parts/notice.tsx';
+import { asSentence, Failure, Notice } from '../parts/notice.tsx';
 import { count } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { ONCE, type Read, useRead } from '../state/use-read.ts';
@@ -39,7 +39,7 @@ export function UncoveredValues({ read: { value, error } }: { readonly read: Rea
         </Notice>
       )}
       {warnings.map((warning) => (
-        <Notice key={warning} tone="warn" title={plainWords(warning)} />
+        <Notice key={warning} tone="warn" title={asSentence(warning)} />
       ))}
     </>
   );

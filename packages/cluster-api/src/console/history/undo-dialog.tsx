@@ -13,6 +13,7 @@ import { may, maySeeHosts } from '../state/scopes.ts';
 import { isKind, useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
+import { warningsIn } from '../state/wording.ts';
 import { readEntry } from './read-history.ts';
 
 const OVERRIDES = [
@@ -102,7 +103,7 @@ export function UndoDialog({
               ) : (
                 <Differences of={changes} />
               )}
-              <Warnings of={preview?.warnings ?? []} />
+              <Warnings of={warningsIn(preview)} />
               <Effects of={preview} />
               {preview?.reach && <p class="muted">{describeReach(preview.reach)}</p>}
             </>

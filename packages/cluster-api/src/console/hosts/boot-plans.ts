@@ -1,4 +1,5 @@
 import type { BootFile } from '@metad/metad-api/client';
+import { fileOf } from '../../operator/differences.ts';
 import { type BootChange, planChange } from '../../operator/hosts/host-changes.ts';
 import type { BatchPlan } from '../../operator/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
@@ -27,7 +28,7 @@ export function textIn(bytes: Uint8Array): string | null {
 }
 
 export function firstUserData(host: string, text: string): BootChange {
-  const differences = [{ place: `file ${host}/user-data`, from: null, to: text }];
+  const differences = [{ ...fileOf(host, 'user-data'), from: null, to: text }];
   return { differences, warnings: [], cloudInit: { 'user-data': text }, operations: [] };
 }
 
@@ -64,7 +65,7 @@ export async function planFile(
       'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',
     );
   const boot = {
-    differences: from === to ? [] : [{ place: `file ${name}/${file}`, from, to }],
+    differences: from === to ? [] : [{ ...fileOf(name, file), from, to }],
     warnings,
     cloudInit: Object.fromEntries([...others, ...(to === null ? [] : [[file, to]])]),
     operations: [],

@@ -219,7 +219,7 @@ function Editor({
         )}
         {isOvertaken && (
           <Notice tone="warn" title="Somebody else has changed the rules meanwhile">
-            <Differences of={[{ place: 'their change', from: base, to: grant.rules }]} />
+            <Differences of={[{ kind: 'rule', place: 'their change', from: base, to: grant.rules }]} />
             <button
               type="button"
               onClick={() => change({ base: grant.rules, rules: mergeRules({ base, mine: rules }, grant) })}

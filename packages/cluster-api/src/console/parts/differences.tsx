@@ -1,7 +1,8 @@
 import { structuredPatch } from 'diff';
 import { useMemo, useState } from 'preact/hooks';
-import { type Difference, signOf } from '../../operator/differences.ts';
+import { type Difference, isSecret, signOf } from '../../operator/differences.ts';
 import { ruleText } from '../../operator/text.ts';
+import { labelOf } from '../state/wording.ts';
 import { Secret } from './secret.tsx';
 import { count, printableLines, Text } from './text.tsx';
 
@@ -14,14 +15,6 @@ const MORE = 500;
 const MAX_EDITS = 1000;
 
 const KINDS = { '+': 'added', '-': 'removed', '~': 'changed' } as const;
-
-/** The members of records that the console's pages call by another name than the API. */
-const MEMBERS = new Map([
-  ['instanceId', 'instance id'],
-  ['maxLag', 'maximum lag'],
-  ['neutron', 'OpenStack'],
-  ['session', 'session tokens'],
-]);
 
 /** A difference whose place may have a page. */
 export interface Linked extends Difference {
@@ -70,7 +63,7 @@ function More({
 
 function Row({ difference, isBrief }: { readonly difference: Linked; readonly isBrief: boolean }) {
   const { link } = difference;
-  const place = difference.place.replace(/^\w+(?= of )/, (member) => MEMBERS.get(member) ?? member);
+  const place = labelOf(difference);
   const sign = signOf(difference);
   const [from, to] = [textOf(difference.from), textOf(difference.to)];
   const isLong = [from, to].some(
@@ -81,8 +74,6 @@ function Row({ difference, isBrief }: { readonly difference: Linked; readonly is
   ) : (
     <Inline from={from} to={to} />
   );
-  // These are values of the data, and the content of boot files.
-  const isSecret = /^(\/|file )/.test(place);
   return (
     <li>
       <span class={`sign ${KINDS[sign]}`} role="img" aria-label={KINDS[sign]}>
@@ -95,7 +86,7 @@ function Row({ difference, isBrief }: { readonly difference: Linked; readonly is
           <Text of={place} />
         </a>
       )}
-      {isSecret ? <Secret of={`${from} ${to}`}>{change}</Secret> : change}
+      {isSecret(difference) ? <Secret of={`${from} ${to}`}>{change}</Secret> : change}
     </li>
   );
 }

@@ -1,6 +1,7 @@
 import { MetadError, type SilentNode } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import type { Read } from '../state/use-read.ts';
+import { errorText } from '../state/wording.ts';
 import { Icon, type IconName } from './icon.tsx';
 import { Secret } from './secret.tsx';
 import { count, shortened } from './text.tsx';
@@ -67,25 +68,12 @@ const ADVICE: Readonly<Record<MetadError['kind'], readonly [title: string, advic
   gone: ['That version is no longer kept', 'A backup may still have it.'],
 };
 
-/** The node advises programs. These are the same remedies in the console. */
-const WORDINGS: readonly (readonly [ofNode: RegExp, ofConsole: string])[] = [
-  [/^(?:do|if)\[\d+\](?:\.value)?: /, ''],
-  [/ \("takeOver": true, or take_over=true\)/, ''],
-  [/add "overwrite": true to undo it anyway/, 'choose below whether to overwrite that'],
-  [/then add "expose": true/, 'then choose below whether to restore it'],
-  [/; GET \/v1\/history shows which versions can be undone/, ''],
-  [/ranges are at \/v1\/ranges|for a range, use \/v1\/ranges/, 'ranges are on the page Networks'],
-  [/add "session": "off"/, 'turn its session tokens off'],
-  [/^(?:ip|search|prefix|text): /, ''],
-];
-
-export function plainWords(message: string): string {
-  const text = WORDINGS.reduce((so, [ofNode, ofConsole]) => so.replace(ofNode, ofConsole), message);
+export function asSentence(text: string): string {
   return shortened(/[.!?]$/.test(text) ? text : `${text}.`, MAX_MESSAGE_CHARACTERS);
 }
 
 export function messageOf(error: unknown): string {
-  return plainWords(error instanceof Error ? error.message : String(error));
+  return asSentence(errorText(error));
 }
 
 /** Shows nothing without an error. */
@@ -108,7 +96,7 @@ export function Warnings({ of, title }: { readonly of: readonly string[]; readon
       <Secret of={of.join()}>
         {of.map((warning) => (
           <p key={warning} class="warning">
-            {plainWords(warning)}
+            {asSentence(warning)}
           </p>
         ))}
       </Secret>

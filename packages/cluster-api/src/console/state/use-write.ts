@@ -2,6 +2,7 @@ import type { WriteOptions, WriteResult } from '@metad/metad-api/client';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { isKind, useSession } from './session.ts';
 import { announce } from './toast.ts';
+import { warningsIn } from './wording.ts';
 
 export interface Write {
   readonly isBusy: boolean;
@@ -27,12 +28,12 @@ export function useWrite(request: unknown): Write {
     setState({ isBusy: true, error: null });
     try {
       const result = await write({ idempotencyKey: key });
-      const { version, warnings = [], isFinal } = result;
+      const { version, isFinal } = result;
       unsettled.current = null;
       setState({ isBusy: false, error: null });
       announce({
         text: `${done} as version ${version}.${isFinal ? " It can't be undone." : ''}`,
-        warnings,
+        warnings: warningsIn(result),
         version,
       });
       return result;

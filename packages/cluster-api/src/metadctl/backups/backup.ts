@@ -22,6 +22,8 @@ export interface BackUpOptions {
   readonly local: boolean;
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
+  /** The last word of the summary for a file. The default is `verified`. */
+  readonly verdict?: string;
 }
 
 type BackupSource = Pick<ManagedCluster, 'backup'>;
@@ -34,7 +36,7 @@ export async function backUp(cluster: BackupSource, options: BackUpOptions): Pro
 
 async function backUpToFile(
   cluster: BackupSource,
-  { file, replaces, local, signal, print }: BackUpOptions,
+  { file, replaces, local, signal, print, verdict }: BackUpOptions,
 ): Promise<void> {
   const found = statSync(file, { throwIfNoEntry: false });
   if (found && !found.isFile())
@@ -44,7 +46,7 @@ async function backUpToFile(
   }
   const started = performance.now();
   const manifest = await store(await cluster.backup({ local, signal }), file);
-  print(summary(file, manifest, started));
+  print(summary(file, manifest, started, verdict));
   print(backupLines(file, manifest));
 }
 
@@ -73,9 +75,9 @@ async function backUpToStream(cluster: BackupSource, { file, local, signal }: Ba
   }
 }
 
-function summary(name: string, { bytes }: SnapshotManifest, startedMs: number): string {
+function summary(name: string, { bytes }: SnapshotManifest, startedMs: number, verdict = 'verified'): string {
   const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
-  return `wrote ${name}: ${formatBytes(bytes)} in ${seconds} s, verified`;
+  return `wrote ${name}: ${formatBytes(bytes)} in ${seconds} s, ${verdict}`;
 }
 
 async function store(body: Readable, file: string): Promise<SnapshotManifest> {

@@ -19,6 +19,11 @@ export function formatDifferences(all: readonly Difference[], max = Number.POSIT
   return coloured.join('\n');
 }
 
+/** The differences as `-o json` and `-o yaml` print them. */
+export function printedChanges(all: readonly Difference[]): Pick<Difference, 'place' | 'from' | 'to'>[] {
+  return all.map(({ place, from, to }) => ({ place, from, to }));
+}
+
 const COLOURS: Readonly<Record<string, 'green' | 'red' | 'yellow'>> = {
   '+': 'green',
   '-': 'red',

@@ -1,4 +1,5 @@
 import type { WritePreview } from '@metad/metad-api/client';
+import { refusalText } from '../../operator/problems.ts';
 import { statusOf } from './command-error.ts';
 
 /** A preview, or null with a warning that says why there is none. */
@@ -20,7 +21,7 @@ export async function previewed(
     return { preview, warnings: isDry ? [`this node runs a release without previews, ${UNKNOWN}`] : [] };
   } catch (error) {
     if (!isDry || statusOf(error) !== 403 || !(error instanceof Error)) throw error;
-    const reason = error.message.replace(/^(do|if)\[\d+\]: /, '');
+    const reason = refusalText(error);
     return { preview: null, warnings: [`the write would be refused (${reason}), ${UNKNOWN}`] };
   }
 }

@@ -3,9 +3,10 @@ import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } fro
 import type { Command } from 'commander';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
+import { warningsExcept, withoutOperation } from '../../operator/problems.ts';
 import { describeReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
-import { formatDifferences } from './changes.ts';
+import { formatDifferences, printedChanges } from './changes.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { effectLines, type Forecast, forecastOf, formatForecast } from './forecast.ts';
@@ -130,7 +131,7 @@ export async function writeRetrying(
   } catch (error) {
     if (!(error instanceof Error) || statusOf(error) === undefined) throw error;
     // The user has not seen the batch, so the position of an operation means nothing.
-    error.message = error.message.replace(/^do\[\d+\]: /, '');
+    error.message = withoutOperation(error);
     throw statusOf(error) === 409 ? new CommandError(printable(error.message), EXIT.conflict) : error;
   }
 }
@@ -169,11 +170,11 @@ function showResult(
   shown: readonly string[] = [],
 ): void {
   const { differences, forecast } = plan;
-  const warnings = joinWarnings(plan.warnings ?? [], result?.warnings ?? []);
+  const warnings = joinWarnings(plan.warnings ?? [], result === null ? [] : [result]);
   for (const warning of warnings) if (!shown.includes(warning)) warn(warning);
   const version = result?.version ?? null;
   show(
-    { version, changes: differences, ...forecast, ...(warnings.length > 0 && { warnings }) },
+    { version, changes: printedChanges(differences), ...forecast, ...(warnings.length > 0 && { warnings }) },
     { table: () => resultText(plan, result), value: () => String(version ?? '') },
   );
 }
@@ -186,10 +187,13 @@ function resultText({ differences, forecast = {} }: Plan, result: WriteResult | 
 }
 
 /** The warnings of a write are those of its preview, but a response has them cut. */
-export function joinWarnings(previewed: readonly string[], written: readonly string[]): string[] {
-  const known = written.filter((one) => previewed.some((other) => other.startsWith(one)));
-  const isCut = (one: string) => known.length > 0 && one.startsWith('there are more warnings');
-  return [...new Set([...previewed, ...written.filter((one) => !known.includes(one) && !isCut(one))])];
+export function joinWarnings(previewed: readonly string[], results: readonly WriteResult[]): string[] {
+  const isKnown = (written: string) => previewed.some((other) => other.startsWith(written));
+  const hasKnown = results.some(({ warnings = [] }) => warnings.some(isKnown));
+  const written = results.flatMap((result) =>
+    warningsExcept(result, ({ remedy }) => hasKnown && remedy === 'listWarnings'),
+  );
+  return [...new Set([...previewed, ...written.filter((one) => !isKnown(one))])];
 }
 
 export const NO_UNDO = 'this write could not be undone';

@@ -1,6 +1,6 @@
 import { isAtOrBelow, parentOf } from '@metad/kv-store';
 import type { BatchOperation } from '@metad/metad-api/client';
-import type { Difference } from '../../operator/differences.ts';
+import { type Difference, dataDifference } from '../../operator/differences.ts';
 import type { Leaves } from '../../operator/files/leaves.ts';
 import { branchesAbove } from '../../operator/files/tree.ts';
 import { findAtOrAbove, findUncovered } from '../../operator/hidden-values.ts';
@@ -48,7 +48,7 @@ export function merge(before: Values, added: Values): Values {
 
 /** Plans a write for a credential that may not read, so the old values are unknown. */
 export function planUnread(path: string, values: Values): PlannedWrite {
-  const differences = [...values].map(([place, to]) => ({ place, from: undefined, to }));
+  const differences = [...values].map(([place, to]) => dataDifference(place, { from: undefined, to }));
   return { differences, batch: { do: [mergeOf(path, differences)] } };
 }
 
@@ -102,7 +102,7 @@ async function findCovered(
   const added = changes.filter(({ from }) => from === null).map(({ place }) => place);
   const places = [...branchesAbove(added)].filter((place) => earlier.has(place) && !removed.has(place));
   return {
-    differences: places.map((place) => ({ place, from: earlier.get(place), to: null })),
+    differences: places.map((place) => dataDifference(place, { from: earlier.get(place), to: null })),
     conditions: values.size > 0 ? [] : places.map((place) => ({ path: place, version })),
   };
 }

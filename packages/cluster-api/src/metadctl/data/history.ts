@@ -2,8 +2,9 @@ import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } fro
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { branchesOf, differencesIn } from '../../operator/differences.ts';
 import { undoDifferences } from '../../operator/previews.ts';
+import { refusalText, type Wordings } from '../../operator/problems.ts';
 import { printable } from '../../operator/text.ts';
-import { formatDifferences } from '../command/changes.ts';
+import { formatDifferences, printedChanges } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import { forecastOf, formatForecast } from '../command/forecast.ts';
@@ -101,7 +102,7 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   if (output === 'table' && !flags.dry_run) print(text);
   warnings.forEach(warn);
   const found = (all: readonly string[]) => ({
-    changes,
+    changes: changes && printedChanges(changes),
     ...forecast,
     ...(all.length > 0 && { warnings: all }),
   });
@@ -112,7 +113,7 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
     });
   if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
   const undone = await withAdvice(client.undo(version, how));
-  const all = joinWarnings(warnings, undone.warnings ?? []);
+  const all = joinWarnings(warnings, [undone]);
   all.slice(warnings.length).forEach(warn);
   const isReversible = entry !== null && entry.changed !== null && changes?.length !== 0;
   show(
@@ -124,12 +125,17 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   );
 }
 
+const FLAGS: Wordings = {
+  overwrite: 'add --overwrite to undo it anyway',
+  expose: 'check them, then add --expose',
+};
+
 /** Turns the advice in a refusal into a flag of this command. */
 async function withAdvice<T>(undoing: Promise<T>): Promise<T> {
   try {
     return await undoing;
   } catch (error) {
-    if (error instanceof Error) error.message = error.message.replace(/"(overwrite|expose)": true/, '--$1');
+    if (error instanceof Error) error.message = refusalText(error, FLAGS);
     throw error;
   }
 }

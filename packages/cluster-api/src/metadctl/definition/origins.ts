@@ -30,12 +30,14 @@ export class Origins {
   /** Puts `FILE:LINE` before a message, if the files have this item, or a value at or below this path. */
   locate(subject: string, message: string): string {
     const place = subject.startsWith('/') ? this.#ofPath(subject) : this.#items.get(subject)?.([]);
-    if (place === undefined) return message;
-    // A message about a boot file starts with its name.
-    const name = place.endsWith(subject) ? subject.slice(subject.lastIndexOf('/') + 1) : null;
-    return name !== null && message.startsWith(name)
-      ? place + message.slice(name.length)
-      : `${place}: ${message}`;
+    return place === undefined ? message : `${place}: ${message}`;
+  }
+
+  /** `message` starts with the name of the boot file. If that is a file of its own, only its folder is added. */
+  locateFile({ folder, name }: Readonly<Record<'folder' | 'name', string>>, message: string): string {
+    const item = `${folder}/${name}`;
+    const place = this.#items.get(item)?.([]);
+    return place?.endsWith(item) ? place.slice(0, -name.length) + message : this.locate(item, message);
   }
 
   #ofPath(path: string): string | undefined {

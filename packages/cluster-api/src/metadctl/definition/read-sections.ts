@@ -7,7 +7,7 @@ import { FileError } from '../../base/process/file-error.ts';
 import { isMembers, type Parsed, partOf, type Tree } from '../../operator/files/tree.ts';
 import { grantOf } from '../../operator/grant.ts';
 import { CLOUD_INIT, type Definition, type PartialGrant } from '../definition/definition.ts';
-import { parseAddress, parseHostName, parseNetwork, parseRange } from '../grants/names.ts';
+import { parseAddress, parseListedHostName, parseNetwork, parseRange } from '../grants/names.ts';
 import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './settings.ts';
 
 export const SECTIONS = ['data', 'hosts', 'addresses', 'ranges', 'networks', 'exclude'] as const;
@@ -95,7 +95,7 @@ export function addItem(
   else if (section === 'hosts') {
     const { addresses, mapping: _, rules: __, cloudInit, data, ...settings } = check(HOST, part);
     const where = (at: number) => () => part.where(['addresses', at]);
-    add(definition.hosts, parseHostName, {
+    add(definition.hosts, parseListedHostName, {
       addresses: addresses && [
         ...new Set(addresses.map((one, at) => parseName(parseAddress, one, where(at)))),
       ],
@@ -154,8 +154,7 @@ export function parseName(parse: (text: string) => string, text: string, where: 
     return parse(text);
   } catch (error) {
     if (!(error instanceof InvalidArgumentError)) throw error;
-    const cause = error.message.replace(', and comes before the address', '');
-    throw new FileError(`${where()}: ${JSON.stringify(text.slice(0, 80))} is invalid. ${cause}`);
+    throw new FileError(`${where()}: ${JSON.stringify(text.slice(0, 80))} is invalid. ${error.message}`);
   }
 }
 

@@ -4,7 +4,7 @@ import { canonicalClient } from '@metad/metad-api/internal';
 import { FileError } from '../../base/process/file-error.ts';
 import type { Definition } from '../definition/definition.ts';
 import { parseName } from '../definition/read-sections.ts';
-import { isHostName, parseHostName } from '../grants/names.ts';
+import { isHostName, parseListedHostName } from '../grants/names.ts';
 import { addressTexts, bare, cellText, keyOf, parseInterfaceAddress, unguarded } from '../tables/cells.ts';
 import { type ColumnFlags, type Columns, chooseColumns, listOf, type Row } from '../tables/columns.ts';
 import { parseTables } from '../tables/parse-tables.ts';
@@ -175,7 +175,7 @@ class RowReader {
 
   #parseName({ name, line }: NamedRow): void {
     try {
-      parseName(parseHostName, name, placeOf(this.#file, line));
+      parseName(parseListedHostName, name, placeOf(this.#file, line));
     } catch (error) {
       if (!(error instanceof FileError) || fixName(name) === name) throw error;
       throw new FileError(`${error.message} With --fix-names, it becomes ${fixName(name)}`);

@@ -4,8 +4,9 @@ import { FileError } from '../../base/process/file-error.ts';
 import { nameOfFile, readUserText } from '../../base/process/user-file.ts';
 import type { Difference } from '../../operator/differences.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
+import { withoutOperation } from '../../operator/problems.ts';
 import { printable } from '../../operator/text.ts';
-import { formatDifferences } from '../command/changes.ts';
+import { formatDifferences, printedChanges } from '../command/changes.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import { formatForecast } from '../command/forecast.ts';
@@ -106,17 +107,14 @@ export async function apply(
   }
   const results = writes ? await writeParts(plan, () => makePlan(definition, options, session), session) : [];
   const versions = results.map(({ version }) => version);
-  const late = joinWarnings(
-    reported,
-    results.flatMap((result) => result.warnings ?? []),
-  ).slice(reported.length);
+  const late = joinWarnings(reported, results).slice(reported.length);
   warnOf(late, session);
   const warnings = [...definition.warnings, ...plan.warnings, ...foreseen, ...late];
   session.show(
     {
       version: versions.at(-1) ?? null,
       versions,
-      changes,
+      changes: printedChanges(changes),
       ...forecast,
       warnings,
       ...(columns.length > 0 && { columns }),
@@ -234,7 +232,7 @@ function explain(error: unknown, results: readonly WriteResult[], isInterrupted:
   if (isInterrupted) return error;
   const isRefused = error instanceof CommandError || Number(statusOf(error)) < 500;
   const none = isRefused ? 'nothing was written' : 'run the command again';
-  const message = `${error.message.replace(/^do\[\d+\]: /, '')}; ${results.length > 0 ? done : none}`;
+  const message = `${withoutOperation(error)}; ${results.length > 0 ? done : none}`;
   if (statusOf(error) === 409) return new CommandError(printable(message), EXIT.conflict);
   error.message = message;
   return error;

@@ -1,6 +1,6 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
 import type { BatchCondition, HiddenValues } from '@metad/metad-api/client';
-import type { Difference } from '../../operator/differences.ts';
+import { type Difference, dataDifference } from '../../operator/differences.ts';
 import { branchesAbove } from '../../operator/files/tree.ts';
 import { findUncovered, type Uncovered } from '../../operator/hidden-values.ts';
 import { deletionOf, mergeOf } from '../../operator/values.ts';
@@ -62,7 +62,8 @@ function compare(definition: Definition, present: Present, prune: readonly strin
   const all: Group = { pruned: [], replaced: [], written: [], kept: [] };
   for (const [place, to] of values) {
     const from = present.values.get(place) ?? null;
-    if (from !== to && from !== definition.untrimmed.get(place)) all.written.push({ place, from, to });
+    if (from !== to && from !== definition.untrimmed.get(place))
+      all.written.push(dataDifference(place, { from, to }));
   }
   const isExcluded = matcherOf(definition.exclude);
   for (const [place, from] of present.values) {
@@ -71,7 +72,8 @@ function compare(definition: Definition, present: Present, prune: readonly strin
     const isPruned = mayGo && prune.some((path) => isAtOrBelow(place, path));
     const isReplaced =
       branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
-    if (isReplaced || isPruned) all[isReplaced ? 'replaced' : 'pruned'].push({ place, from, to: null });
+    if (isReplaced || isPruned)
+      all[isReplaced ? 'replaced' : 'pruned'].push(dataDifference(place, { from, to: null }));
     else if (value !== null) throw branchInTheWay(definition, value, mayGo);
     else all.kept.push(place);
   }
@@ -202,7 +204,7 @@ function deletions(
 function hiddenAbove(removed: readonly Difference[], top: string, hidden: HiddenValues): Difference[] {
   return [...(hidden.size === 0 ? [] : branchesAbove(removed.map(({ place }) => place)))]
     .filter((place) => hidden.has(place) && isAtOrBelow(place, top))
-    .map((place) => ({ place, from: hidden.get(place) ?? undefined, to: null }));
+    .map((place) => dataDifference(place, { from: hidden.get(place) ?? undefined, to: null }));
 }
 
 function chunksOf(written: readonly Difference[]): Difference[][] {

@@ -2,7 +2,7 @@ import { BlockList } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
-import { differencesBetween } from '../../operator/differences.ts';
+import { differencesBetween, fileOf } from '../../operator/differences.ts';
 import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../operator/grant.ts';
 import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../operator/hosts/host.ts';
 import { type BootChange, planChange, planRemoval } from '../../operator/hosts/host-changes.ts';
@@ -194,7 +194,10 @@ export class HostPlanner {
       phase: isFresh ? PHASE.addition : PHASE.access,
       differences: record
         ? plan.differences
-        : [{ place: `host ${name}`, from: null, to: addresses.join(' ') }, ...plan.differences],
+        : [
+            { kind: 'record', place: `host ${name}`, from: null, to: addresses.join(' ') },
+            ...plan.differences,
+          ],
       conditions: plan.batch.if ?? [],
       operations: [...releases, ...plan.batch.do, ...late],
       ...(isFresh && { creates: name }),
@@ -266,7 +269,7 @@ export class HostPlanner {
     const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
       new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
     const present = summaries(this.#present.bootFiles.get(name) ?? []);
-    const differences = differencesBetween(present, summaries(files), `file ${name}/`);
+    const differences = differencesBetween(present, summaries(files), (file) => fileOf(name, file));
     if (differences.length === 0) return null;
     for (const { place, to } of differences)
       if (to === null && cloudInit === undefined)

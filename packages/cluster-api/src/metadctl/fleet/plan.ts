@@ -144,7 +144,7 @@ function planRanges(definition: Definition, present: Present, prune: ReadonlySet
       const step = { ...stepOf(wanted ? PHASE.access : PHASE.removal, plan), subject: `ranges/${range}` };
       if (plan.differences.length > 0) return [step];
       return grant === null
-        ? [{ ...step, differences: [{ place: `range ${range}`, from: null, to: '(empty)' }] }]
+        ? [{ ...step, differences: [{ kind: 'record', place: `range ${range}`, from: null, to: '(empty)' }] }]
         : [];
     });
 }

@@ -1,7 +1,8 @@
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
-import type { WritePreview } from '@metad/metad-api/client';
+import type { Warned } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
+import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../operator/problems.ts';
 import { joinReach } from '../../operator/reach.ts';
 import { printable } from '../../operator/text.ts';
 import { EXIT, statusOf } from '../command/command-error.ts';
@@ -40,7 +41,7 @@ export async function previewPlan(
       showProgress(`checking part ${i + 1} of ${parts.length}`);
       const { preview, warnings } = await trial.run(part, { isFirst: i === 0 });
       forecast = joinForecasts(forecast, preview ?? {});
-      for (const warning of withoutFilledTargets(warnings, preview, definition)) reported.add(warning);
+      for (const warning of withoutFilledTargets(preview ?? { warnings }, definition)) reported.add(warning);
       if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
       for (const change of preview === null ? [] : unplanned(places, preview)) {
         changes.push(change);
@@ -68,21 +69,15 @@ function joinForecasts(one: Forecast, other: Forecast): Forecast {
 }
 
 /** Each part is tried on the present state. So the node warns of a mapping target whose data come with another part. */
-function withoutFilledTargets(
-  warnings: readonly string[],
-  preview: WritePreview | null,
-  { data }: Definition,
-): string[] {
-  const filled = (preview?.emptyTargets ?? []).filter((target) =>
-    [...data.values.keys()].some((path) => isAtOrBelow(path, target)),
-  );
-  return warnings.filter(
-    (one) => !filled.some((target) => one.endsWith(`${JSON.stringify(target)} has no data`)),
+function withoutFilledTargets(warned: Warned, { data }: Definition): string[] {
+  const isFilled = (target: string) => [...data.values.keys()].some((path) => isAtOrBelow(path, target));
+  return warningsExcept(
+    warned,
+    ({ remedy, path }) => remedy === 'fillTarget' && path !== undefined && isFilled(path),
   );
 }
 
 const NO_PREVIEW: Previewed = { preview: null, warnings: [] };
-const POSITION = /^do\[(\d+)\](?: value)?: /;
 
 /** Collects refusals. A node names only the first of a write, so the write is tried again without the refused step. */
 class Trial {
@@ -106,10 +101,8 @@ class Trial {
     } catch (error) {
       const status = statusOf(error);
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
-      const position = POSITION.exec(error.message)?.[1];
-      const reason = error.message.replace(POSITION, '');
-      const { refused, rest } = part.split(position === undefined ? null : Number(position));
-      const text = refused === null ? reason : this.#origins.locate(subjectOf(refused, reason), reason);
+      const { refused, rest } = part.split(operationOf(error));
+      const text = refused === null ? withoutOperation(error) : locate(error, refused, this.#origins);
       if (status === 409 && !isFirst)
         return {
           preview: null,
@@ -123,16 +116,18 @@ class Trial {
   }
 }
 
-/** Finds the value, the boot file or the item in the files that a refusal is about. */
-function subjectOf({ differences, subject }: Refused, reason: string): string {
+/** Starts a refusal with the place in the files of the value, the boot file or the item that it is about. */
+function locate(error: Error, { differences, subject }: Refused, origins: Origins): string {
+  const reason = withoutOperation(error);
+  const { path, file: name } = detailsOf(error) ?? {};
   const written = differences.filter(({ to }) => to !== null);
-  for (const { place } of written) {
-    const [, host, file] = /^file ([^/]+)\/(.+)$/.exec(place) ?? [];
-    if (file !== undefined && reason.startsWith(file)) return `${CLOUD_INIT}/${host}/${file}`;
-    if (place.startsWith('/') && ` ${reason} `.includes(` ${place} `)) return place;
+  for (const { kind, place, file } of written) {
+    if (file !== undefined && file.name === name)
+      return origins.locateFile({ folder: `${CLOUD_INIT}/${file.host}`, name }, reason);
+    if (kind === 'data' && place === path) return origins.locate(place, reason);
   }
-  if (subject !== undefined) return subject;
+  if (subject !== undefined) return origins.locate(subject, reason);
   // The limits of data are all on sizes.
   const sizeOf = ({ place, to }: Difference) => place.length + (to?.length ?? 0);
-  return written.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.place ?? '';
+  return origins.locate(written.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.place ?? '', reason);
 }

@@ -10,11 +10,17 @@ export function isHostName(text: string): boolean {
   return HOST_NAME.test(text) && isIP(text) === 0;
 }
 
+const NAME_RULE = 'A name has up to 253 letters, digits, dots and hyphens';
+
 export function parseHostName(text: string): string {
   if (isHostName(text)) return text;
-  throw new InvalidArgumentError(
-    'A name has up to 253 letters, digits, dots and hyphens, and comes before the address.',
-  );
+  throw new InvalidArgumentError(`${NAME_RULE}, and comes before the address.`);
+}
+
+/** For a name in a file, where the order of arguments is no advice. */
+export function parseListedHostName(text: string): string {
+  if (isHostName(text)) return text;
+  throw new InvalidArgumentError(`${NAME_RULE}.`);
 }
 
 export function parseAddress(text: string): string {

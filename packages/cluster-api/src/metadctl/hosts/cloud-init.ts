@@ -6,7 +6,7 @@ import { BOOT_FILES, dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, MetadataTree, MetadataValue } from '@metad/metad-api/client';
 import { translateNetwork } from '@metad/metad-api/internal';
 import { reasonOf } from '../../base/process/reason.ts';
-import { differencesBetween } from '../../operator/differences.ts';
+import { differencesBetween, fileOf } from '../../operator/differences.ts';
 import type { Grant } from '../../operator/grant.ts';
 import { editGrant } from '../../operator/grant-edit.ts';
 import { exists, type Host } from '../../operator/hosts/host.ts';
@@ -108,18 +108,21 @@ export async function planBoot(
   const target = targetOf('/v1/data', path);
   const state = await session.client.data.get(path, { signal: session.signal });
   const seed = new Map(state.found ? leavesOf(state.value) : []);
+  const inSeed = (below: string) => ({ kind: 'data', place: path + below }) as const;
   if (host.isEarlier) {
     const complete = withNetworkData(files);
     const value = seedOf(complete, host, exists(host) ? seed.get('/meta-data/instance-id') : undefined);
-    const differences = differencesBetween(seed, new Map(leavesOf(value)), path);
+    const differences = differencesBetween(seed, new Map(leavesOf(value)), inSeed);
     return { differences, warnings: complete.warnings, operations: [{ post: target, value }] };
   }
   const entries = [...files.content];
   const wanted = new Map(entries.map(([name, bytes]) => [name, summaryOf(bytes)]));
   return {
     differences: [
-      ...differencesBetween(await readSummaries(host, session), wanted, `file ${host.name}/`),
-      ...differencesBetween(seed, new Map(), path),
+      ...differencesBetween(await readSummaries(host, session), wanted, (file) =>
+        fileOf(String(host.name), file),
+      ),
+      ...differencesBetween(seed, new Map(), inSeed),
     ],
     warnings: files.warnings,
     cloudInit: Object.fromEntries(

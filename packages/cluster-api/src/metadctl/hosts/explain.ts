@@ -156,15 +156,17 @@ function formatContent({ name, address, range, grant, explanations, hidesRest }:
   const show = range === null ? `host show ${address}` : `range show ${range}`;
   if (rows.length === 0 && !hidesRest)
     return `${title} sees nothing there: no key of its mapping leads to this path.\nmetadctl ${show} lists the keys.`;
-  const table = formatTable([HEADINGS, ...rows, ...(hidesRest ? [REST] : [])]);
-  const lines = table.split('\n').map(colour);
+  const table = [HEADINGS, ...rows, ...(hidesRest ? [REST] : [])];
+  const lines = formatTable(table)
+    .split('\n')
+    .map((line, at) => colour(line, table[at]?.[0]));
   return [title, ...lines, ...explanations.flatMap(notesOf)].join('\n');
 }
 
-function colour(line: string): string {
-  if (line.startsWith(SEES)) return styleText('green', line);
-  if (line.startsWith(SHADOWED)) return styleText('dim', line);
-  return line.startsWith(HIDDEN) ? styleText('red', line) : line;
+function colour(line: string, verdict: string | undefined): string {
+  if (verdict === SEES) return styleText('green', line);
+  if (verdict === SHADOWED) return styleText('dim', line);
+  return verdict === HIDDEN ? styleText('red', line) : line;
 }
 
 function notesOf({ ip, path, answer, truncated }: Explanation): string[] {

@@ -1,5 +1,6 @@
 import { dataPathOf } from '@metad/kv-store/internal';
 import type { Command } from 'commander';
+import { dataDifference } from '../../operator/differences.ts';
 import { grantOf } from '../../operator/grant.ts';
 import { nameIn } from '../../operator/hosts/host.ts';
 import { planChange, planRemoval } from '../../operator/hosts/host-changes.ts';
@@ -39,11 +40,9 @@ async function planOf(named: Named, { data }: RemoveFlags, session: ManageSessio
   await expectNoReaders(host.name, named, session);
   const path = dataPathOf(host.name);
   const state = await session.client.data.get(path, { signal: session.signal });
-  const removed = (state.found ? leavesOf(state.value) : []).map(([below, value]) => ({
-    place: below === '/' ? path : `${path}${below}`,
-    from: value,
-    to: null,
-  }));
+  const removed = (state.found ? leavesOf(state.value) : []).map(([below, value]) =>
+    dataDifference(below === '/' ? path : `${path}${below}`, { from: value, to: null }),
+  );
   return {
     differences: [...plan.differences, ...removed],
     batch: { ...plan.batch, do: [...plan.batch.do, { delete: targetOf('/v1/data', path) }] },

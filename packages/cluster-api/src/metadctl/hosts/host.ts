@@ -1,8 +1,9 @@
 import type { BatchOperation, WriteResult } from '@metad/metad-api/client';
 import { Command } from 'commander';
 import { differencesIn } from '../../operator/differences.ts';
+import { refusalText } from '../../operator/problems.ts';
 import { printable } from '../../operator/text.ts';
-import { formatDifferences } from '../command/changes.ts';
+import { formatDifferences, printedChanges } from '../command/changes.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import { forecastOf, formatForecast } from '../command/forecast.ts';
 import {
@@ -97,7 +98,12 @@ async function dryRun(command: string, operation: BatchOperation, session: Manag
     changes.length === 0 ? '' : `${formatDifferences(changes)}\n${formatForecast(forecast)}`.trimEnd();
   warnings.forEach(session.warn);
   session.show(
-    { version: null, changes, ...forecast, ...(warnings.length > 0 && { warnings }) },
+    {
+      version: null,
+      changes: printedChanges(changes),
+      ...forecast,
+      ...(warnings.length > 0 && { warnings }),
+    },
     {
       table: () => listed || (preview === null ? '' : 'No change that this credential can read.'),
       value: () => '',
@@ -127,9 +133,9 @@ function withAdvice<T>(command: string, asking: Promise<T>, session: ManageSessi
     await expectLevel(command, session).catch((other: unknown) => {
       if (statusOf(other) !== 403) throw other;
     });
-    const message = printable(error.message)
-      .replace(/^do\[0\]: /, '')
-      .replace(/\("takeOver".*\)/, '(--take-over)');
+    const message = printable(
+      refusalText(error, { takeOver: 'release it first, or take it over (--take-over)' }),
+    );
     throw new CommandError(message, status === 404 ? EXIT.notFound : EXIT.conflict);
   });
 }

@@ -36,15 +36,20 @@ export interface ParsedText extends Parsed {
   readonly form: 'empty' | 'words' | 'document';
 }
 
-/** Parses YAML or JSON. `name` is for messages. Throws a FileError with the line. */
-export function parseTree(text: string, name: string, { isJson = false } = {}): ParsedText {
-  const { tree, form, source } = new TreeBuilder({ text, name, isJson }, null).build();
+/** Parses YAML or JSON. `name` and `nameLine` are for messages. Throws a FileError with the line. */
+export function parseTree(
+  text: string,
+  name: string,
+  { isJson = false, nameLine = (line: number): string => `${name}:${line}` } = {},
+): ParsedText {
+  const { tree, form, source } = new TreeBuilder({ text, name, nameLine, isJson }, null).build();
   return { tree, form, where: locatorOf(source) };
 }
 
 interface Source {
   readonly text: string;
   readonly name: string;
+  readonly nameLine: (line: number) => string;
   readonly isJson: boolean;
 }
 
@@ -63,7 +68,7 @@ function locatorOf(source: Source): Parsed['where'] {
       offset = found ?? offset;
       part = found === undefined ? '' : (Object(part)[key] ?? '');
     }
-    return `${source.name}:${lineAt(source.text, offset)}`;
+    return source.nameLine(lineAt(source.text, offset));
   };
 }
 
@@ -266,7 +271,7 @@ class TreeBuilder {
   }
 
   #fail(cause: string): never {
-    const { text, name } = this.#source;
-    throw new FileError(`${name}:${lineAt(text, this.#offset)}: ${cause}`);
+    const { text, nameLine } = this.#source;
+    throw new FileError(`${nameLine(lineAt(text, this.#offset))}: ${cause}`);
   }
 }

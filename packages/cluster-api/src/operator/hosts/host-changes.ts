@@ -191,7 +191,7 @@ function clientDifferences(change: HostChange): Difference[] {
     const to = after === undefined ? null : before.name;
     // Usually the mapping shows that an address comes or goes.
     const namesOwner = from !== to && (taken !== null || changes.length === 0);
-    return namesOwner ? [{ place: `host of ${address}`, from, to }, ...changes] : changes;
+    return namesOwner ? [{ kind: 'record', place: `host of ${address}`, from, to }, ...changes] : changes;
   });
 }
 

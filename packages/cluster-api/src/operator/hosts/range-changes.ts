@@ -15,7 +15,7 @@ export function planRange({ range, grant, version }: Range, after: Grant | null)
   const target = targetOf('/v1/ranges', path);
   const differences = grantDifferences(`range ${range}`, grant ?? NO_GRANT, after ?? NO_GRANT);
   if (after === null && differences.length === 0)
-    differences.push({ place: `range ${range}`, from: '(empty)', to: null });
+    differences.push({ kind: 'record', place: `range ${range}`, from: '(empty)', to: null });
   return {
     differences,
     batch: {
