@@ -28,8 +28,8 @@ const SWALLOWING = [
   new RegExp(String.raw`\.then\(${ARGUMENTS},\s*(?:${NOTHING})\s*,?\s*\)`, 'g'),
 ];
 
-/** The text of an error or of a problem. */
-const MESSAGE = String.raw`(?:\bmessage\b|\b(?:reasonOf|messageOf)\([\w.]+\)|\bString\((?:error|err|cause)\))`;
+/** The text of an error or of a warning. */
+const MESSAGE = String.raw`(?:\b(?:message|warning)\b|\b(?:reasonOf|messageOf)\([\w.]+\)|\bString\((?:error|err|cause)\))`;
 const SEARCHES =
   'includes|startsWith|endsWith|indexOf|lastIndexOf|search|match|matchAll|replace|replaceAll|split';
 /** Code that depends on the words of a message. */
@@ -37,6 +37,8 @@ const MATCHING = [
   new RegExp(String.raw`${MESSAGE}\s*\??\.(?:${SEARCHES})\(`, 'g'),
   new RegExp(String.raw`\.(?:test|exec)\(\s*[\w.?]*${MESSAGE}`, 'g'),
   new RegExp(String.raw`(?<!typeof [\w.?]*)${MESSAGE} [!=]== (?:'…'|\x60)`, 'g'),
+  // The label of a difference.
+  /\.(?:test|exec)\(\s*[\w.?]*\bplace\)|\bplace\.(?:match|replace)\(/g,
   new RegExp(String.raw`\bswitch \([\w.?]*${MESSAGE}\)`, 'g'),
 ];
 
@@ -111,17 +113,9 @@ export const SOURCE_RULES: readonly Rule[] = [
       'packages/cluster-api/src/base/config/flags.ts',
       'packages/cluster-api/src/base/tls/connect.ts',
       'packages/cluster-api/src/node/backup-streams/temporary-copy.ts',
-      // They read our own words.
-      'packages/cluster-api/src/metadctl/command/preview.ts',
-      'packages/cluster-api/src/metadctl/command/write.ts',
-      'packages/cluster-api/src/metadctl/data/history.ts',
-      'packages/cluster-api/src/metadctl/definition/origins.ts',
-      'packages/cluster-api/src/metadctl/definition/read-sections.ts',
       'packages/cluster-api/src/metadctl/definition/read-table.ts',
-      'packages/cluster-api/src/metadctl/fleet/apply.ts',
-      'packages/cluster-api/src/metadctl/fleet/preview-plan.ts',
-      'packages/metad-api/src/client/dry-runs.ts',
-      'packages/metad-api/src/requests/reasons.ts',
+      // The fallback for nodes that send no details.
+      'packages/metad-api/src/client/older-nodes.ts',
     ],
     refuses: eachAt(
       SOURCE,
@@ -135,6 +129,8 @@ export const SOURCE_RULES: readonly Rule[] = [
       'if (String(error).match(LOCKED)) return;',
       "if (error.message === 'Not found') return;",
       'switch (error.message) {}',
+      "if (warning.startsWith('the mapping target')) return;",
+      'const isSecret = SECRET.test(difference.place);',
     ),
   },
   {

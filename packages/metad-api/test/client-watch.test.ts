@@ -144,8 +144,9 @@ describe('watch', () => {
   });
 
   test('sends the ETag of the state that it knows, and treats 304 as a time-out', async () => {
-    const { state, node } = await holding();
     for (const since of [undefined, 1]) {
+      // A node of its own, because the last request of the other watch may still be on its way.
+      const { state, node } = await holding();
       const watching = new Watching(clientOf([node.url]), '/a', { since });
       await waitFor(() => expect(state.held).toBe(1));
       expect(node.received.at(-1)?.headers['if-none-match']).toBe('"1.json"');
@@ -157,7 +158,6 @@ describe('watch', () => {
       await watching.until('second');
       expect(watching.values).toEqual(since === undefined ? ['first', 'second'] : ['second']);
       await watching.end();
-      state.set(1, 'first');
     }
   });
 

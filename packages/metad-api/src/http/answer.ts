@@ -27,6 +27,8 @@ export interface Answer {
   /** The version of the state in the body. Null when the body shows no state. */
   readonly version: Version | null;
   readonly headers: Readonly<Record<string, string>>;
+  /** That of its problem. */
+  readonly summary?: string;
   /** The prepared header fields and body, for answers that are sent often. */
   readonly wire?: WireForm;
 }

@@ -40,6 +40,8 @@ export interface Problem {
   readonly reason: Reason;
   /** Says what is wrong and what to do. */
   readonly message: string;
+  /** For the request log, in place of a message that quotes the request. */
+  readonly summary?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** For programs. The manage port sends those that have a `cause`; the cluster port has members of its own. */
   readonly details?: Partial<ProblemDetails> & Readonly<Record<string, Detail>>;
@@ -87,6 +89,16 @@ export function atItem(list: 'if' | 'do', index: number, problem: Problem): Prob
     ...detailed(problem, { position: { list, index } }),
     message: `${list}[${index}]: ${problem.message}`,
   };
+}
+
+/** For a parameter or a header of the metadata port. */
+export function badOption(name: string, cause: string): Problem {
+  return { ...badRequest(`${name}: ${cause}`), summary: `invalid ${name}` };
+}
+
+export function notReached(version: number): Problem {
+  const summary = 'this node has not reached the requested version yet';
+  return { ...unavailable(`this node has not reached version ${version} yet`), summary };
 }
 
 export function badParameter(parameter: string, cause: string): Problem {

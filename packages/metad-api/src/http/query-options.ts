@@ -1,5 +1,5 @@
 import { type Version, version } from '@metad/kv-store';
-import { badRequest, type Checked, ok, refuse } from './problem.ts';
+import { badOption, type Checked, ok, refuse } from './problem.ts';
 
 export type Consistency = 'local' | 'linearizable';
 
@@ -23,7 +23,7 @@ export function findIgnoredWait(query: URLSearchParams): string | null {
 export function readConsistency(query: URLSearchParams | null, standard: Consistency): Checked<Consistency> {
   const value = query?.get('consistency') ?? standard;
   if (value === 'local' || value === 'linearizable') return ok(value);
-  return refuse(badRequest(`consistency: expected "local" or "linearizable", not ${JSON.stringify(value)}`));
+  return refuse(badOption('consistency', `expected "local" or "linearizable", not ${JSON.stringify(value)}`));
 }
 
 /** For metadata requests whose `consistency` was checked before. */
@@ -55,7 +55,7 @@ export function readMinVersion(
   const asked = readVersion(text);
   if (text !== null && asked === null && !/^0*$/.test(text)) {
     return refuse(
-      badRequest(`min_version: ${JSON.stringify(text)} is not a version; pass a positive integer`),
+      badOption('min_version', `${JSON.stringify(text)} is not a version; pass a positive integer`),
     );
   }
   const seen = readVersion(header ?? null);
@@ -102,7 +102,7 @@ function readSeconds(query: URLSearchParams | null, name: string): Checked<numbe
   const text = query?.get(name) ?? '';
   if (text === '') return ok(null);
   if (!/^\d+(?:\.\d+)?$/.test(text)) {
-    return refuse(badRequest(`${name}: expected a number of seconds, not ${JSON.stringify(text)}`));
+    return refuse(badOption(name, `expected a number of seconds, not ${JSON.stringify(text)}`));
   }
   return ok(Number(text));
 }

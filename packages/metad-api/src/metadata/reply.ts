@@ -279,7 +279,8 @@ function forNeutron(answer: Answer): Answer {
  */
 export function errorAnswer(problem: Problem, version: Version | null): Answer {
   const headers = { ...problem.headers, [ERROR_HEADER]: problem.reason };
-  return problemAnswer({ ...problem, headers }, PLAIN_TEXT, version);
+  const answer = problemAnswer({ ...problem, headers }, PLAIN_TEXT, version);
+  return problem.summary === undefined ? answer : { ...answer, summary: problem.summary };
 }
 
 /** The answer to a request that hit a bug or a fault. */

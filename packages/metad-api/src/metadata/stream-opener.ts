@@ -3,7 +3,7 @@ import type { Answer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Budget } from '../http/budget.ts';
 import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
-import { type Checked, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
+import { type Checked, notReached, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Freshness } from '../read/freshness.ts';
@@ -108,7 +108,7 @@ export class StreamOpener {
     if (streams.waiters.isStopped) return stopping;
     if (since === null) return null;
     const outcome = await catchUp.reaches(since, request);
-    if (outcome === 'behind') return unavailable(`this node has not reached version ${since} yet`);
+    if (outcome === 'behind') return notReached(since);
     return outcome === 'stopped' ? stopping : null;
   }
 }

@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Networks } from '../hosts/networks.ts';
 import type { ApiRequest } from '../http/api-request.ts';
-import { type Problem, unavailable } from '../http/problem.ts';
+import { notReached, type Problem, unavailable } from '../http/problem.ts';
 import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
 import type { Replica, ReplicaStatus } from '../replica.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
@@ -128,13 +128,12 @@ export class Freshness {
   ): Promise<Problem | null> {
     const newest = this.#feed.version;
     if (consistency === 'linearizable' && version > newest) {
-      return unavailable(`there is no version ${version} yet: the newest is ${newest}`);
+      const summary = `the requested version does not exist yet: the newest is ${newest}`;
+      return { ...unavailable(`there is no version ${version} yet: the newest is ${newest}`), summary };
     }
     const outcome = await this.#catchUp.reaches(version, request);
     if (outcome === 'reached') return null;
-    return outcome === 'stopped'
-      ? unavailable('this node is stopping')
-      : unavailable(`this node has not reached version ${version} yet`);
+    return outcome === 'stopped' ? unavailable('this node is stopping') : notReached(version);
   }
 
   /**

@@ -58,13 +58,13 @@ export function findDenial(profile: ClientProfile, path: string): Denial {
 }
 
 /** For any error but a 404. */
-export function explainError(request: Sender, { status, body }: Answer): string {
-  const message = typeof body === 'string' ? body.trimEnd() : '';
+export function explainError(request: Sender, { status, body, summary }: Answer): string {
   if (status === STATUS_OF.unauthorized)
     return hasToken(request)
       ? 'the session token has expired, or is not for this client'
       : 'a session token is required, and the request has none';
-  // These messages quote the request. Many begin with the name of a parameter.
-  if (status === STATUS_OF.badRequest) return `invalid ${/^[\w-]+(?=: )/.exec(message)?.[0] ?? 'request'}`;
-  return message.replace(/version \d+/, 'the requested version') || 'this node was not serving';
+  if (summary !== undefined) return summary;
+  // These messages may quote the request.
+  if (status === STATUS_OF.badRequest) return 'invalid request';
+  return (typeof body === 'string' && body.trimEnd()) || 'this node was not serving';
 }

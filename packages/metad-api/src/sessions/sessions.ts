@@ -5,7 +5,7 @@ import type { Networks } from '../hosts/networks.ts';
 import { isSameMachine, type Owner, type Owners, readOwner } from '../hosts/owners.ts';
 import { type Answer, answerOf } from '../http/answer.ts';
 import type { Sender } from '../http/api-request.ts';
-import { badRequest, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
+import { badOption, type Checked, ok, type Problem, refuse } from '../http/problem.ts';
 import { findRange } from '../view/ranges.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import {
@@ -27,7 +27,7 @@ export const EC2_TOKEN_HEADER = 'x-aws-ec2-metadata-token';
 const TOKEN_HEADER = 'x-metad-token';
 const TOKEN_HEADERS = [TOKEN_HEADER, EC2_TOKEN_HEADER];
 const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
-const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER];
+const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER] as const;
 const MAX_TTL_SECONDS = 6 * 60 * 60;
 /** A token with more time left was made while the time was ahead. The margin is for nodes of older releases, which use their own clocks. */
 const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
@@ -46,8 +46,9 @@ export const PASS_ENDED: Problem = {
   message: `this request needs a new session token; ${ADVICE}`,
   headers: { 'WWW-Authenticate': `${CHALLENGE}, stale=true` },
 };
-const INVALID_TTL = badRequest(
-  `${TTL_HEADERS[0]}: expected the lifetime of the token, from 1 to ${MAX_TTL_SECONDS} seconds`,
+const INVALID_TTL = badOption(
+  TTL_HEADERS[0],
+  `expected the lifetime of the token, from 1 to ${MAX_TTL_SECONDS} seconds`,
 );
 const FORWARDED: Problem = {
   reason: 'forbidden',

@@ -1,8 +1,9 @@
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import type { Reach } from '../../client/audience.ts';
 import type { Identity } from '../../credentials/credential.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
-import { queryOf, response } from '../../routes/schemas.ts';
+import { queryOf, response, type ShapeOf } from '../../routes/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY } from '../base/common.ts';
 import { DETAILS } from '../base/details-schema.ts';
@@ -31,7 +32,7 @@ const REACH = z.object({
   exact: z.boolean(),
   refused: z.int().describe('The guests that asked in the last 24 hours, and would be refused'),
   refusedExact: z.boolean().describe('False: requests may be missing, so `refused` may be too low'),
-});
+} satisfies ShapeOf<Reach>);
 const VALUES = z.object({
   count: z.int(),
   paths: z.array(z.string()).describe('The first 50'),
