@@ -148,8 +148,8 @@ export class RegistryView {
   }
 
   #parsed<T>(kind: RowKind, name: string): T | undefined {
-    const row = this.row(kind, name);
-    return row && JSON.parse(row.value);
+    const value = this.#statements.value.get(kind, name);
+    return value === undefined ? undefined : JSON.parse(value);
   }
 }
 
@@ -161,6 +161,9 @@ function prepareStatements(db: Database.Database) {
     row: db.prepare<[kind: string, name: string], RecordRow>(
       'SELECT value, version, touched FROM registry WHERE kind = ? AND name = ?',
     ),
+    value: db
+      .prepare<[kind: string, name: string], string>('SELECT value FROM registry WHERE kind = ? AND name = ?')
+      .pluck(),
     // Without the plus and the cast, SQLite looks at these parameters, and so compiles the statement again for each run.
     names: db
       .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(

@@ -84,8 +84,11 @@ const ANSWER = z.object({
 });
 export type SurveyAnswer = z.output<typeof ANSWER>;
 
+/** A rollout checks an item for each host and member, in both directions. */
+const COMPILED = { question: z.compile(QUESTION), answer: z.compile(ANSWER) };
+
 export function readAnswer(text: string): SurveyAnswer | null {
-  return parsed(ANSWER, text);
+  return parsed(COMPILED.answer, text);
 }
 
 /** Answers a survey from this node's log, whose state has `version`. The answer to an unknown question is empty. */
@@ -94,7 +97,7 @@ export function* answerSurvey(
   log: RequestLog,
   version: number,
 ): Steps<{ readonly text: string }> {
-  const question = parsed(QUESTION, text);
+  const question = parsed(COMPILED.question, text);
   if (question === null) return { text: '' };
   const page = new Page(log, question.detailed === true);
   const next = yield* fill(page, question, log);

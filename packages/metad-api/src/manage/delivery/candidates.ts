@@ -66,7 +66,9 @@ export class Candidates {
       const page = view.grants().page(kind, { after: last, limit: PAGE_CLIENTS });
       for (const [client, listed] of page) {
         const items = listed ?? itemsOf(view.effects().grant(client));
-        const isCandidate = items.some((item) => this.#mayOpen(item)) && (yield* this.#isAllowed(items));
+        const isCandidate =
+          items.some((item) => this.#mayOpen(item)) &&
+          (items.every(isPlainGrant) || (yield* this.#isAllowed(items)));
         const goesOn = visit(client, isCandidate);
         if (goesOn !== true && !(yield* decided(goesOn))) return;
         if (meter.isFullWith(TEXT_LEAVES + items.length / 2, 0)) yield;
@@ -138,6 +140,11 @@ export class Candidates {
     this.#known.set(text, isAllowed, text.length);
     return isAllowed;
   }
+}
+
+/** Such an item allows all below its path, so compiling it would tell no more than its text. */
+function isPlainGrant(item: Items[number]): boolean {
+  return typeof item === 'string' || (item[1] === 1 && !item[0].includes('/*'));
 }
 
 function itemsOf({ mapping, rules }: Grant): Items {

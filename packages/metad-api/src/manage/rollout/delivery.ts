@@ -99,12 +99,31 @@ export class DeliveryCheck {
   *hasAll(): Steps<boolean> {
     const { isOpaque } = this.#past.timeline;
     for (const client of clientsOf(this.#machine)) {
-      const hasBoot = this.#casesOf(client, ROOT).some(({ look }) => look.before.boot ?? look.after.boot);
+      const cases = this.#casesOf(client, ROOT);
+      if (!isOpaque && (yield* this.#hasEveryLeaf(cases))) continue;
+      const hasBoot = cases.some(({ look }) => look.before.boot ?? look.after.boot);
       // Of an unknown change, the usual request is all that one can ask for.
       for (const path of isOpaque ? [SELF] : hasBoot ? [ROOT, ...BOOT_PATHS] : [ROOT])
         if ((yield* this.#findMiss(client, path, this.#allSends())) !== null) return false;
     }
     return true;
+  }
+
+  /**
+   * Proves `hasAll` for most hosts at a fraction of its cost. If the profile is the same and has no layers, the differences in
+   * any answer are the changed leaves. False means only that this proof fails.
+   */
+  *#hasEveryLeaf([only, other]: readonly Case[]): Steps<boolean> {
+    if (only === undefined || other !== undefined) return false;
+    const { look, transition } = only;
+    const { access, mapping } = look.after;
+    const hasLayers = mapping?.some(({ targets }) => targets.length > 1);
+    if (look.before !== look.after || access === null || hasLayers || !transition.stands(look)) return false;
+    if (this.#past.scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+    const scopes = this.#allSends()
+      .filter(({ profile, path }) => profile === look.after && !isDocument(profile, path))
+      .map(({ profile, path }) => scopeOf(profile, path));
+    return !(yield* transition.leaves.some(access, ROOT, (leaf) => !scopes.some((one) => one.shows(leaf))));
   }
 
   /** Whether the machine can see a change. A value that its layers shadow concerns it only if it asks for that path. */
@@ -238,23 +257,25 @@ export class DeliveryCheck {
 
   /** The responses since the version, newest read first. */
   #allSends(): readonly Send[] {
+    if (this.#sends !== null) return this.#sends;
     const { timeline, profiles, scan } = this.#past;
     // Beyond these, the changes are not known.
     const last = Math.min(scan.version, timeline.horizon - 1);
-    this.#sends ??= this.#reads.flatMap((read) => {
+    const sends: Send[] = [];
+    for (const read of this.#reads) {
       const { client, path, sentVersion, earlierVersions } = read;
       const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
       // The last answer was the same at all versions between these two.
       const ends = [timeline.version, last].map((end) => Math.max(sameSince, Math.min(sentVersion, end)));
-      return [...new Set([...ends, ...(earlierVersions ?? [])])]
-        .filter((version) => version >= Math.max(timeline.version, read.since) && version <= last)
-        .filter((version) => profiles.hasAddress(this.#machine, client, version))
-        .map((version) => {
-          const moment = at(version);
-          return { read, version, path, moment, profile: this.#profileAt(client, moment) };
-        });
-    });
-    return this.#sends;
+      for (const version of new Set(ends.concat(earlierVersions ?? []))) {
+        if (version < Math.max(timeline.version, read.since) || version > last) continue;
+        if (!profiles.hasAddress(this.#machine, client, version)) continue;
+        const moment = at(version);
+        sends.push({ read, version, path, moment, profile: this.#profileAt(client, moment) });
+      }
+    }
+    this.#sends = sends;
+    return sends;
   }
 
   /** A node that lags may have answered the same request with an older state afterwards. */
