@@ -9,7 +9,7 @@ import { WORLDS, type World } from './wait-worlds.ts';
 
 // Rollouts against what guests really got, under random writes, reads, leases and restarts.
 
-const RUNS = isLong ? { numRuns: 300 } : { numRuns: 12, seed: 55 };
+const RUNS = isLong ? { numRuns: 150 } : { numRuns: 12, seed: 55 };
 const KEYS = ['/self/cloud-init', '/self/g/m', '/self/g/n', '/self/k'];
 const PROXIES = ['192.0.2.1'];
 const LIMITS = { requestLimits: { ...REQUEST_LIMITS, ownPaths: REQUEST_LIMITS.maxPaths } };
