@@ -1,6 +1,6 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { ROOT, sh } from './shell.ts';
@@ -42,7 +42,8 @@ function firmwareOf(source: string): string {
   return option;
 }
 
-describe.each(['bookworm', 'trixie'])('Debian %s', (suite) => {
+/** `suite` is a release of Debian. Each has a test file, because both together take too long for one part. */
+export function testBoots(suite: string): void {
   let folder: string;
   let root: string;
   let terminals: Terminals;
@@ -150,4 +151,4 @@ describe.each(['bookworm', 'trixie'])('Debian %s', (suite) => {
     expect(seen).toMatch(/^WORKERS=4.*lan\.100@lan: .*state UP.*802\.1Q id 100 .*inet 10\.0\.100\.13\/24/s);
     await expectSetUp('OpenStack');
   });
-});
+}

@@ -1,0 +1,4 @@
+import { describe } from 'vitest';
+import { testBoots } from './cloud-init-boots.ts';
+
+describe('Debian trixie', () => testBoots('trixie'));
