@@ -5,7 +5,7 @@ import { listening } from './listening.ts';
 import { askMetadata, JSON_TYPE, type Sent, settle, versionOf } from './test-node.ts';
 import { TestStream } from './test-stream.ts';
 
-export const KINDS = ['long poll', 'long poll with ETag', 'ETag', 'SSE', 'typed client'] as const;
+export const KINDS = ['long poll', 'long poll with ETag', 'envelope', 'ETag', 'SSE', 'typed client'] as const;
 export type Kind = (typeof KINDS)[number];
 
 /** More requests of one follower between two checks are a loop. */
@@ -91,6 +91,7 @@ export class Followers {
   async #follow(follower: Follower): Promise<void> {
     if (follower.kind === 'SSE') return this.#stream(follower);
     if (follower.kind === 'typed client') return this.#watch(follower);
+    if (follower.kind === 'envelope') return this.#pollEnvelopes(follower);
     const poll = this.#poller(follower);
     if (follower.kind === 'ETag') follower.look = poll;
     else while (!this.#stopped.signal.aborted) await poll();
@@ -111,6 +112,21 @@ export class Followers {
       if (isRefusal(response)) await this.#restIfRefused(follower);
       else if (response.status === 200 || response.status === 404) seen.push(await contentOf(response));
     };
+  }
+
+  /** It sees no header, as behind Neutron's proxy. */
+  async #pollEnvelopes(follower: Follower): Promise<void> {
+    let wait = '';
+    while (!this.#stopped.signal.aborted) {
+      await this.#mayAsk(follower);
+      const response = await this.#ask(follower, `${follower.path}?envelope=true${wait}`, { accept: '*/*' });
+      if (isRefusal(response)) await this.#restIfRefused(follower);
+      if (response.status !== 200 && response.status !== 404) continue;
+      const { version, value } = (await response.json()) as { version: number; value: unknown };
+      expect(version).toBe(versionOf(response));
+      follower.seen.push(value);
+      wait = `&wait=true&timeout=600&prev_version=${version}`;
+    }
   }
 
   /** It ignores an empty `id`, as some libraries do. */

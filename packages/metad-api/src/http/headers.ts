@@ -7,6 +7,8 @@ export const REQUEST_ID_HEADER = 'X-Metad-RequestID';
 export const VERSION_HEADER = 'X-Metad-Version';
 /** On errors of the metadata API: the reason, for programs. */
 export const ERROR_HEADER = 'X-Metad-Error';
+/** `true` on an answer whose body is `{version, stale, value}`. An older node ignores `envelope=true`. */
+export const ENVELOPE_HEADER = 'X-Metad-Envelope';
 /** On the answer to a write that can't be undone. */
 export const UNDO_HEADER = 'X-Metad-Undo';
 /** On answers of a node that has found no leader since it started. */
@@ -20,6 +22,7 @@ export type CrossOrigin = (origin: string | undefined) => readonly string[];
 const NONE: readonly string[] = [];
 const EXPOSED = [
   'ETag',
+  ENVELOPE_HEADER,
   ERROR_HEADER,
   LAST_STATE_HEADER,
   REQUEST_ID_HEADER,

@@ -48,6 +48,7 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
+import { readEnvelope } from './envelope.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
 import { OpenWait } from './open-wait.ts';
@@ -87,6 +88,7 @@ interface MetadataParts {
 /** A read with options or conditions. */
 interface Read extends Question, WaitQuery {
   readonly reply: Reply;
+  readonly isEmbedded: boolean;
   /** The state that the client already has, from `If-None-Match`. */
   readonly has: ReturnType<typeof heldVersion>;
 }
@@ -160,10 +162,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
   #answer(reply: Reply, caller: Caller): Answer | Promise<Answer | null> {
     const { request } = reply;
     const accept = request.header('accept');
-    const format = negotiate(accept);
     const target = parseTarget(request.target, this.#parts.settings);
     const query = target.type === 'ok' ? target.value.query : null;
+    const isRead = request.method === 'GET' || request.method === 'HEAD';
+    const envelope = readEnvelope(query !== null && isRead && !prefersEvents(accept) ? query : null);
+    const isEmbedded = envelope.type === 'ok' && envelope.value;
+    const format = isEmbedded ? 'json' : negotiate(accept);
     const form = { format, pretty: isPretty(query) };
+    reply.hasEnvelope = isEmbedded;
     reply.addressTo(caller, form);
     if (target.type === 'ok') reply.path = target.value.path;
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isFollowing(request, query)))
@@ -171,9 +177,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
     const reported = part && this.#answerReport(reply, caller, part, form);
     if (reported) return reported;
-    if (request.method !== 'GET' && request.method !== 'HEAD')
-      return this.#answerOther(reply, caller, target, form);
+    if (!isRead) return this.#answerOther(reply, caller, target, form);
     if (target.type === 'problem') return this.#problem(target.problem, form);
+    if (envelope.type === 'problem') return this.#problem(envelope.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
     const { client: host, namedBy } = caller;
@@ -184,7 +190,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (prefersEvents(accept)) return this.#openStream({ host, path, namedBy, form }, query, reply);
     if (query !== null || hasConditions(request)) {
       const has = heldVersion(request, format);
-      return this.#answerWithOptions({ host, path, namedBy, form, reply, has }, query);
+      return this.#answerWithOptions({ host, path, namedBy, form, isEmbedded, reply, has }, query);
     }
     const problem = this.#freshness.findProblem();
     return problem === null
@@ -279,7 +285,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { host, path, namedBy, form, reply, has } = read;
+    const { host, path, namedBy, form, isEmbedded, reply, has } = read;
     const { request } = reply;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
@@ -302,7 +308,19 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const options = { since, timeoutMs: Math.min(timeoutMs.value, limitMs), jitterMs: jitterMs.value };
     const freshness = asksForFreshness(query) ? query : null;
     this.#hold(
-      { host, path, namedBy, form, reply, has, share: share.value, freshness, leave: null, unwatch: null },
+      {
+        host,
+        path,
+        namedBy,
+        form,
+        isEmbedded,
+        reply,
+        has,
+        share: share.value,
+        freshness,
+        leave: null,
+        unwatch: null,
+      },
       options,
     );
     return null;

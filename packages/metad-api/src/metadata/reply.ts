@@ -3,7 +3,7 @@ import { assert } from '@metad/raft-core';
 import type { Caller } from '../hosts/callers.ts';
 import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
-import { CACHE_HEADERS, ERROR_HEADER } from '../http/headers.ts';
+import { CACHE_HEADERS, ERROR_HEADER, STALE_HEADER } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
 import {
@@ -24,6 +24,7 @@ import type { OpenPasses } from '../sessions/open-passes.ts';
 import { PASS_ENDED, type Pass, type PassEnd, type Sessions } from '../sessions/sessions.ts';
 import { SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
+import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
 import { farewell, STOPPING } from './state-event.ts';
 
@@ -51,6 +52,7 @@ export class Reply implements Visit {
   onWithdrawn: ((end: PassEnd) => void) | null = null;
   /** The owner before the barrier of a linearizable read may be out of date. Such a read calls `followOwner` after it. */
   isLinearizable = false;
+  hasEnvelope = false;
   #form: Form = PLAIN_TEXT;
   #isForNeutron = false;
   #hasBegun = false;
@@ -221,7 +223,9 @@ export class Reply implements Visit {
         path: IDENTITY_PATH,
         status: answer.status,
       });
-    this.#writer.answer(withFields(answer, fieldsFor(this.request)), this.#exchange.requestId);
+    const fields = fieldsFor(this.request);
+    const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER)) : answer;
+    this.#writer.answer(withFields(sent, fields), this.#exchange.requestId);
     this.#hasBegun = true;
     this.#context.recorder.noteAnswer(this, admitted, end !== null || this.#isWithdrawn);
   }

@@ -83,8 +83,8 @@ export class Recipe implements Entry, Bookmark {
 
 const FORMATS = { text: 0, json: 1, yaml: 2 } as const;
 
-function formOf({ form, isEvent }: Asked): number {
-  return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEvent ? 8 : 0);
+function formOf({ form, isEmbedded }: Asked): number {
+  return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded ? 8 : 0);
 }
 
 /** Random, so that no client can choose paths that replace the recipes of another one. */

@@ -15,8 +15,8 @@ export interface Question {
   readonly host: string | null;
   readonly path: string;
   readonly form: Form;
-  /** Whether the answer becomes an event of a stream. It is JSON then, even for a boot file. */
-  readonly isEvent?: boolean;
+  /** Whether the answer goes into an event or an envelope. It is JSON then, even for a boot file. */
+  readonly isEmbedded?: boolean;
   /** Is given the bookmark of the cached answer. */
   readonly reply?: { bookmark: Bookmark | null };
 }
@@ -27,13 +27,13 @@ export type Asked = Omit<Question, 'host'>;
  * Two reads with equal keys have the same answer at the same version, and depend on the same paths. So the thousands of
  * machines of one cluster share the answer for `/self/cluster`, whatever their other rules are.
  */
-export function answerKey(profile: ClientProfile, { path, form, isEvent }: Asked): string {
+export function answerKey(profile: ClientProfile, { path, form, isEmbedded }: Asked): string {
   const source = onlySourceOf(profile, path);
   const content = source && profile.access && describe(source, profile.access);
   if (content) return JSON.stringify([nameOf(form), ...content]);
   return JSON.stringify([
     profile.id,
-    isEvent && bootAt(profile, path) !== null ? 'event' : nameOf(form),
+    isEmbedded && bootAt(profile, path) !== null ? `embedded ${nameOf(form)}` : nameOf(form),
     path,
   ]);
 }

@@ -241,10 +241,10 @@ function* readWhole({ question, view, version, profile }: Look): Steps<Reading> 
 }
 
 /** A boot file is sent as it is, whatever format the client accepts. */
-function fileReading(bytes: Buffer | null, { form, isEvent }: Question, version: Version): Reading {
+function fileReading(bytes: Buffer | null, { form, isEmbedded }: Question, version: Version): Reading {
   if (bytes === null) return refuse(MISSING);
   const parts = { form, version, headers: tagHeaders(version, form.format) };
-  if (isEvent)
+  if (isEmbedded)
     return { type: 'made', answer: answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) }) };
   const isText = isUtf8(bytes);
   const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';

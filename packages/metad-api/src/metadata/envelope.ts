@@ -1,0 +1,33 @@
+import type { Answer, Body } from '../http/answer.ts';
+import { ENVELOPE_HEADER } from '../http/headers.ts';
+import { CONTENT_TYPE } from '../http/negotiate.ts';
+import { badOption, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
+
+const NO_ENVELOPE = ok(false);
+const END = '}';
+const END_BYTES = Buffer.from(END);
+
+/** Whether the client wants the version in the body. Some proxies drop the headers of a response. */
+export function readEnvelope(query: URLSearchParams | null): Checked<boolean> {
+  const text = query?.get('envelope')?.toLowerCase() ?? '';
+  if (text === '' || text === 'false') return NO_ENVELOPE;
+  if (text === 'true') return ok(true);
+  return refuse(badOption('envelope', `expected "true" or "false", not ${JSON.stringify(text)}`));
+}
+
+/** Puts a state, which is JSON or missing, into `{version, stale, value}`. The value is shared, not copied. */
+export function inEnvelope(answer: Answer, stale: boolean): Answer {
+  const { status, version, headers } = answer;
+  const isMissing = status === STATUS_OF.notFound;
+  if (version === null || (status !== 200 && !isMissing)) return answer;
+  const start = `{"version":${version},"stale":${stale},"value":`;
+  const [value, bytes]: [Body, number] = isMissing ? ['null', 4] : [answer.body, answer.length];
+  return {
+    status,
+    contentType: CONTENT_TYPE.json,
+    body: typeof value === 'string' ? start + value + END : [Buffer.from(start), ...value, END_BYTES],
+    length: start.length + bytes + END.length,
+    version,
+    headers: { ...headers, [ENVELOPE_HEADER]: 'true' },
+  };
+}
