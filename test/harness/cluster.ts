@@ -6,7 +6,9 @@ import { waitUntil } from './wait-until.ts';
 
 /** Longer than the limit of `waitUntil`, whose error message says more than a test's timeout. */
 const TEST_TIMEOUT_MS = 180_000;
+/** For a node that may be frozen. */
 const PROBE_TIMEOUT_MS = 2_000;
+const METRICS_TIMEOUT_MS = 20_000;
 
 /**
  * Creates nodes for the tests of one file. Prints their logs if a test fails, and removes them at the end.
@@ -68,19 +70,19 @@ export class Cluster extends NodeSet {
   /** Waits for a leader and returns its id. If several nodes claim to lead, the newest term counts. */
   leader(ids: readonly number[] = this.runningIds): Promise<number> {
     return waitUntil(async () => {
-      const settled = await Promise.allSettled(ids.map((id) => this.metrics(id)));
+      const settled = await Promise.allSettled(ids.map((id) => this.metrics(id, PROBE_TIMEOUT_MS)));
       const seen = settled.flatMap((result) => (result.status === 'fulfilled' ? [result.value.Ok] : []));
       const term = Math.max(...seen.map(({ current_term }) => current_term));
       return seen.find((node) => node.state === 'Leader' && node.current_term === term)?.id ?? null;
     }, `a leader among ${ids}`);
   }
 
-  async metrics(id: number): Promise<ClusterMetrics> {
+  async metrics(id: number, timeoutMs = METRICS_TIMEOUT_MS): Promise<ClusterMetrics> {
     const reply = await send({
       port: this.node(id).ports.cluster,
       path: '/metrics',
       headers: this.#authorization,
-      timeoutMs: PROBE_TIMEOUT_MS,
+      timeoutMs,
     });
     return json(reply) as ClusterMetrics;
   }

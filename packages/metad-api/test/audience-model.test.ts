@@ -50,9 +50,7 @@ const historyOf = ({ start, command }: World) =>
   fc.tuple(start, fc.array(command, { minLength: 3, maxLength: 12 })).map((parts) => parts.flat());
 
 describe.for(WORLDS)('$name', (world) => {
-  test('the readers of a path are those whose real reads show a value of it', {
-    timeout: 600_000,
-  }, async () => {
+  test('the readers of a path are those whose real reads show a value of it', async () => {
     let found = 0;
     const property = fc.asyncProperty(historyOf(world), async (commands) => {
       const node = await nodeWith(commands);
@@ -83,9 +81,7 @@ describe.for(WORLDS)('$name', (world) => {
     expect(found).toBeGreaterThan(RUNS.numRuns / 2);
   });
 
-  test('a client is behind until it reads a changed value, and never after that', {
-    timeout: 600_000,
-  }, async () => {
+  test('a client is behind until it reads a changed value, and never after that', async () => {
     let behind = 0;
     const query = fc.constantFrom('/', '/self', '/', '/self', ...world.queries);
     const follows = fc.tuple(...world.clients.map(() => query));

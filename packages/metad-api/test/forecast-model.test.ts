@@ -157,9 +157,7 @@ function valuesIn(tree: unknown, path = ''): string[] {
   );
 }
 
-test('a preview counts exactly the guests that are then refused, and reaches all whose answers change', {
-  timeout: 600_000,
-}, async () => {
+test('a preview counts exactly the guests that are then refused, and reaches all whose answers change', async () => {
   const seen = { refused: 0, effects: 0 };
   const writes = fc.array(write, { minLength: 10, maxLength: 10 });
   const property = fc.asyncProperty(guests, writes, async (all, list) => {

@@ -138,7 +138,7 @@ function statusOf({ line, host, claims = [] }: Call, before: State): number {
 
 const SEEDS = seeds(isLong ? 10 : 1);
 
-test.for(SEEDS)('both APIs agree after any calls (seed %i)', { timeout: 120_000 }, async (seed) => {
+test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
   const property = fc.asyncProperty(steps, async (all) => {
     const port = ManagePort.open();
     let before = await readState(port);

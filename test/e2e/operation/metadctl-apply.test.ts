@@ -156,7 +156,7 @@ test('export, then apply over any other state, gives the same state', async () =
     numRuns: isLong ? 60 : 12,
     endOnFailure: true,
   });
-}, 200_000);
+});
 
 test('export knows every member of a host, a range and a network', async () => {
   type Schemas = Record<string, { properties: object }>;
