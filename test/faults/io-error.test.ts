@@ -9,7 +9,7 @@ import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
 import { SHORT_LOG } from './kill-loop.ts';
 import { Load } from './load/load.ts';
-import { READER_IP } from './load/requests.ts';
+import { allowReader, READER_IP } from './load/requests.ts';
 
 // The leader's disk fails under load: in a sync of the log, in a write or a sync of the state, or by hanging.
 
@@ -105,21 +105,26 @@ test(
   'a leader whose disk hangs in a checkpoint is replaced too, says that it is stuck, and serves its guests',
   skipFor(missing),
   async () => {
-    const load = await Load.start(cluster, 'checkpoint');
+    await waitUntil(() => allowReader(cluster.node(1)).then(() => true), 'the rule of the reader');
     const hung = await cluster.leader();
     await cluster.manage(hung, 'PUT', '/v1/data/guest', { name: 'one' });
     writeFileSync(trigger, `hang-sqlite ${constants.errno.EIO} ${cluster.node(hung).dataDir}/log.db`);
+    // After a write of this size, the node makes a checkpoint at its next quiet tick. The answer may never come.
+    const large = Array.from({ length: 4 }, () => 'x'.repeat(400_000));
+    void cluster.manage(hung, 'PUT', '/v1/data/large', large).catch(() => null);
     await waitUntil(
       async () => (await cluster.manage(hung, 'GET', '/ready')).text.includes('thread is stuck'),
       `node ${hung} to be stuck`,
     );
-    await load.moreWrites();
+    const other = await cluster.leader(cluster.ids.filter((id) => id !== hung));
+    await cluster.write(other, 'during/the/hang', 'written');
     const answer = await cluster.metadata(hung, '/guest/name', READER_IP);
     expect([answer.text, answer.headers['x-metad-stale']]).toEqual(['"one"', 'true']);
 
     rmSync(trigger);
     await cluster.ready(hung);
-    expect(await load.problems()).toEqual([]);
+    await cluster.converged();
+    expect(await cluster.read(hung, 'during/the/hang')).toBe('written');
     expect(cluster.process(hung).exit).toBeNull();
   },
 );
