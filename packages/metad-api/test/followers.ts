@@ -166,7 +166,9 @@ export class Followers {
         this.#fault ??= error;
       }
     });
-    const client = new MetadClient({ endpoints: [`http://127.0.0.1:${port}`], firstBackoffMs: 1 });
+    // A request that the client gives up would stay in `#passOn`, and be counted twice.
+    const patience = { attemptTimeoutMs: 600_000, firstBackoffMs: 1, maxBackoffMs: 50 };
+    const client = new MetadClient({ endpoints: [`http://127.0.0.1:${port}`], ...patience });
     try {
       for await (const state of client.watch(follower.path, {
         signal: this.#stopped.signal,
