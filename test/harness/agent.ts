@@ -1,0 +1,33 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import * as go from '../../release/go.ts';
+import { ROOT } from '../parts.ts';
+
+const CACHE = join(ROOT, 'node_modules/.cache/agent');
+
+/** A reason for `skipFor`, or null if the agent can be built. */
+export const missingGo: string | null = go.missingGo;
+
+let built: Promise<string> | undefined;
+
+/**
+ * Builds `metad-agent` from the current sources, and resolves to its path. Always pass it a `-node`: the default is the
+ * metadata address of this machine.
+ */
+export function buildAgent(): Promise<string> {
+  built ??= build();
+  return built;
+}
+
+/** Test files take turns. The first one compiles, and the others find that the program is up to date. */
+async function build(): Promise<string> {
+  const file = join(CACHE, 'metad-agent');
+  mkdirSync(CACHE, { recursive: true });
+  await promisify(execFile)('flock', [join(CACHE, 'lock'), go.pathOf('go'), ...go.agentBuild(file)], {
+    cwd: go.MODULE,
+    env: go.GO_ENV,
+  });
+  return file;
+}
