@@ -3,7 +3,16 @@ import { eachAt, type File, type Rule } from './rule.ts';
 
 const REQUIRED = ['.ci', 'LICENSE', 'README.md', 'examples', 'packages', 'test'];
 const OPTIONAL = [
-  ...['.github', '.gitignore', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'release'],
+  ...[
+    '.github',
+    '.gitignore',
+    'CHANGELOG.md',
+    'CONTRIBUTING.md',
+    'SECURITY.md',
+    'docs',
+    'integrations',
+    'release',
+  ],
   ...['biome.json', 'package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'tsconfig.json'],
 ];
 

@@ -1,0 +1,154 @@
+// Package config reads the local configuration of the agent: flags, confd.toml and resource files.
+package config
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	defaultNode = "http://169.254.169.254"
+	// A year.
+	maxIntervalSeconds = 365 * 24 * 3600
+)
+
+// Settings has confd's names in confd.toml.
+type Settings struct {
+	Backend         string   `toml:"backend"`
+	Nodes           []string `toml:"nodes"`
+	Scheme          string   `toml:"scheme"`
+	CAFile          string   `toml:"client_cakeys"`
+	CertFile        string   `toml:"client_cert"`
+	KeyFile         string   `toml:"client_key"`
+	ConfDir         string   `toml:"confdir"`
+	Prefix          string   `toml:"prefix"`
+	Watch           bool     `toml:"watch"`
+	IntervalSeconds int      `toml:"interval"`
+	Once            bool     `toml:"onetime"`
+	DryRun          bool     `toml:"noop"`
+	SyncOnly        bool     `toml:"sync-only"`
+	KeepStageFile   bool     `toml:"keep-stage-file"`
+	LogLevel        string   `toml:"log-level"`
+
+	StateDir       string        `toml:"state-dir"`
+	CommandTimeout time.Duration `toml:"command-timeout"`
+	RetryFor       time.Duration `toml:"retry-for"`
+
+	PrintVersion bool `toml:"-"`
+	// The names in confd.toml that confd ignores too.
+	Ignored []string `toml:"-"`
+}
+
+func defaults() Settings {
+	return Settings{
+		Backend:         "metad",
+		Scheme:          "http",
+		ConfDir:         "/etc/confd",
+		IntervalSeconds: 600,
+		LogLevel:        "info",
+		StateDir:        "/var/lib/metad-agent",
+		CommandTimeout:  time.Minute,
+		RetryFor:        time.Minute,
+	}
+}
+
+// The settings of confd that the agent lacks, by their names in confd.toml.
+var lacking = []string{
+	"app_id", "auth_token", "auth_type", "basic_auth", "client_insecure", "file", "filter", "password", "path", "role_id",
+	"secret_id", "secret_keyring", "separator", "srv_domain", "srv_record", "table", "user_id", "username",
+}
+
+var logLevels = map[string]slog.Level{
+	"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn,
+	"error": slog.LevelError, "fatal": slog.LevelError, "panic": slog.LevelError,
+}
+
+func (s *Settings) readFile(name string) error {
+	unknown, err := decodeFile(name, s)
+	if err != nil {
+		return err
+	}
+	var problems []error
+	for _, key := range unknown {
+		if slices.Contains(lacking, key) {
+			problems = append(problems, fmt.Errorf("%s: the agent lacks the setting %s; remove it", name, key))
+		}
+	}
+	s.Ignored = unknown
+	return errors.Join(problems...)
+}
+
+func (s *Settings) readEnvironment() {
+	s.CAFile = cmp.Or(os.Getenv("CONFD_CLIENT_CAKEYS"), s.CAFile)
+	s.CertFile = cmp.Or(os.Getenv("CONFD_CLIENT_CERT"), s.CertFile)
+	s.KeyFile = cmp.Or(os.Getenv("CONFD_CLIENT_KEY"), s.KeyFile)
+}
+
+func (s Settings) check() error {
+	_, isLevel := logLevels[strings.ToLower(cmp.Or(s.LogLevel, "info"))]
+	switch {
+	case s.Backend != "metad":
+		return fmt.Errorf("the agent lacks the backend %q; pass -backend metad", s.Backend)
+	case !isLevel:
+		return fmt.Errorf("log-level: %q is not a level; pass debug, info, warn or error", s.LogLevel)
+	case s.IntervalSeconds < 1 || s.IntervalSeconds > maxIntervalSeconds:
+		return fmt.Errorf("interval: %d is out of range; pass 1 to %d seconds", s.IntervalSeconds, maxIntervalSeconds)
+	case s.CommandTimeout < time.Millisecond:
+		return fmt.Errorf("command-timeout: %s is too short; pass a duration like 60s", s.CommandTimeout)
+	case s.RetryFor < 0:
+		return fmt.Errorf("retry-for: %s is negative; pass a duration like 60s", s.RetryFor)
+	}
+	return nil
+}
+
+// Level returns the lowest level to log.
+func (s Settings) Level() slog.Level {
+	return logLevels[strings.ToLower(s.LogLevel)]
+}
+
+// NodeURLs adds the scheme to the nodes that have none.
+func (s Settings) NodeURLs() []string {
+	if len(s.Nodes) == 0 {
+		return []string{defaultNode}
+	}
+	urls := slices.Clone(s.Nodes)
+	for i, node := range urls {
+		if !strings.Contains(node, "://") {
+			urls[i] = s.Scheme + "://" + node
+		}
+	}
+	return urls
+}
+
+// TLS loads the certificates for https nodes.
+func (s Settings) TLS() (*tls.Config, error) {
+	config := &tls.Config{}
+	if s.CAFile != "" {
+		pem, err := ReadFile(s.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("client-ca-keys: %w", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM([]byte(pem)) {
+			return nil, fmt.Errorf("client-ca-keys: %s has no certificate in PEM format", s.CAFile)
+		}
+	}
+	if s.CertFile != "" || s.KeyFile != "" {
+		certPEM, certErr := ReadFile(s.CertFile)
+		keyPEM, keyErr := ReadFile(s.KeyFile)
+		certificate, err := tls.X509KeyPair([]byte(certPEM), []byte(keyPEM))
+		if err := cmp.Or(certErr, keyErr, err); err != nil {
+			return nil, fmt.Errorf("client-cert and client-key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{certificate}
+	}
+	return config, nil
+}

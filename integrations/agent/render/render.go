@@ -1,0 +1,45 @@
+// Package render runs confd's templates.
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"text/template"
+)
+
+// MaxBytes is the maximum size of a result.
+const MaxBytes = 64 << 20
+
+// Check finds syntax errors and unknown functions.
+func Check(name, text string) error {
+	_, err := parse(name, text, nil)
+	return err
+}
+
+// Render returns the whole result, or an error.
+func Render(name, text string, store Store) ([]byte, error) {
+	parsed, err := parse(name, text, store)
+	if err != nil {
+		return nil, err
+	}
+	var result limitedBuffer
+	if err := parsed.Execute(&result, nil); err != nil {
+		return nil, err
+	}
+	return result.buffer.Bytes(), nil
+}
+
+func parse(name, text string, store Store) (*template.Template, error) {
+	return template.New(name).Funcs(functions(store)).Parse(text)
+}
+
+type limitedBuffer struct {
+	buffer bytes.Buffer
+}
+
+func (b *limitedBuffer) Write(part []byte) (int, error) {
+	if b.buffer.Len()+len(part) > MaxBytes {
+		return 0, fmt.Errorf("the result is larger than %d MiB", MaxBytes>>20)
+	}
+	return b.buffer.Write(part)
+}

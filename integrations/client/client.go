@@ -1,0 +1,135 @@
+// Package client reads and watches the metadata port of a metad cluster.
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/url"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	connectTimeout = 3 * time.Second
+	maxHeaderBytes = 64 << 10
+	// The largest answer of a node, and room for its envelope.
+	maxAnswerBytes = 64<<20 + 1<<10
+)
+
+// Options configures a Client. Only Nodes is required.
+type Options struct {
+	// Nodes are http or https URLs. A path in a URL prefixes every request.
+	Nodes []string
+	TLS   *tls.Config
+	// Log gets the failures that the client recovers from.
+	Log *slog.Logger
+	// AttemptTimeout limits one request to one node. The duration of a long poll is added. Default 8 s.
+	AttemptTimeout time.Duration
+	// Wait is the duration of a long poll. Default 20 s, because Neutron's proxy cuts a request after 32 s.
+	Wait time.Duration
+	// Backoff is the pause after failures. Default from 200 ms to 5 s.
+	Backoff Backoff
+}
+
+// Client is safe for concurrent use.
+type Client struct {
+	options   Options
+	nodes     []*url.URL
+	firstNode int
+	transport *http.Transport
+	token     atomic.Pointer[string]
+}
+
+// New checks the options. It sends no request.
+func New(options Options) (*Client, error) {
+	if len(options.Nodes) == 0 {
+		return nil, errors.New("no node is given")
+	}
+	nodes := make([]*url.URL, len(options.Nodes))
+	for i, text := range options.Nodes {
+		node, err := url.Parse(text)
+		if err != nil || node.Hostname() == "" || node.User != nil || node.RawQuery != "" ||
+			(node.Scheme != "http" && node.Scheme != "https") {
+			return nil, fmt.Errorf("node %q is not valid; pass a URL like http://10.0.0.1:80", text)
+		}
+		nodes[i] = node
+	}
+	// A bare transport follows no redirect, and takes no proxy from the environment.
+	transport := &http.Transport{
+		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSClientConfig:        options.TLS,
+		DisableCompression:     true,
+		MaxResponseHeaderBytes: maxHeaderBytes,
+		IdleConnTimeout:        time.Minute,
+	}
+	return &Client{options: withDefaults(options), nodes: nodes, firstNode: rand.IntN(len(nodes)), transport: transport}, nil
+}
+
+func withDefaults(options Options) Options {
+	if options.Log == nil {
+		options.Log = slog.New(slog.DiscardHandler)
+	}
+	if options.AttemptTimeout == 0 {
+		options.AttemptTimeout = 8 * time.Second
+	}
+	if options.Wait == 0 {
+		options.Wait = 20 * time.Second
+	}
+	if options.Backoff == (Backoff{}) {
+		options.Backoff = Backoff{First: 200 * time.Millisecond, Max: 5 * time.Second}
+	}
+	return options
+}
+
+// Close closes the idle connections.
+func (c *Client) Close() {
+	c.transport.CloseIdleConnections()
+}
+
+type request struct {
+	method string
+	path   string
+	query  url.Values
+	header http.Header
+	// How long the node may hold the request.
+	hold time.Duration
+}
+
+type response struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (response, error) {
+	limit := r.hold + c.options.AttemptTimeout
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", limit))
+	defer cancel()
+	target := node.JoinPath((&url.URL{Path: r.path}).EscapedPath())
+	target.RawQuery = r.query.Encode()
+	outgoing, err := http.NewRequestWithContext(ctx, r.method, target.String(), nil)
+	if err != nil {
+		return response{}, err
+	}
+	outgoing.Header = r.header
+	incoming, err := c.transport.RoundTrip(outgoing)
+	if err != nil {
+		return response{}, err
+	}
+	defer incoming.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(incoming.Body, maxAnswerBytes+1))
+	if err != nil {
+		return response{}, err
+	}
+	if len(body) > maxAnswerBytes {
+		return response{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswerBytes>>20)
+	}
+	return response{incoming.StatusCode, incoming.Header, body}, nil
+}

@@ -1,0 +1,93 @@
+package client
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+)
+
+const maxQuotedBytes = 200
+
+// State is the content of a path at a version.
+type State struct {
+	Version uint64
+	// Value is a string or a Tree. It is nil if the path is missing, or hidden from this client.
+	Value any
+	// Stale is set if no current node has answered. The state may then miss writes.
+	Stale bool
+}
+
+// Tree is a branch of the metadata. Each member is a string or a Tree.
+type Tree = map[string]any
+
+// state accepts only an answer with a version. The 404 of a proxy does not mean that the path is missing.
+func (r response) state() (State, error) {
+	if r.status != http.StatusOK && r.status != http.StatusNotFound {
+		return State{}, r.refusal()
+	}
+	isJSON := strings.HasPrefix(r.header.Get("Content-Type"), "application/json")
+	hasVersion := r.header.Get("X-Metad-Version") != ""
+	switch {
+	case hasVersion && r.header.Get("X-Metad-Envelope") == "":
+		return r.plainState(isJSON)
+	case isJSON:
+		return r.envelopedState()
+	}
+	return State{}, fmt.Errorf("answered %d without a version: a proxy has made this answer, or hides the headers of an older node", r.status)
+}
+
+func (r response) envelopedState() (State, error) {
+	var envelope struct {
+		Version *uint64
+		Stale   *bool
+		Value   any
+	}
+	err := json.Unmarshal(r.body, &envelope)
+	isMissing := r.status == http.StatusNotFound
+	if err != nil || envelope.Version == nil || envelope.Stale == nil || isMissing != (envelope.Value == nil) {
+		return State{}, fmt.Errorf("answered %d with a body that is not an envelope", r.status)
+	}
+	if !isMissing && !isValue(envelope.Value) {
+		return State{}, errNoValue
+	}
+	return State{Version: *envelope.Version, Value: envelope.Value, Stale: *envelope.Stale}, nil
+}
+
+// plainState reads the answer of a node that knows no envelope.
+func (r response) plainState(isJSON bool) (State, error) {
+	version, err := strconv.ParseUint(r.header.Get("X-Metad-Version"), 10, 64)
+	if err != nil {
+		return State{}, errors.New("sent a version that is not a number")
+	}
+	state := State{Version: version, Stale: r.header.Get("X-Metad-Stale") != ""}
+	switch {
+	case r.status == http.StatusNotFound:
+	case !isJSON:
+		// A boot file comes as it is, whatever the client accepts.
+		state.Value = string(r.body)
+	case json.Unmarshal(r.body, &state.Value) != nil || !isValue(state.Value):
+		return State{}, errNoValue
+	}
+	return state, nil
+}
+
+var errNoValue = errors.New("sent a value that is not a tree of strings")
+
+func isValue(value any) bool {
+	tree, isTree := value.(Tree)
+	for _, member := range tree {
+		if !isValue(member) {
+			return false
+		}
+	}
+	_, isText := value.(string)
+	return isTree || isText
+}
+
+func (r response) refusal() error {
+	return fmt.Errorf("answered %d: %q", r.status, bytes.TrimSpace(r.body[:min(len(r.body), maxQuotedBytes)]))
+}

@@ -1,0 +1,159 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// While no node is current, a watch looks for one this often.
+const staleWait = 5 * time.Second
+
+// Watch follows one path through the nodes of a cluster. Its versions never decrease, unless the cluster is founded anew.
+// It is not safe for concurrent use.
+type Watch struct {
+	client *Client
+	path   string
+	node   int
+	// Of the last state.
+	version uint64
+	isStale bool
+	// Whether a linearizable read has succeeded. Before it, an earlier process may have seen a newer version.
+	isProven bool
+	// False after a failure: a long poll would miss that a new cluster has reached the same version.
+	canWait bool
+	// In a row. A read does not reset them, or a node that refuses only long polls would make the watch spin.
+	failures int
+}
+
+// Watch sends no request yet.
+func (c *Client) Watch(path string) *Watch {
+	return &Watch{client: c, path: path, node: c.firstNode}
+}
+
+// Read asks each node at most once, and returns the state of the first current one. Without one, it returns the newest stale state.
+func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
+	var best *State
+	var problems []error
+	first, nodes := w.node, w.client.nodes
+	for i := range nodes {
+		node := (first + i) % len(nodes)
+		state, err := w.readFrom(ctx, nodes[node], claim)
+		if err != nil {
+			problems = append(problems, fmt.Errorf("%s: %w", nodes[node], err))
+			continue
+		}
+		if best == nil || !state.Stale || state.Version > best.Version {
+			best, w.node = &state, node
+		}
+		if !state.Stale {
+			break
+		}
+	}
+	w.canWait = best != nil
+	if best == nil {
+		return State{}, errors.Join(problems...)
+	}
+	if best.Stale && !w.isStale {
+		w.client.options.Log.Warn("no node is current", "path", w.path, "version", best.Version)
+	}
+	w.version, w.isStale = best.Version, best.Stale
+	return *best, nil
+}
+
+func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State, error) {
+	state, err := w.ask(ctx, node, w.request(claim))
+	if err != nil {
+		return State{}, err
+	}
+	if !state.Stale && (!w.isProven || state.Version < w.version) {
+		// A linearizable read includes every version that this cluster ever showed. An older answer comes from a new cluster.
+		r := w.request(Claim{})
+		r.query.Set("consistency", "linearizable")
+		if proven, err := w.ask(ctx, node, r); err == nil {
+			if proven.Version < w.version {
+				w.client.options.Log.Warn("following a new cluster", "path", w.path, "version", proven.Version, "before", w.version)
+			}
+			w.isProven, proven.Stale = true, false
+			return proven, nil
+		}
+		state.Stale = true
+	}
+	if state.Version < w.version {
+		return State{}, fmt.Errorf("is behind: it has version %d, but the client has seen version %d", state.Version, w.version)
+	}
+	return state, nil
+}
+
+// Next returns the state after a change, or after a time-out of at most `atMost`. The first call returns at once.
+// After an error, call it again: it pauses as long as necessary.
+func (w *Watch) Next(ctx context.Context, claim Claim, atMost time.Duration) (State, error) {
+	if w.canWait {
+		state, err := w.wait(ctx, claim, atMost)
+		if ctx.Err() != nil {
+			return State{}, ctx.Err()
+		}
+		if err != nil {
+			w.client.options.Log.Warn("the long poll failed", "path", w.path, "node", w.client.nodes[w.node], "error", err)
+			w.node = (w.node + 1) % len(w.client.nodes)
+			w.failures++
+		} else if !state.Stale && w.isProven {
+			w.version, w.isStale = state.Version, false
+			return state, nil
+		}
+	}
+	// The first fail-over has no pause.
+	Sleep(ctx, w.client.options.Backoff.After(w.failures-1))
+	// The claim stays out, because its version may be one of an earlier cluster.
+	state, err := w.Read(ctx, Claim{})
+	if err != nil {
+		w.failures++
+	}
+	return state, err
+}
+
+func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration) (State, error) {
+	r := w.request(claim)
+	r.hold = max(min(w.client.options.Wait, atMost), time.Millisecond)
+	if w.isStale {
+		r.hold = min(r.hold, staleWait)
+	} else {
+		// The node then ends the long poll as soon as it is stale.
+		r.header.Set("X-Metad-Stale", "refuse")
+	}
+	r.query.Set("wait", "true")
+	r.query.Set("prev_version", strconv.FormatUint(w.version, 10))
+	r.query.Set("timeout", strconv.FormatFloat(r.hold.Seconds(), 'f', 3, 64))
+	asked := time.Now()
+	state, err := w.ask(ctx, w.client.nodes[w.node], r)
+	if err != nil {
+		return State{}, err
+	}
+	if state.Version < w.version {
+		return State{}, fmt.Errorf("the node has only version %d", state.Version)
+	}
+	if state.Version == w.version {
+		// A proxy or a stopping node may not hold the request.
+		Sleep(ctx, min(r.hold, w.client.options.Backoff.First)-time.Since(asked))
+	}
+	w.failures = 0
+	return state, nil
+}
+
+func (w *Watch) request(claim Claim) request {
+	query := claim.query()
+	query.Set("envelope", "true")
+	return request{method: http.MethodGet, path: w.path, query: query, header: http.Header{"Accept": {"application/json"}}}
+}
+
+func (w *Watch) ask(ctx context.Context, node *url.URL, r request) (State, error) {
+	answer, err := w.client.send(ctx, node, r)
+	if err != nil {
+		return State{}, err
+	}
+	return answer.state()
+}
