@@ -3,17 +3,9 @@ import { eachAt, type File, type Rule } from './rule.ts';
 
 const REQUIRED = ['.ci', 'LICENSE', 'README.md', 'examples', 'packages', 'test'];
 const OPTIONAL = [
-  ...[
-    '.github',
-    '.gitignore',
-    'CHANGELOG.md',
-    'CONTRIBUTING.md',
-    'SECURITY.md',
-    'docs',
-    'integrations',
-    'release',
-  ],
+  ...['.github', '.gitignore', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'release'],
   ...['biome.json', 'package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'tsconfig.json'],
+  'integrations',
 ];
 
 /** For the files that Git tracks. */
