@@ -1,0 +1,44 @@
+package agent
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"metad/integrations/internal/fakenode"
+)
+
+func TestTheTimeLimitKillsTheProcessGroup(t *testing.T) {
+	err := runCommand(t.Context(), "sleep 600 & echo $!; wait", time.Second)
+	if err == nil || !strings.HasPrefix(err.Error(), "killed after 1s: ") {
+		t.Fatal(err)
+	}
+	child := strings.TrimPrefix(err.Error(), "killed after 1s: ")
+	fakenode.Until(t, "the end of the child", func() bool {
+		stat, err := os.ReadFile("/proc/" + child + "/stat")
+		return err != nil || strings.Contains(string(stat), ") Z ")
+	})
+}
+
+func TestADaemonOutlivesItsCommand(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const daemon = "(for i in $(seq 2000); do test -e go && break; sleep 0.01; done; echo alive && touch done) &"
+	if err := runCommand(t.Context(), daemon, time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile("go", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	fakenode.Until(t, "the daemon", func() bool {
+		_, err := os.Stat("done")
+		return err == nil
+	})
+}
+
+func TestKeepsOnlyTheStartOfTheOutput(t *testing.T) {
+	err := runCommand(t.Context(), "seq 100000; exit 3", time.Minute)
+	if err == nil || !strings.HasPrefix(err.Error(), "exit status 3: 1\n2\n") || len(err.Error()) > maxOutputBytes+20 {
+		t.Fatalf("%.100v", err)
+	}
+}
