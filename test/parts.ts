@@ -15,7 +15,7 @@ type Patterns = Readonly<Record<string, readonly string[]>>;
 const FOR_EACH_CHANGE: Patterns = {
   main: [
     'packages/*/test/**/*',
-    'test/{parts,repository}',
+    'test/{go,parts,repository}',
     'test/compatibility/stored-data',
     'test/simulation/**/*',
     'test/operators/previews',
