@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
+import { measureAgent } from './suites/agent.ts';
 import { measureApply } from './suites/apply.ts';
 import { measureConsole } from './suites/console.ts';
 import { measureDelivery } from './suites/delivery.ts';
@@ -36,6 +37,7 @@ const SUITES = {
   write: measureWrites,
   register: measureRegistrations,
   wake: measureWakes,
+  agent: measureAgent,
   first: measureFirstReads,
   read: measureReads,
   fleet: measureFleet,
@@ -62,6 +64,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   write       durable writes, compared with etcd (if it is on the PATH), bare Node.js and single SQLite transactions
   register    registrations of new hosts, compared with transactions of etcd (if it is on the PATH)
   wake        from a write until a waiter on another node has it, compared with a watch of etcd (if it is on the PATH)
+  agent       metad-agent's memory, idle CPU, and time from a write to the replaced file, compared with confd (if the
+              variable BENCH_CONFD names its binary); needs Go
   first       each host's first read, on kept and new connections, compared with yunify-metad (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH

@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { CHROMIUM } from '../console/chromium.ts';
 import { isShortPass } from '../effort.ts';
+import { missingGo } from '../harness/agent.ts';
 import { LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));
@@ -21,6 +22,9 @@ const TABLES = {
   register: ['registrations', 'PUT /v1/hosts/NAME', 'CPU ms'],
   read: ['reads', 'GET /self/node, JSON, a follower', 'linearizable, a learner', 'comparison'],
   wake: ['from a write to a waiter', 'metad, a long poll'],
+  ...(missingGo === null && {
+    agent: ['from a write to the replaced file', 'a waiting agent', 'metad-agent'],
+  }),
   first: ['first GET /self', 'kept connections', 'new connections'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],

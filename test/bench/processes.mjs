@@ -131,7 +131,7 @@ export async function heldBytes(child) {
   return { resident: residentBytes(child), heap };
 }
 
-function residentBytes({ pid }) {
+export function residentBytes({ pid }) {
   const [, kilobytes] = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
   return Number(kilobytes) * 1024;
 }

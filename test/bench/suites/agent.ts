@@ -1,0 +1,140 @@
+import type { ChildProcess } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
+import { request } from 'node:http';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { buildAgent } from '../../harness/agent.ts';
+import { median, until } from '../cells.mjs';
+import { put, startCluster } from '../cluster.mjs';
+import type { SuiteOptions } from '../fleet/comparison.ts';
+import { end, residentBytes, start } from '../processes.mjs';
+import { digits, printTable } from '../report.mjs';
+
+const WARM_UP_ROUNDS = 300;
+/** The long poll is held again by then, and the nodes are idle. */
+const PAUSE_MS = 20;
+/** Includes two ends of a long poll. */
+const IDLE_MS = 60_000;
+const ROUND_LIMIT_MS = 30_000;
+
+/** A running agent. It keeps the file `out/release` of its folder equal to the value with its name. */
+interface Agent {
+  readonly name: string;
+  readonly out: string;
+  readonly child: ChildProcess;
+  /** From each write to the replaced file, in ms. */
+  readonly times: number[];
+}
+
+/** Measures agents that wait on a follower: the time from a write to the replaced file, and then their cost while idle. */
+export async function measureAgent({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
+  const { BENCH_CONFD } = process.env;
+  const programs = { 'metad-agent': await buildAgent(), ...(BENCH_CONFD && { confd: BENCH_CONFD }) };
+  const cluster = await startCluster(join(dir, 'metad'));
+  const leader = await cluster.leader();
+  const follower = cluster.nodes.find((node) => node !== leader);
+  const data = { 'metad-agent': { release: 'none' }, confd: { release: 'none' } };
+  await put(leader, 'hosts/web', { addresses: ['127.0.0.1'], data });
+  const agents: Agent[] = [];
+  for (const [name, program] of Object.entries(programs))
+    agents.push(await startAgent({ name, program, dir: join(dir, name), port: follower?.metadata }));
+
+  for (const agent of agents)
+    for (let round = 0; round < WARM_UP_ROUNDS * scale; round += 1) await change(agent, leader.manage);
+  for (let pass = 0; pass < passes; pass += 1) {
+    for (const agent of agents) {
+      const deadline = performance.now() + seconds * 1000;
+      do agent.times.push(await change(agent, leader.manage));
+      while (performance.now() < deadline);
+    }
+  }
+  printTimes(agents);
+  await printIdleCost(agents, IDLE_MS * scale);
+  for (const { child } of agents) await end(child, 'SIGTERM');
+  await cluster.stop();
+}
+
+interface AgentOptions {
+  readonly name: string;
+  readonly program: string;
+  readonly dir: string;
+  readonly port: number | undefined;
+}
+
+/** Each agent has a prefix of its own, so that a write wakes only one. */
+async function startAgent({ name, program, dir, port }: AgentOptions): Promise<Agent> {
+  const out = join(dir, 'out');
+  for (const folder of ['conf.d', 'templates', 'out']) mkdirSync(join(dir, folder), { recursive: true });
+  writeFileSync(join(dir, 'templates/release.tmpl'), '{{getv "/release"}}');
+  writeFileSync(
+    join(dir, 'conf.d/release.toml'),
+    `[template]\nprefix = "/self/node/${name}"\nkeys = ["/release"]\nsrc = "release.tmpl"\ndest = "${out}/release"\n`,
+  );
+  const flags = ['-backend', 'metad', '-watch', '-confdir', dir, '-node', `127.0.0.1:${port}`];
+  const child = start(program, name === 'confd' ? flags : [...flags, '-state-dir', join(dir, 'state')]);
+  await until(() => existsSync(join(out, 'release')), { what: `the first file of ${name}` });
+  return { name, out, child, times: [] };
+}
+
+let writes = 0;
+
+/** Writes a new value through the manage port. Resolves to the time until the agent's file has it. */
+async function change({ name, out }: Agent, port: number): Promise<number> {
+  writes += 1;
+  const value = `release-${writes}`;
+  await sleep(PAUSE_MS);
+  const { promise, resolve, reject } = Promise.withResolvers<number>();
+  const limit = setTimeout(() => reject(new Error(`${name} did not write ${value}`)), ROUND_LIMIT_MS);
+  const watcher = watch(out, (_, file) => {
+    if (file === 'release' && readFileSync(join(out, file), 'utf8') === value) resolve(performance.now());
+  });
+  const sentAt = performance.now();
+  // `fetch` would add as much time as the cluster needs.
+  request({ host: '127.0.0.1', port, method: 'PUT', path: `/v1/data/nodes/web/${name}/release` })
+    .on('response', (response) => response.resume())
+    .on('error', reject)
+    .end(JSON.stringify(value));
+  try {
+    return (await promise) - sentAt;
+  } finally {
+    clearTimeout(limit);
+    watcher.close();
+  }
+}
+
+function printTimes(agents: readonly Agent[]): void {
+  const p50s: number[] = agents.map(({ times }) => median(times));
+  printTable(
+    ['from a write to the replaced file', 'writes', 'p50 ms', 'p99 ms', 'ratio'],
+    agents.map(({ name, times }, i) => {
+      const p99 = times.toSorted((a, b) => a - b)[Math.floor(times.length * 0.99)];
+      return [name, String(times.length), digits(p50s[i], 2), digits(p99, 2), ratio(p50s, i)];
+    }),
+  );
+}
+
+async function printIdleCost(agents: readonly Agent[], idleMs: number): Promise<void> {
+  await sleep(PAUSE_MS);
+  const before = agents.map(({ child }) => cpuMs(child));
+  await sleep(idleMs);
+  const used = agents.map(({ child }, i) => cpuMs(child) - (before[i] ?? 0));
+  const mib = agents.map(({ child }) => residentBytes(child) / 2 ** 20);
+  printTable(
+    ['a waiting agent', 'resident MiB', 'ratio', `CPU ms in ${idleMs / 1000} s`, 'ratio'],
+    agents.map(({ name }, i) => [name, digits(mib[i], 1), ratio(mib, i), digits(used[i], 1), ratio(used, i)]),
+  );
+}
+
+/** Relative to the second agent, which is confd. */
+function ratio(figures: readonly number[], index: number): string {
+  const base = figures[1];
+  return digits(base ? (figures[index] ?? 0) / base : null, 2);
+}
+
+/** The time of all threads on a processor. The clock ticks of `cpuSeconds` are too coarse for an idle process. */
+function cpuMs({ pid }: Pick<ChildProcess, 'pid'>): number {
+  const nanoseconds = readdirSync(`/proc/${pid}/task`).map((thread) =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10),
+  );
+  return nanoseconds.reduce((sum, one) => sum + one, 0) / 1e6;
+}
