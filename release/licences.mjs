@@ -30,7 +30,7 @@ function noticeInReadme(dir, license) {
 }
 
 /** Writes the licences of the components to `dir`, and their list in the format CycloneDX. */
-export function writeLicences(dir, components) {
+export function writeLicences(dir, components, program = 'metad') {
   const notices = components.map(
     ({ name, version, licence, text }) => `${name} ${version} (${licence})\n\n${text.trim()}\n`,
   );
@@ -39,7 +39,7 @@ export function writeLicences(dir, components) {
     bomFormat: 'CycloneDX',
     specVersion: '1.6',
     version: 1,
-    metadata: { component: { type: 'application', name: 'metad', version: VERSION } },
+    metadata: { component: { type: 'application', name: program, version: VERSION } },
     components: components.map(({ name, version, purl, licence }) => ({
       type: 'library',
       name,

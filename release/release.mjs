@@ -12,8 +12,10 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buildAgentRelease } from './agent/release.ts';
 import { buildClient } from './client.mjs';
 import { buildDebianPackage } from './debian.mjs';
+import { missingGo } from './go.ts';
 import { buildNpmPackage, stageProgram } from './program.mjs';
 import { buildTarball, stageTree } from './tree.mjs';
 import { ARCHITECTURES, ROOT, run, VERSION } from './workspace.mjs';
@@ -39,7 +41,9 @@ try {
     buildTarball({ tree, work, arch, out });
     buildDebianPackage({ tree, work, arch, out });
   }
+  if (missingGo === null) buildAgentRelease({ architectures: chosen, work, out });
   writeChecksums();
+  if (missingGo !== null) process.stderr.write(`warning: this release lacks metad-agent: ${missingGo}\n`);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -7,7 +7,9 @@ import { normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
 
 /** Operators need these without a checkout. */
 const DOCUMENTS = ['LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'];
-const EXAMPLES = ['confd', 'helm', 'hypervisor', 'monitoring', 'proxies'].map((name) => `examples/${name}`);
+const EXAMPLES = ['confd', 'helm', 'hypervisor', 'monitoring', 'proxies', 'ssh-keys'].map(
+  (name) => `examples/${name}`,
+);
 
 /** Starts a program. It follows links, so that one in /usr/bin works. */
 const launcher = (name) => `#!/bin/sh

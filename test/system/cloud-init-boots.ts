@@ -1,16 +1,14 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { CLOUD_IMAGE, debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
-import { ROOT, sh } from './shell.ts';
+import { bootCommand, GUEST_TOOLS, loginCommand, MAC, PAGE, serveGuest } from './guest.ts';
+import { sh } from './shell.ts';
 import { Terminals } from './terminals.ts';
 
 // Virtual machines with Debian's kernel and cloud-init, unmodified, boot from a new node as the page says. Their network has no
 // way out, because the OpenStack data source always asks 169.254.169.254.
-
-const PAGE = 'docs/operations/cloud-init.md';
-const MAC = '52:54:00:00:00:13';
 
 const NETWORK_CONFIG = `version: 2
 ethernets:
@@ -34,14 +32,6 @@ vlans:
 
 const PHONE_HOME = 'phone_home: {url: "http://169.254.169.254/phone-home", post: all, tries: 10}';
 
-/** The option of QEMU for a data source, from the table in the page. */
-function firmwareOf(source: string): string {
-  const row = new RegExp(`^\\| ${source} +\\| \`(-smbios .+?)\``, 'm');
-  const [, option] = row.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? [];
-  if (option === undefined) throw new Error(`${PAGE} has no option for ${source}`);
-  return option;
-}
-
 /** `suite` is a release of Debian. Each has a test file, because both together take too long for one part. */
 export function testBoots(suite: string): void {
   let folder: string;
@@ -50,7 +40,7 @@ export function testBoots(suite: string): void {
 
   beforeAll(async () => {
     folder = mkdtempSync('/var/tmp/metad-cloud-init-');
-    await install('qemu-system-x86', 'dnsmasq-base', 'haproxy', 'openssh-client', 'e2fsprogs');
+    await install(...GUEST_TOOLS);
     root = await debianRoot(suite, CLOUD_IMAGE);
     await sh(`cd ${folder}; mkfs.ext4 -d ${root} disk 2G; ssh-keygen -t ed25519 -N '' -f key`);
     writeFileSync(join(folder, 'network-config'), NETWORK_CONFIG);
@@ -59,13 +49,7 @@ export function testBoots(suite: string): void {
 
   beforeEach(async () => {
     terminals = await Terminals.open();
-    await terminals.run(
-      'ip tuntap add tap0 mode tap; ip address add 10.0.0.1/24 dev tap0; ip link set tap0 up',
-    );
-    const dhcp = `--dhcp-range=10.0.0.0,static --dhcp-host=${MAC},10.0.0.13 --leasefile-ro`;
-    await terminals.start(`dnsmasq --no-daemon --no-resolv --no-hosts ${dhcp}`, 'DHCP');
-    await terminals.start('cd; metad --id 1 --listen 10.0.0.1:80 --xff --trusted_proxies 10.0.0.1');
-    await terminals.start(commandsIn(PAGE, '## Answer at 169.254.169.254').join(''));
+    await serveGuest(terminals);
     await terminals.run(`
       cd; mkdir .ssh; cp ${folder}/key.pub .ssh/id_ed25519.pub
       metadctl status --wait
@@ -75,14 +59,10 @@ export function testBoots(suite: string): void {
   });
   afterEach(() => terminals.close());
 
-  const login = (): string =>
-    `ssh -n -i ${folder}/key -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null debian@10.0.0.13`;
+  const login = (): string => loginCommand(`${folder}/key`);
   const inMachine = (commands: string): Promise<string> => terminals.run(`${login()} '${commands}'`);
 
-  const qemu = (source: string): string =>
-    `qemu-system-x86_64 -nographic -m 1024 -snapshot -drive file=${folder}/disk,format=raw,if=virtio \
-        -kernel ${root}/vmlinuz -initrd ${root}/initrd.img -append 'root=/dev/vda rw console=ttyS0' \
-        -nic tap,ifname=tap0,script=no,model=virtio-net-pci,mac=${MAC} ${firmwareOf(source)}`;
+  const qemu = (source: string): string => bootCommand({ root, disk: `${folder}/disk`, source });
 
   async function expectBoot(source: string): Promise<void> {
     await terminals.start(qemu(source), ' finished at ');

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { missingGo } from '../harness/agent.ts';
 import { debianRoot, install } from './debian.ts';
 import { commandsIn } from './document.ts';
 import { buildImage } from './image.ts';
@@ -54,7 +55,7 @@ async function expectCluster(bin: string): Promise<void> {
 
 test('each package has a checksum', async () => {
   const [check] = commandsIn(INSTALL);
-  expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(6);
+  expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(missingGo === null ? 11 : 6);
 });
 
 test('the archive serves on a minimal Debian', async () => {

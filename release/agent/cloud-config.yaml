@@ -1,0 +1,24 @@
+#cloud-config
+# Installs metad-agent @VERSION@ on Debian or Ubuntu, and starts it. Set `packages` to the URL of a folder with its Debian packages.
+runcmd:
+  # A list runs in a shell of its own, so `-e` does not affect your other commands.
+  - - sh
+    - -ec
+    - |
+      packages=https://packages.example.com/metad
+      file=metad-agent_@VERSION@_$(dpkg --print-architecture).deb
+      work=$(mktemp -d)
+      trap 'rm -r "$work"' EXIT
+      cd "$work"
+      # Every image with cloud-init has Python, but not every one has curl.
+      download='import sys, urllib.request as r; sys.stdout.buffer.write(r.urlopen(sys.argv[1], timeout=60).read())'
+      for pause in 0 2 10 30; do
+        sleep $pause
+        python3 -c "$download" "$packages/$file" > "$file" && break
+      done
+      sha256sum --check --ignore-missing << END
+      @CHECKSUMS@
+      END
+      # Unlike dpkg, apt-get can wait for another installation.
+      apt-get install --yes -o DPkg::Lock::Timeout=300 "./$file"
+      systemctl enable --now metad-agent
