@@ -28,6 +28,7 @@ export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
 export { createDirectory } from './files/durable-file.ts';
+export { VERSION_STEP } from './restore.ts';
 export type { ClientKind } from './state/grant-texts.ts';
 export type { Preview } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';

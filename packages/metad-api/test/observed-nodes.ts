@@ -1,6 +1,6 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { onTestFinished } from 'vitest';
-import type { GuestRequests, Reader, Rollout } from '../src/client/audience.ts';
+import type { AppliedState, GuestRequests, Reader, Rollout } from '../src/client/audience.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../src/metad-apps.ts';
 import type { Replica } from '../src/replica.ts';
 import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../src/settings.ts';
@@ -75,8 +75,9 @@ export class ObservedNode extends TestNode {
     return this.get(`/v1/requests?${query}`);
   }
 
-  rollout(version: number, query = ''): Promise<Rollout> {
-    return this.get(`/v1/rollout/${version}?state=delivered,behind,idle,unknown&${query}`);
+  rollout(version: number, query = ''): Promise<Rollout<AppliedState>> {
+    const more = query.includes('applied=true') ? ',applied,failed' : '';
+    return this.get(`/v1/rollout/${version}?state=delivered,behind,idle,unknown${more}&${query}`);
   }
 
   /** The state of each host, address and range that the version concerns. */

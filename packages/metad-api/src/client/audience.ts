@@ -1,4 +1,5 @@
 import { isString } from './answer.ts';
+import type { Claim } from './claim.ts';
 import { isList, isRecord } from './documents.ts';
 import { type Query, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
@@ -64,6 +65,8 @@ export interface GuestRequest {
   readonly count: number;
   /** Why it was refused. The guest was not told. */
   readonly reason: string | null;
+  /** The last one that the guest has made for this path, if any. */
+  readonly claim?: Claim;
 }
 
 export interface GuestRequests {
@@ -97,9 +100,17 @@ export interface RequestOptions extends ManageReadOptions {
  */
 export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown';
 
+/**
+ * The states with `applied: true`. A host that is only `delivered` then holds the rollout back.
+ *
+ * - `applied`: it says that it has applied the changed values that it asks for.
+ * - `failed`: it says that it could not apply one.
+ */
+export type AppliedState = RolloutState | 'applied' | 'failed';
+
 /** A host, an address without one, or a range whose addresses are unknown. */
-export interface RolloutHost {
-  readonly state: RolloutState;
+export interface RolloutHost<State extends AppliedState = RolloutState> {
+  readonly state: State;
   readonly host: string | null;
   readonly address: string | null;
   readonly range: string | null;
@@ -114,11 +125,13 @@ export interface RolloutHost {
   readonly reason: string | null;
   /** The later version that has replaced a change that it lacks. Absent from a node of release 0.4.0. */
   readonly supersededBy?: number | null;
+  /** Only with `applied: true`: the last one for this path. That of a failed host has the step. */
+  readonly claim?: Claim | null;
 }
 
-export interface Rollout {
+export interface Rollout<State extends AppliedState = RolloutState> {
   readonly version: number;
-  /** Whether no host is behind or unknown. */
+  /** Whether no host is behind or unknown; with `applied: true`, nor failed or only delivered. */
   readonly complete: boolean;
   /** False: the changes of the version are not known, so it concerns every host; or those of a later one are not. */
   readonly exact: boolean;
@@ -126,8 +139,9 @@ export interface Rollout {
   readonly unkept?: number | null;
   /** A later version that has replaced a change before a host got it. Then waiting can't help. Absent from release 0.4.0. */
   readonly supersededBy?: number | null;
-  readonly counts: Readonly<Record<RolloutState, number>>;
-  readonly hosts: readonly RolloutHost[];
+  /** It has `applied` and `failed` only with `applied: true`. */
+  readonly counts: Readonly<Record<RolloutState, number> & { applied?: number; failed?: number }>;
+  readonly hosts: readonly RolloutHost<State>[];
   readonly truncated: boolean;
   readonly silent: readonly SilentNode[];
 }
@@ -139,6 +153,13 @@ export interface RolloutOptions extends ManageReadOptions {
   readonly activeSeconds?: number | undefined;
   /** At most 1000, default 100. */
   readonly limit?: number | undefined;
+}
+
+export interface AppliedOptions extends Omit<RolloutOptions, 'states'> {
+  /** Whether the hosts must say that they have applied the version. */
+  readonly applied: boolean;
+  /** Default: the states that hold the rollout back. Failed hosts come first. */
+  readonly states?: readonly AppliedState[] | undefined;
 }
 
 const MAX_PAGE_READERS = 1000;
@@ -183,13 +204,27 @@ export class Audience {
   }
 
   /** Fails with `gone` if the history lacks the version. */
+  rollout(version: number, options?: RolloutOptions & { readonly applied?: false }): Promise<Rollout>;
+  /** With `applied: true`, a node of release 0.4.0 gives `invalid`. */
+  rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;
   async rollout(
     version: number,
-    { states, activeSeconds, limit, ...options }: RolloutOptions = {},
-  ): Promise<Rollout> {
-    const query = { state: states?.join(), active: activeSeconds, limit };
+    { states, activeSeconds, limit, applied, ...options }: Partial<AppliedOptions> = {},
+  ): Promise<Rollout<AppliedState>> {
+    const query = {
+      state: states?.join(),
+      active: activeSeconds,
+      limit,
+      applied: applied ? 'true' : undefined,
+    };
     const { document } = await this.#read('rollout', String(version), query, options);
-    return expectDocument(document, isRollout, 'a rollout');
+    const rollout = expectDocument(document, isRollout, 'a rollout');
+    // An older node ignores the parameter, and would pass hosts that were only sent the version.
+    if (!applied || rollout.counts.applied !== undefined) return rollout;
+    throw new MetadError(
+      'invalid',
+      "this node can't tell what hosts have applied; upgrade it, or ask a voter of a later release",
+    );
   }
 
   async #read(route: string, path: string, query: Query, options: ManageReadOptions) {
@@ -219,7 +254,7 @@ function isRequests(found: unknown): found is GuestRequests {
   );
 }
 
-function isRollout(found: unknown): found is Rollout {
+function isRollout(found: unknown): found is Rollout<AppliedState> {
   if (!isRecord(found) || typeof found.complete !== 'boolean' || !isRecord(found.counts)) return false;
   return isList(found.hosts, isRecord) && isList(found.silent, isRecord);
 }

@@ -1,5 +1,7 @@
 export type { MetadataState, MetadataTree, MetadataValue } from './answer.ts';
 export type {
+  AppliedOptions,
+  AppliedState,
   Audience,
   GuestRequest,
   GuestRequests,
@@ -13,6 +15,7 @@ export type {
   SilentNode,
 } from './audience.ts';
 export type { CallOptions } from './call.ts';
+export type { Claim, ClaimStep } from './claim.ts';
 export type { ConnectionOptions } from './connection.ts';
 export type {
   AccessRule,
@@ -124,4 +127,4 @@ export type {
 export { MetadClient, type MetadClientOptions, type ReadOptions } from './metad-client.ts';
 export { MetadError, type MetadErrorKind } from './metad-error.ts';
 export type { ProblemDetails, Remedy, Warned } from './problem-details.ts';
-export type { WatchFailure, WatchOptions } from './watch.ts';
+export type { ClaimOptions, WatchFailure, WatchOptions } from './watch.ts';

@@ -1,10 +1,11 @@
 import { judgeState, type MetadataState } from './answer.ts';
 import { type CallOptions, call } from './call.ts';
+import { type Claim, claimQuery } from './claim.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { targetOf } from './exchange.ts';
 import { type IdentityToken, type IdentityTokenOptions, IdentityTokens } from './identity-tokens.ts';
 import { Session } from './session.ts';
-import { type WatchOptions, watch } from './watch.ts';
+import { type ClaimOptions, type WatchOptions, watch } from './watch.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** Longer than a node waits to catch up with a version. */
@@ -23,6 +24,8 @@ export interface ReadOptions extends CallOptions {
   readonly consistency?: 'local' | 'linearizable' | undefined;
   /** Minimum version of the answer, such as the version of a write. Default: the newest version seen so far. */
   readonly minVersion?: number | undefined;
+  /** What became of an earlier state of this path, for rollouts with `applied`. */
+  readonly claim?: Claim | undefined;
 }
 
 /**
@@ -51,8 +54,8 @@ export class MetadClient {
 
   /** Reads the content of a path that this client may see. Rejects with a `MetadError`: `invalid` or `unavailable`. */
   async get(path: string, options: ReadOptions = {}): Promise<MetadataState> {
-    const { consistency, minVersion: asked = 0, signal } = options;
-    const target = targetOf('', path, { consistency });
+    const { consistency, minVersion: asked = 0, claim, signal } = options;
+    const target = targetOf('', path, { consistency, ...(claim && claimQuery(claim)) });
     const minVersion = Math.max(this.version, asked);
     const state = await call(this.#connection, {
       outgoing: {
@@ -84,7 +87,10 @@ export class MetadClient {
    * - If states change faster than the loop takes them, it skips some, but never the last one.
    * - It ends without an error when the signal is aborted or the client is closed.
    */
-  watch(path: string, options: WatchOptions = {}): AsyncGenerator<MetadataState, void, undefined> {
+  watch(
+    path: string,
+    options: WatchOptions & ClaimOptions = {},
+  ): AsyncGenerator<MetadataState, void, undefined> {
     return watch(this.#connection, path, { attemptTimeoutMs: this.#attemptTimeoutMs, ...options });
   }
 

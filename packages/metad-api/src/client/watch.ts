@@ -9,6 +9,7 @@ import {
   unusable,
   versionOf,
 } from './answer.ts';
+import { type Claim, claimedVersion, claimQuery } from './claim.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import { type Outgoing, type Query, targetOf } from './exchange.ts';
@@ -38,6 +39,14 @@ export interface WatchOptions {
   readonly onFailure?: ((failure: WatchFailure) => void) | undefined;
 }
 
+export interface ClaimOptions {
+  /**
+   * Called before each long poll. Returns what became of the last state that the watch has yielded, for rollouts with `applied`. A
+   * claim for any other state is not sent: its version may be that of an earlier cluster.
+   */
+  readonly claim?: (() => Claim | undefined) | undefined;
+}
+
 export interface WatchFailure {
   readonly endpoint: string;
   readonly reason: string;
@@ -51,7 +60,7 @@ const DEFAULT_SPARE_AFTER_MS = 700;
 /** A node that answers sooner than this without a change does not hold requests. The watch then pauses between requests. */
 const SHORT_HOLD_MS = 500;
 
-export interface WatchSettings extends WatchOptions {
+export interface WatchSettings extends WatchOptions, ClaimOptions {
   readonly attemptTimeoutMs: number;
   /** The path of a tree on the manage port. Absent: the metadata port. */
   readonly tree?: string;
@@ -96,6 +105,8 @@ class Follower {
   #version: number | null;
   /** The body of the last state, to compare with the next one. Null: no content. Undefined: unknown. */
   #text: string | null | undefined;
+  /** The version of the last state that the caller got. The content is the same up to `#version`. */
+  #yielded: number | null;
   #doubt: Doubt | null = null;
   /** Whether the last answer came from a stale node. */
   #isStale = false;
@@ -109,6 +120,7 @@ class Follower {
     this.#options = options;
     this.#spare = new Spare(connection);
     this.#version = options.since ?? null;
+    this.#yielded = this.#version;
   }
 
   /** Waits for a state that differs from the last one. Rejects with the reason of an aborted signal. */
@@ -137,6 +149,7 @@ class Follower {
       const changed = this.#note(seen, attempt);
       if (changed !== null) {
         this.#idle = 0;
+        this.#yielded = changed.version;
         return changed;
       }
       if (isHolding) continue;
@@ -214,7 +227,7 @@ class Follower {
     if (!waits) return { method: 'GET', target: at({}), headers: tagged, timeLimitMs: attemptTimeoutMs };
     // A node can't wait for changes after version 0, that of an empty cluster. So read again every second.
     const timeout = this.#version === 0 ? 1 : waitSeconds;
-    const wait = { prev_version: this.#version, timeout, jitter: jitterSeconds };
+    const wait = { prev_version: this.#version, timeout, jitter: jitterSeconds, ...this.#claim() };
     const heldMs = (timeout + (jitterSeconds ?? 0)) * 1000;
     return {
       method: 'GET',
@@ -222,6 +235,12 @@ class Follower {
       headers: tagged,
       timeLimitMs: heldMs + attemptTimeoutMs,
     };
+  }
+
+  #claim(): Claim | null {
+    const claim = this.#options.claim?.();
+    if (claim === undefined || claimedVersion(claim) !== this.#yielded) return null;
+    return claimQuery(claim, this.#version ?? undefined);
   }
 
   /** Forgets the state, because the cluster was founded anew. */

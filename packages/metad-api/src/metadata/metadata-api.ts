@@ -39,6 +39,7 @@ import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
 import type { Freshness, Verdict } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
+import { readClaim } from '../requests/claims.ts';
 import type { Recorder } from '../requests/recorder.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
 import { EC2_TOKEN_HEADER, type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
@@ -257,6 +258,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   async #answerWithOptions(read: Read, query: URLSearchParams | null): Promise<Answer | null> {
+    const claim = readClaim(query);
+    if (claim.type === 'problem') return this.#problem(claim.problem, read.form);
+    read.reply.claim = claim.value;
     const problem = await this.#freshness.ensure(read.reply.request, query, 'local');
     if (problem !== null) return this.#problem(problem, read.form);
     read.reply.followOwner();

@@ -44,6 +44,7 @@ export class Reply implements Visit {
   readonly request: ApiRequest;
   caller: Caller | null = null;
   path: string | null = null;
+  claim: Visit['claim'] = null;
   entry: Visit['entry'];
   bookmark: Visit['bookmark'] = null;
   /** Set when a read is admitted. No data are sent after it has ended. */

@@ -1,3 +1,4 @@
+import type { Claim } from '../client/claim.ts';
 import { type Few, itemsOf } from '../few.ts';
 import { isSourcePath } from '../view/cloud-init.ts';
 import { NEVER, type Refusal, type Standing } from './refusal.ts';
@@ -33,6 +34,17 @@ export interface Manner {
 export const MAX_EARLIER_VERSIONS = 8;
 const NO_VERSIONS: readonly number[] = [];
 
+/** The versions of the last answers to one request. See the fields of `PathEntry`. */
+export type Answers = Readonly<Pick<PathEntry, 'sentVersion' | 'sameSince' | 'earlierVersions'>>;
+
+export const NO_ANSWERS: Answers = { sentVersion: 0, sameSince: 0, earlierVersions: NO_VERSIONS };
+
+/** The answers that a guest says it has applied, and its last claim with the time of that. Copies of an entry share it. */
+export interface Claims extends Answers {
+  readonly latest: Claim;
+  readonly time: number;
+}
+
 /** The latest request of one client for one path. It is updated in place, so a repeated request allocates nothing. */
 export class PathEntry implements Manner {
   // A repeat uses only the first seven fields, which lie side by side.
@@ -67,6 +79,8 @@ export class PathEntry implements Manner {
   /** Whether the address had a host, a mapping or rules of its own at that time. */
   wasRegistered = false;
   open: Few<OpenRequest> = null;
+  /** A request without a claim leaves these as they are. */
+  claims: Claims | null = null;
   /** The next older entry. A list takes less memory than an array, and most clients repeat their last request. */
   next: PathEntry | null = null;
 

@@ -1,8 +1,14 @@
 import type { Replica, SurveyOutcome } from '../replica.ts';
-import type { Manner, RequestKind } from './client-record.ts';
+import type { Claims, Manner, RequestKind } from './client-record.ts';
 import type { Untracked } from './former-records.ts';
 import { ANY_GROUP } from './request-log.ts';
-import { MAX_SURVEYED_CLIENTS, type Question, readAnswer, type SurveyAnswer } from './survey.ts';
+import {
+  MAX_SURVEYED_CLIENTS,
+  type Question,
+  readAnswer,
+  type SurveyAnswer,
+  type SurveyedClaims,
+} from './survey.ts';
 
 /** The latest request of one client for one path, at one node. See `PathEntry`. */
 export interface SeenRequest {
@@ -28,6 +34,8 @@ export interface SeenRequest {
   readonly manner: Manner | null;
   readonly sameSince: number | null;
   readonly earlierVersions: readonly number[] | null;
+  /** Null without a claim, and from such a node. Their time is like `time`. */
+  readonly claims: Claims | null;
 }
 
 /** What all nodes know of one client. */
@@ -218,7 +226,14 @@ function take(
         manner: details ? { hasToken: details[0], proxy: details[1] } : null,
         sameSince: details?.[2] ?? null,
         earlierVersions: details?.[3] ?? null,
+        claims: details?.[4] ? claimsOf(details[4], timeOf) : null,
       });
     }
   }
+}
+
+function claimsOf(claims: SurveyedClaims, timeOf: (ageMs: number) => number): Claims {
+  const [version, step, ageMs, sentVersion, sameSince, earlierVersions] = claims;
+  const latest = step === null ? { applied: version } : { failed: version, step };
+  return { latest, time: timeOf(ageMs), sentVersion, sameSince, earlierVersions };
 }

@@ -1,3 +1,4 @@
+import type { Claim } from '../client/claim.ts';
 import { withItem, withoutItem } from '../few.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, CONNECTION_RESET } from '../http/answer.ts';
@@ -9,6 +10,7 @@ import { hasToken } from '../sessions/sessions.ts';
 import { type ClientProfiles, profileAt } from '../view/client-profiles.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
+import { noteClaim } from './claims.ts';
 import {
   type Bookmark,
   type ClientRecord,
@@ -33,6 +35,7 @@ export interface Visit extends OpenRequest {
   readonly caller: Caller | null;
   /** Canonical. Null if the target is invalid, or was not parsed. */
   readonly path: string | null;
+  readonly claim: Claim | null;
   /** Set by the recorder if the request stays open. Null: there was no room for it. */
   entry: PathEntry | null | undefined;
   /** That of the cached answer for this client and path. */
@@ -93,7 +96,8 @@ export class Recorder {
     const { bookmark, request } = visit;
     const { status, version } = answer;
     const isPlain = status === 200 && request.method === 'GET' && visit.entry === undefined && !isWithdrawn;
-    if (!isPlain || bookmark === null || version === null) this.#note(visit, answer, isWithdrawn);
+    if (!isPlain || bookmark === null || version === null || visit.claim !== null)
+      this.#note(visit, answer, isWithdrawn);
     else if (bookmark.entry?.mayRepeat) {
       bookmark.entry.repeat(version, this.#log.now(), bookmark);
       if (noteManner(bookmark.entry, visit)) this.#parts.standings.noteProxy(visit);
@@ -129,7 +133,11 @@ export class Recorder {
       entry.version = version;
       entry.reason = reason;
       if (status !== STATUS_OF.notFound) entry.explainedAt = 0;
-      if (!isWithdrawn && showsState(visit, answer)) entry.noteSent(version, visit.bookmark);
+      if (!isWithdrawn && showsState(visit, answer)) {
+        // A long poll has made its claim when it began, and the guest may have made a newer one since.
+        if (kind === 'read') this.#noteClaim(visit, entry, version);
+        entry.noteSent(version, visit.bookmark);
+      }
     }
     if (this.#parts.onAccess !== undefined) this.#tell(visit, { kind, status, version, reason });
     return entry;
@@ -159,6 +167,7 @@ export class Recorder {
     this.#parts.standings.note(visit, { record, entry, status: HELD });
     if (kind === 'stream') this.#tell(visit, { kind, status: 200, version, reason: null });
     if (entry === null) return;
+    this.#noteClaim(visit, entry, version);
     entry.open = withItem<OpenRequest>(entry.open, visit);
     entry.kind = kind;
     if (kind === 'wait' && entry.status !== 0) return;
@@ -187,6 +196,11 @@ export class Recorder {
     entry.time = this.#log.now();
     entry.open = withoutItem<OpenRequest>(entry.open, visit);
     return entry;
+  }
+
+  #noteClaim({ claim, request }: Visit, entry: PathEntry, version: number): void {
+    if (claim !== null && request.method === 'GET')
+      noteClaim(entry, claim, { version, time: this.#log.now() });
   }
 
   #nameOf({ caller, request }: Visit): string {

@@ -1,7 +1,14 @@
 import { z } from 'zod';
+import { CLAIM_STEPS, claimedVersion } from '../client/claim.ts';
 import { itemsOf } from '../few.ts';
 import { StepMeter, type Steps } from '../steps.ts';
-import { type ClientRecord, MAX_EARLIER_VERSIONS, type PathEntry, REQUEST_KINDS } from './client-record.ts';
+import {
+  type Claims,
+  type ClientRecord,
+  MAX_EARLIER_VERSIONS,
+  type PathEntry,
+  REQUEST_KINDS,
+} from './client-record.ts';
 import { parsed } from './parsed.ts';
 import { MAX_TEXT_CHARACTERS } from './recorder.ts';
 import type { RequestLog } from './request-log.ts';
@@ -38,11 +45,25 @@ const QUESTION = z.discriminatedUnion('type', [
 ]);
 export type Question = z.output<typeof QUESTION>;
 
+const VERSIONS = z.array(COUNT).max(MAX_EARLIER_VERSIONS);
+
+/** `Claims`. */
+const CLAIMS = z.tuple([
+  COUNT, // version of the latest one
+  z.enum(CLAIM_STEPS).nullable(), // its step, if it is a failure
+  COUNT, // its age in ms
+  COUNT, // applied version
+  COUNT, // same since
+  VERSIONS,
+]);
+export type SurveyedClaims = z.output<typeof CLAIMS>;
+
 const DETAILS = z.tuple([
   z.boolean(), // has a token
   NAME.nullable(), // proxy
   COUNT, // same since
-  z.array(COUNT).max(MAX_EARLIER_VERSIONS),
+  VERSIONS,
+  CLAIMS.optional(),
 ]);
 
 /** A `PathEntry`. It is a tuple because a rollout reads one for each host, from each node. */
@@ -193,7 +214,9 @@ class Page {
     const now = this.#log.now();
     const record: SurveyedRecord = {
       client: from.client,
-      requests: entries.map((one) => requestOf(one, this.#log, this.#isDetailed)),
+      requests: entries.map((one) =>
+        requestOf(one, this.#log, { since: from.since, isDetailed: this.#isDetailed }),
+      ),
     };
     if (machine !== undefined) record.machine = machine;
     if (from.since > 0) record.since = from.since;
@@ -209,7 +232,11 @@ class Page {
   }
 }
 
-function requestOf(entry: PathEntry, log: RequestLog, isDetailed: boolean): z.output<typeof REQUEST> {
+function requestOf(
+  entry: PathEntry,
+  log: RequestLog,
+  { since, isDetailed }: { readonly since: number; readonly isDetailed: boolean },
+): z.output<typeof REQUEST> {
   const { method, path, kind, status, version, reason, time, count, wasRegistered } = entry;
   const open = [...itemsOf(entry.open)];
   let { sentVersion: sent, sameSince, earlierVersions: earlier } = entry;
@@ -237,6 +264,19 @@ function requestOf(entry: PathEntry, log: RequestLog, isDetailed: boolean): z.ou
     open.length,
     wasRegistered,
   ];
-  if (isDetailed) request.push([entry.hasToken, entry.proxy, sameSince, [...earlier]]);
+  if (!isDetailed) return request;
+  const details: z.output<typeof DETAILS> = [entry.hasToken, entry.proxy, sameSince, [...earlier]];
+  // Older claims are those of an earlier owner of the address.
+  if (entry.claims !== null && claimedVersion(entry.claims.latest) >= since)
+    details.push(claimsOf(entry.claims, log));
+  request.push(details);
   return request;
+}
+
+function claimsOf(
+  { latest, time, sentVersion, sameSince, earlierVersions }: Claims,
+  log: RequestLog,
+): SurveyedClaims {
+  const step = 'step' in latest ? latest.step : null;
+  return [claimedVersion(latest), step, log.now() - time, sentVersion, sameSince, [...earlierVersions]];
 }

@@ -1,4 +1,4 @@
-import type { Rollout as Found, RolloutHost, RolloutState } from '@metad/metad-api/client';
+import type { AppliedState, Rollout as Found, RolloutHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Check } from '../parts/controls.tsx';
 import { Badge, Table, type Tone } from '../parts/layout.tsx';
@@ -11,22 +11,30 @@ import { useRead } from '../state/use-read.ts';
 const REFRESH_MS = 1000;
 const ACTIVE_SECONDS = 600;
 
-const STATES: Readonly<Record<RolloutState, { readonly tone: Tone; readonly meaning: string }>> = {
+const STATES: Readonly<Record<AppliedState, { readonly tone: Tone; readonly meaning: string }>> = {
+  applied: { tone: 'good', meaning: 'They say that they have applied the change' },
+  failed: { tone: 'bad', meaning: 'They say that they could not apply the change' },
   delivered: { tone: 'good', meaning: 'They were sent the change' },
   behind: { tone: 'warn', meaning: 'They read a changed value, and were not sent the change' },
   unknown: { tone: 'accent', meaning: 'A node may have lost their requests' },
   idle: { tone: 'plain', meaning: 'They have not asked for a changed value' },
 };
-const ORDER = Object.keys(STATES) as RolloutState[];
+const ORDER = Object.keys(STATES) as AppliedState[];
+/** When the change must be applied, sending it is not enough. */
+const UNAPPLIED = {
+  tone: 'plain',
+  meaning: 'They were sent the change, and have not said that they have applied it',
+} as const;
 
-/** Like `metadctl rollout`, and live. It lists up to `limit` hosts that are behind or unknown. */
+/** Like `metadctl rollout`, and live. It lists up to `limit` hosts that hold the rollout back. */
 export function Rollout({ version, limit }: { readonly version: number; readonly limit: number }) {
   const { client } = useSession();
   const [isRecent, setRecent] = useState(false);
+  const [applied, setApplied] = useState(false);
   const activeSeconds = isRecent ? ACTIVE_SECONDS : undefined;
   const read = useRead(
-    `${version} ${isRecent}`,
-    (options) => client.audience.rollout(version, { ...options, limit, activeSeconds }),
+    `${version} ${isRecent} ${applied}`,
+    (options) => client.audience.rollout(version, { ...options, limit, activeSeconds, applied }),
     { everyMs: REFRESH_MS, isCostly: true, keepsLast: true },
   );
   return (
@@ -39,7 +47,8 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
             <Silence of={found.silent} />
             {found.supersededBy && (
               <p class="warn">
-                Version {found.supersededBy} has replaced this one before every host was sent it.
+                Version {found.supersededBy} has replaced this one before every host{' '}
+                {applied ? 'had applied' : 'was sent'} it.
               </p>
             )}
             {!found.exact && (
@@ -49,6 +58,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
                   : `The changes of the later version ${found.unkept} are not kept, and may have replaced these.`}
               </p>
             )}
+            <Check label="Show whether the hosts have applied it" checked={applied} onChange={setApplied} />
             {(isRecent || !found.complete) && (
               <Check
                 label="Count only the requests of the last 10 minutes"
@@ -76,28 +86,35 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
   );
 }
 
-function Bar({ rollout: { counts } }: { readonly rollout: Found }) {
-  const present = ORDER.filter((state) => counts[state] > 0);
+function Bar({ rollout: { counts } }: { readonly rollout: Found<AppliedState> }) {
+  const byClaims = counts.applied !== undefined;
+  const present = ORDER.filter((state) => counts[state]);
   if (present.length === 0) return <p class="muted">This version concerns no host.</p>;
   return (
-    <div class="rollout">
+    <div class={byClaims ? 'rollout by-claims' : 'rollout'}>
       <div class="bar" aria-hidden="true">
         {present.map((state) => (
-          <span key={state} class={state} style={{ flexGrow: counts[state] }} />
+          <span key={state} class={state} style={{ flexGrow: counts[state] ?? 0 }} />
         ))}
       </div>
       <ul aria-label="Hosts by state">
-        {ORDER.filter((state) => state !== 'unknown' || counts.unknown > 0).map((state) => (
-          <li key={state} class={state} title={STATES[state].meaning}>
-            <strong>{counts[state].toLocaleString('en')}</strong> {state}
-          </li>
-        ))}
+        {ORDER.filter((state) => (state === 'unknown' ? counts.unknown > 0 : state in counts)).map(
+          (state) => (
+            <li
+              key={state}
+              class={state}
+              title={(byClaims && state === 'delivered' ? UNAPPLIED : STATES[state]).meaning}
+            >
+              <strong>{counts[state]?.toLocaleString('en')}</strong> {state}
+            </li>
+          ),
+        )}
       </ul>
     </div>
   );
 }
 
-function Straggler({ host }: { readonly host: RolloutHost }) {
+function Straggler({ host }: { readonly host: RolloutHost<AppliedState> }) {
   const { state, time, path, version, reason, waiting } = host;
   return (
     <tr>
@@ -105,7 +122,7 @@ function Straggler({ host }: { readonly host: RolloutHost }) {
         <MachineLink of={host} />
       </th>
       <td>
-        <Badge tone={STATES[state].tone}>{state}</Badge>
+        <Badge tone={(state === 'delivered' ? UNAPPLIED : STATES[state]).tone}>{state}</Badge>
       </td>
       <td>{time === null ? '–' : <Ago iso={time} />}</td>
       <td>{path === null ? '–' : <Text of={path} />}</td>

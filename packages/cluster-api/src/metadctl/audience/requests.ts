@@ -1,4 +1,4 @@
-import type { GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
+import type { Claim, GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
 import { canonicalClient } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ago, printable } from '../../operator/text.ts';
@@ -80,10 +80,16 @@ function formatRequests(requests: readonly GuestRequest[]): string {
     String(one.status ?? '-'),
     String(one.version),
     String(one.count),
-    [one.waiting ? `${one.kind} is open` : null, one.reason].filter((note) => note !== null).join('; '),
+    [one.waiting ? `${one.kind} is open` : null, one.claim ? formatClaim(one.claim) : null, one.reason]
+      .filter((note) => note !== null)
+      .join('; '),
   ]);
   const headings = ['WHEN', 'NODE', 'ADDRESS', 'HOST', 'REQUEST', 'STATUS', 'VERSION', 'COUNT', 'NOTE'];
   return formatTable([headings, ...rows.map((row) => row.map(printable))]).replace(/ +$/gm, '');
+}
+
+function formatClaim(claim: Claim): string {
+  return 'applied' in claim ? `applied ${claim.applied}` : `failed ${claim.failed} at ${claim.step}`;
 }
 
 function notesOn({ truncated, gaps }: GuestRequests): string[] {

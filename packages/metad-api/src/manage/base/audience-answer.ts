@@ -1,12 +1,13 @@
 import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { SilentNode } from '../../client/audience.ts';
+import { CLAIM_STEPS, type Claim } from '../../client/claim.ts';
 import type { Checked } from '../../http/problem.ts';
 import { documentOf } from '../../render/document.ts';
 import type { Gathering } from '../../requests/gathering.ts';
 import type { PortContext } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
-import type { ShapeOf } from '../../routes/schemas.ts';
+import type { SchemaOf, ShapeOf } from '../../routes/schemas.ts';
 import { documentAnswer } from './common.ts';
 
 // What the answers about readers, requests and rollouts share.
@@ -20,6 +21,11 @@ export const SILENT = z
     } satisfies ShapeOf<SilentNode>),
   )
   .describe('The members that have not answered');
+
+export const CLAIM = z.union([
+  z.object({ applied: z.int() }),
+  z.object({ failed: z.int(), step: z.enum(CLAIM_STEPS) }),
+]) satisfies SchemaOf<Claim>;
 
 export function silentNodes({ nodes }: Gathering): SilentNode[] {
   return nodes.flatMap(({ id, silence, awaySince }) => {

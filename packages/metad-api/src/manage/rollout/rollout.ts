@@ -1,6 +1,6 @@
 import { ROOT } from '@metad/kv-store';
 import { type Binding, networkNameOf } from '@metad/kv-store/internal';
-import type { RolloutHost, RolloutState } from '../../client/audience.ts';
+import type { AppliedState, RolloutHost } from '../../client/audience.ts';
 import { UNIDENTIFIED } from '../../requests/client-record.ts';
 import type { Gathering, SeenClient } from '../../requests/gathering.ts';
 import { isRegistered } from '../../requests/request-log.ts';
@@ -10,7 +10,8 @@ import { findRange } from '../../view/ranges.ts';
 import { Candidates, soughtAt } from '../delivery/candidates.ts';
 import { ChangedLeaves } from '../delivery/changed-leaves.ts';
 import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../delivery/scans.ts';
-import { type Delivery, DeliveryCheck } from './delivery.ts';
+import { type Application, ApplicationCheck } from './application.ts';
+import { DeliveryCheck } from './delivery.ts';
 import { Evidence } from './evidence.ts';
 import { Lockouts } from './lockouts.ts';
 import type { Machine } from './machine.ts';
@@ -18,7 +19,9 @@ import type { VersionChange } from './version-change.ts';
 
 export interface RolloutOptions {
   /** The states whose hosts are listed. */
-  readonly states: readonly RolloutState[];
+  readonly states: readonly AppliedState[];
+  /** Whether the hosts must say that they have applied the version. */
+  readonly byClaims: boolean;
   readonly limit: number;
   /** See `Evidence`. */
   readonly activeSince: number;
@@ -38,13 +41,20 @@ interface Batch {
 type Who = Pick<RolloutHost, 'host' | 'address' | 'range'>;
 
 /** Of two findings about one machine, the higher one counts. */
-const RANKS = { none: 0, sent: 1, unknown: 2, behind: 3, superseded: 4 };
+const RANKS = { none: 0, sent: 1, applied: 2, unapplied: 3, unknown: 4, behind: 5, superseded: 6, failed: 7 };
 const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
 
-/** Sorts the hosts that a version concerns by what all nodes have sent them. */
+/** Sorts the hosts that a version concerns by what all nodes have sent them, or by what they say they have applied. */
 export class Rollout {
-  readonly counts: Record<RolloutState, number> = { delivered: 0, behind: 0, idle: 0, unknown: 0 };
-  readonly hosts: RolloutHost[] = [];
+  readonly counts: Record<AppliedState, number> = {
+    applied: 0,
+    failed: 0,
+    delivered: 0,
+    behind: 0,
+    idle: 0,
+    unknown: 0,
+  };
+  readonly hosts: RolloutHost<AppliedState>[] = [];
   /** A later version because of which some host can't get this one any more. */
   supersededBy: number | null = null;
   readonly #scan: Scan;
@@ -202,28 +212,37 @@ export class Rollout {
     const [address = null] = machine.clients.keys();
     const who = { host: machine.name, address, range };
     const known = evidence.of(machine, seen);
-    const check = new DeliveryCheck(this.#change, machine, known.reads);
+    const { byClaims } = this.#options;
+    const check = new (byClaims ? ApplicationCheck : DeliveryCheck)(this.#change, machine, known.reads);
     const effect = this.#lockouts.effectOn(machine);
     const admission = effect && this.#lockouts.judge(machine, known.reads.filter(evidence.isActive));
     const ofData = yield* check.judge(evidence.isActive);
     const delivery = admission && RANKS[admission.type] > RANKS[ofData.type] ? admission : ofData;
     const { type } = delivery;
     if (type === 'unknown') return yield* this.#add(who, type, delivery, delivery.reason);
+    if (type === 'failed')
+      return yield* this.#add(who, type, delivery, `it has failed at the step ${delivery.step}`);
+    if (type === 'unapplied') return yield* this.#add(who, 'delivered', delivery, delivery.reason);
     const gap = type === 'behind' ? null : yield* evidence.findGap(machine, known);
     // The lost requests may include the response that it has missed, or one that is now refused.
     const isInDoubt = type === 'superseded' || effect === 'stricter' || admission?.type === 'none';
     if (gap !== null && (isInDoubt || !(yield* check.hasAll())))
       return yield* this.#add(who, 'unknown', delivery, gap);
-    if (type === 'sent') yield* this.#add(who, 'delivered', delivery, null);
+    if (type === 'applied') yield* this.#add(who, type, delivery, null);
+    // By claims, this is a setting that the host has met. It has nothing to apply.
+    else if (type === 'sent') yield* this.#add(who, byClaims ? 'idle' : 'delivered', delivery, null);
     else if (type !== 'none') {
       const reason = type === 'behind' ? (delivery.reason ?? delivery.read.reason) : null;
       yield* this.#add(who, 'behind', delivery, address === null ? 'it has no address' : reason);
     } else if (effect !== null || (yield* check.isConcerned())) yield* this.#add(who, 'idle', delivery, null);
   }
 
-  *#add(who: Who, state: RolloutState, delivery: Delivery, why: string | null): Steps<void> {
+  *#add(who: Who, state: AppliedState, delivery: Application, why: string | null): Steps<void> {
     this.counts[state] += 1;
-    const isListed = this.#options.states.includes(state) && this.hosts.length < this.#options.limit;
+    const { states, limit, byClaims } = this.#options;
+    // Failed hosts come first, so that a full list names them too.
+    const place = state === 'failed' ? this.counts.failed - 1 : this.hosts.length;
+    const isListed = states.includes(state) && place < limit;
     const isSought = isListed || (state === 'behind' && this.supersededBy === null);
     const later = isSought && 'findLater' in delivery ? yield* delivery.findLater() : null;
     if (state === 'behind') this.supersededBy ??= later;
@@ -238,6 +257,15 @@ export class Rollout {
       waiting: read.open > 0,
     };
     const reason = later !== null && state === 'behind' ? `version ${later} has replaced the change` : why;
-    this.hosts.push({ state, ...who, ...(request ?? NO_REQUEST), reason, supersededBy: later });
+    const claim = byClaims ? { claim: read?.claims?.latest ?? null } : {};
+    this.hosts.splice(place, 0, {
+      state,
+      ...who,
+      ...(request ?? NO_REQUEST),
+      reason,
+      supersededBy: later,
+      ...claim,
+    });
+    this.hosts.splice(limit);
   }
 }

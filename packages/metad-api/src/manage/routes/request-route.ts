@@ -15,7 +15,7 @@ import { needs, queryOf, response, type ShapeOf } from '../../routes/schemas.ts'
 import { sorted } from '../../sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
-import { respondWith, SILENT, silentNodes } from '../base/audience-answer.ts';
+import { CLAIM, respondWith, SILENT, silentNodes } from '../base/audience-answer.ts';
 import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../base/common.ts';
 
 const STANDARD_LIMIT = 100;
@@ -56,6 +56,7 @@ const REQUEST = z
     waiting: z.boolean(),
     count: z.int(),
     reason: z.string().nullable().describe('Why it was refused'),
+    claim: CLAIM.optional().describe('The last one that the guest has made for this path'),
   } satisfies ShapeOf<GuestRequest>)
   .meta({ id: 'GuestRequest' });
 const REQUESTS = z
@@ -168,6 +169,7 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
     waiting: open > 0,
     count,
     reason,
+    ...(request.claims && { claim: request.claims.latest }),
   };
 }
 

@@ -1,0 +1,15 @@
+/** The steps at which a guest can fail to apply an answer. */
+export const CLAIM_STEPS = ['render', 'check', 'install', 'reload'] as const;
+export type ClaimStep = (typeof CLAIM_STEPS)[number];
+
+/** A guest's word on the answer that it got for one path. The number is the version of that answer. */
+export type Claim = { readonly applied: number } | { readonly failed: number; readonly step: ClaimStep };
+
+export function claimedVersion(claim: Claim): number {
+  return 'applied' in claim ? claim.applied : claim.failed;
+}
+
+/** The same claim as parameters of a query, for a version with the same answer. */
+export function claimQuery(claim: Claim, version = claimedVersion(claim)): Claim {
+  return 'applied' in claim ? { applied: version } : { failed: version, step: claim.step };
+}
