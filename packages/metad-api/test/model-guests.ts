@@ -23,6 +23,9 @@ type Truth = ReadonlyMap<string, { readonly guest: string; readonly answers: Rea
 
 export class ModelGuests {
   readonly got: Got[] = [];
+  /** The answers that the guests have applied, and those with which they have failed. */
+  readonly applied: Got[] = [];
+  readonly failed: Got[] = [];
   readonly #node: ObservedNode;
   readonly #clients: readonly string[];
   readonly #paths: readonly string[];
@@ -64,6 +67,22 @@ export class ModelGuests {
     await this.#take(client, path, await this.#node.read(client, path, { ...sentBy(client), at }));
   }
 
+  /** Applies the last answer from this address for a path, or fails to, and says so with the next read. */
+  async claim(client: string, path: string, at: number, fails: boolean): Promise<void> {
+    const guest = this.#identify(client);
+    const last = this.got.findLast(
+      (one) => one.guest === guest && one.client === client && one.path === path,
+    );
+    if (last === undefined || last.values === null) return;
+    (fails ? this.failed : this.applied).push(last);
+    const query = fails ? `failed=${last.version}&step=check` : `applied=${last.version}`;
+    await this.#take(
+      client,
+      path,
+      await this.#node.read(client, `${path}?${query}`, { ...sentBy(client), at }),
+    );
+  }
+
   /** Reads, and then waits for the next change. */
   async wait(client: string, path: string, at: number): Promise<void> {
     await this.read(client, path, at);
@@ -94,13 +113,13 @@ export class ModelGuests {
     );
   }
 
-  /** What the guests lack of a version, as far as they follow it. */
-  lacks(version: number): string[] {
+  /** What the guests lack of a version, as far as they follow it. Only the answers in `had` count. */
+  lacks(version: number, had: readonly Got[] = this.got): string[] {
     const [before, after] = [this.#truthAt(version - 1), this.#truthAt(version)];
     const lacks: string[] = [];
     const present = this.#truthAt(this.#node.replica.version());
     for (const [client, { guest, answers }] of [...after, ...present]) {
-      const got = this.#gotBy(guest, client);
+      const got = this.#gotBy(guest, client, had);
       for (const path of this.#followedBy(guest, client))
         for (const mark of marksIn(answers.get(path) ?? null, version))
           if (!got.some(({ values }) => has(values, mark)))
@@ -108,7 +127,9 @@ export class ModelGuests {
     }
     for (const [client, { guest, answers }] of after) {
       if (before.get(client)?.guest !== guest) continue;
-      const since = this.#gotBy(guest, client).filter((one) => one.version >= version && one.values !== null);
+      const since = this.#gotBy(guest, client, had).filter(
+        (one) => one.version >= version && one.values !== null,
+      );
       for (const path of this.#followedBy(guest, client)) {
         const [was = null, is = null] = [before.get(client)?.answers.get(path), answers.get(path)];
         if (was !== null && is === null) lacks.push(`${client} at ${path} is locked out`);
@@ -145,14 +166,14 @@ export class ModelGuests {
   }
 
   /** Under the Metad API, an address is the same machine whatever its mapping. */
-  #gotBy(guest: string, client: string): Got[] {
+  #gotBy(guest: string, client: string, had: readonly Got[]): Got[] {
     const isByName = this.#node.replica.state.read((view) => {
       const [name = ''] = view.registry().hostsBy('id', guest, { limit: 1 });
       return (
         view.registry().host(name)?.isRegistered && view.registry().binding(client)?.bindsTokens !== false
       );
     });
-    return this.got.filter((one) => one.guest === guest || (!isByName && one.client === client));
+    return had.filter((one) => one.guest === guest || (!isByName && one.client === client));
   }
 
   #truthAt(version: number): Truth {

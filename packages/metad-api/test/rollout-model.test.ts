@@ -10,6 +10,7 @@ import { WORLDS, type World } from './wait-worlds.ts';
 // Rollouts against what guests really got, under random writes, reads, leases and restarts.
 
 const RUNS = isLong ? { numRuns: 150 } : { numRuns: 12, seed: 55 };
+const CLAIM_RUNS = isLong ? { numRuns: 30 } : { numRuns: 3, seed: 58 };
 const KEYS = ['/self/cloud-init', '/self/g/m', '/self/g/n', '/self/k'];
 const PROXIES = ['192.0.2.1'];
 const LIMITS = { requestLimits: { ...REQUEST_LIMITS, ownPaths: REQUEST_LIMITS.maxPaths } };
@@ -20,6 +21,15 @@ type Step =
   | { readonly type: 'undo'; readonly back: number }
   | { readonly type: 'erase'; readonly path: string }
   | { readonly type: 'read' | 'wait'; readonly client: string; readonly path: string; readonly at: number }
+  /** The guest applies its last answer, or fails to, and says so. `readsFirst`: it gets a new one before. */
+  | {
+      readonly type: 'claim';
+      readonly client: string;
+      readonly path: string;
+      readonly at: number;
+      readonly fails: boolean;
+      readonly readsFirst: boolean;
+    }
   | { readonly type: 'restart' }
   /** Everybody repeats its requests. `byKey`: one for each key instead of `/self`. */
   | { readonly type: 'again'; readonly byKey: boolean };
@@ -114,16 +124,20 @@ const EXAMPLES: Readonly<Record<string, readonly Step[]>> = {
   ],
 };
 
-function stepsOf({ clients, queries, start, command }: World): fc.Arbitrary<Step[]> {
+function stepsOf({ clients, queries, start, command }: World, byClaims = false): fc.Arbitrary<Step[]> {
   const request = fc.record({
     type: fc.constantFrom('read', 'read', 'read', 'wait'),
     client: fc.constantFrom(...clients),
     path: fc.constantFrom(...queries),
     at: fc.constantFrom(1, 2),
   });
+  const claim = fc
+    .tuple(request, fc.constantFrom(false, false, true), fc.constantFrom(true, true, false))
+    .map(([one, fails, readsFirst]): Step => ({ ...one, type: 'claim', fails, readsFirst }));
   const step = fc.oneof<fc.WeightedArbitrary<Step>[]>(
     { weight: 12, arbitrary: command.map(write) },
-    { weight: 12, arbitrary: request },
+    { weight: byClaims ? 4 : 12, arbitrary: request },
+    ...(byClaims ? [{ weight: 12, arbitrary: claim }] : []),
     { weight: 3, arbitrary: fc.record({ type: fc.constant('again'), byKey: fc.boolean() }) },
     { weight: 2, arbitrary: fc.record({ type: fc.constant('undo'), back: fc.nat(2) }) },
     { weight: 1, arbitrary: fc.record({ type: fc.constant('erase'), path: fc.constantFrom('/a', '/') }) },
@@ -144,7 +158,13 @@ interface Seen {
   delivered: number;
 }
 
-async function play({ clients, queries }: World, steps: readonly Step[], seen: Seen): Promise<void> {
+/** `byClaims`: the rollouts ask what the guests have applied. */
+async function play(
+  { clients, queries }: World,
+  steps: readonly Step[],
+  seen: Seen,
+  byClaims = false,
+): Promise<void> {
   const node = new ObservedNode({}, LIMITS);
   node.start(2, LIMITS);
   await node.write('PUT', '/v1/networks/red', { proxies: PROXIES });
@@ -154,6 +174,7 @@ async function play({ clients, queries }: World, steps: readonly Step[], seen: S
   const versions = (): number[] =>
     Array.from({ length: node.replica.version() - first + 1 }, (_, i) => first + i).slice(-5);
   let hasRestarted = false;
+  const asked = `applied=${byClaims}`;
 
   const apply = async (operations: Operations): Promise<void> => {
     node.replica.applyAll([{ ...writeOf(operations), undoBytes: 1e7 }]);
@@ -163,11 +184,20 @@ async function play({ clients, queries }: World, steps: readonly Step[], seen: S
   const readAgain = async (byKey: boolean): Promise<void> => {
     // After a restart, only recent requests can prove that nothing is missing.
     if (hasRestarted) node.clock.advance(61_000);
-    const paths = new Set(guests.got.flatMap(({ path }) => (byKey && path === '/self' ? KEYS : path)));
-    for (const client of clients) for (const path of paths) await guests.read(client, path, 1);
+    // A path with claims needs its own.
+    const isSplit = byKey && !byClaims;
+    const paths = new Set(guests.got.flatMap(({ path }) => (isSplit && path === '/self' ? KEYS : path)));
+    for (const client of clients) {
+      for (const path of paths) {
+        await guests.read(client, path, 1);
+        if (byClaims) await guests.claim(client, path, 1, false);
+      }
+    }
     for (const version of versions().filter((one) => isStanding(node, guests, one))) {
-      const { hosts } = await node.rollout(version, hasRestarted ? 'active=60' : '');
-      const lacking = hosts.filter(({ state }) => state === 'behind' || state === 'unknown');
+      const { hosts } = await node.rollout(version, hasRestarted ? `${asked}&active=60` : asked);
+      const lacking = hosts.filter(
+        ({ state }) => state !== 'idle' && state !== (byClaims ? 'applied' : 'delivered'),
+      );
       const ableToAsk = lacking.filter(({ host }) => host === null || addressesOf(node, host).length > 0);
       expect(ableToAsk, `version ${version} after all have read again`).toEqual([]);
     }
@@ -185,12 +215,20 @@ async function play({ clients, queries }: World, steps: readonly Step[], seen: S
       } else if (step.type === 'restart') {
         node.start(2, LIMITS);
         hasRestarted = true;
+      } else if (step.type === 'claim') {
+        if (step.readsFirst) await guests.read(step.client, step.path, step.at);
+        await guests.claim(step.client, step.path, step.at, step.fails);
       } else await guests[step.type](step.client, step.path, step.at);
       for (const version of versions()) {
-        const { complete, counts } = await node.rollout(version);
-        if (complete) expect(guests.lacks(version), `version ${version} has passed`).toEqual([]);
+        const { complete, counts, hosts } = await node.rollout(version, asked);
+        const had = byClaims ? guests.applied : guests.got;
+        if (complete) expect(guests.lacks(version, had), `version ${version} has passed`).toEqual([]);
+        for (const { address, path } of hosts.filter(({ state }) => state === 'failed')) {
+          const since = guests.failed.filter((one) => one.version >= version);
+          expect(since).toContainEqual(expect.objectContaining({ client: address, path }));
+        }
         seen.failed += Number(!complete);
-        seen.delivered += Number(complete && counts.delivered > 0);
+        seen.delivered += Number(complete && (counts.applied ?? counts.delivered) > 0);
       }
     }
   } finally {
@@ -241,5 +279,18 @@ describe.for([...WORLDS, LEASES])('$name', (world) => {
       RUNS,
     );
     expect(Math.min(seen.failed, seen.delivered)).toBeGreaterThan(RUNS.numRuns);
+  });
+
+  test('by claims, it passes only if the guests have applied the version, and does so when all have', {
+    timeout: 1_800_000,
+  }, async () => {
+    const seen = { failed: 0, delivered: 0 };
+    await fc.assert(
+      fc.asyncProperty(stepsOf(world, true), (steps) =>
+        play(world, [...steps, { type: 'again', byKey: false }], seen, true),
+      ),
+      CLAIM_RUNS,
+    );
+    expect(Math.min(seen.failed, seen.delivered)).toBeGreaterThan(0);
   });
 });
