@@ -118,7 +118,7 @@ async function printIdleCost(agents: readonly Agent[], idleMs: number): Promise<
   const before = agents.map(({ child }) => cpuMs(child));
   await sleep(idleMs);
   const used = agents.map(({ child }, i) => cpuMs(child) - (before[i] ?? 0));
-  const mib = agents.map(({ child }) => residentBytes(child) / 2 ** 20);
+  const mib = agents.map(({ child }) => residentBytes({ pid: child.pid }) / 2 ** 20);
   printTable(
     ['a waiting agent', 'resident MiB', 'ratio', `CPU ms in ${idleMs / 1000} s`, 'ratio'],
     agents.map(({ name }, i) => [name, digits(mib[i], 1), ratio(mib, i), digits(used[i], 1), ratio(used, i)]),

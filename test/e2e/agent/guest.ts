@@ -1,0 +1,82 @@
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import net from 'node:net';
+import { join } from 'node:path';
+import { buildAgent } from '../../harness/agent.ts';
+import { ScriptProcess } from '../../harness/script-process.ts';
+
+/** A machine with `metad-agent`: its folder, and its way to the nodes. */
+export class Guest {
+  readonly folder: string;
+  readonly address: string;
+  readonly #servers: net.Server[] = [];
+  readonly #nodes: string[] = [];
+  #agent: ScriptProcess | null = null;
+
+  /** `address` is one of the loopback addresses. The nodes see it as the source of the agent's connections. */
+  constructor(folder: string, address: string) {
+    this.folder = folder;
+    this.address = address;
+    for (const name of ['conf.d', 'templates']) mkdirSync(this.path(name));
+  }
+
+  get log(): string {
+    return this.#agent?.log ?? '';
+  }
+
+  get isRunning(): boolean {
+    return this.#agent?.exit === null;
+  }
+
+  path(name: string): string {
+    return join(this.folder, name);
+  }
+
+  /** Null if the file is missing. */
+  read(name: string): string | null {
+    return existsSync(this.path(name)) ? readFileSync(this.path(name), 'utf8') : null;
+  }
+
+  /** Makes the agent keep the file `name`. Without a template it is equal to its one key. */
+  keep(name: string, settings: Record<string, unknown>, template?: string): void {
+    const source = template === undefined ? {} : { src: `${name}.tmpl` };
+    const lines = Object.entries({ ...source, dest: this.path(name), ...settings }).map(
+      ([key, value]) => `${key} = ${JSON.stringify(value)}\n`,
+    );
+    writeFileSync(this.path(`conf.d/${name}.toml`), `[template]\n${lines.join('')}`);
+    if (template !== undefined) writeFileSync(this.path(`templates/${name}.tmpl`), template);
+  }
+
+  /** Gives the agent these ports of 127.0.0.1 as its nodes. */
+  async connect(ports: readonly number[]): Promise<void> {
+    for (const port of ports) {
+      const server = net.createServer((inner) => {
+        const outer = net.connect({ host: '127.0.0.1', port, localAddress: this.address, noDelay: true });
+        inner.setNoDelay().pipe(outer).pipe(inner);
+        inner.on('error', () => outer.destroy()).on('close', () => outer.destroy());
+        outer.on('error', () => inner.resetAndDestroy());
+      });
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      this.#servers.push(server);
+      this.#nodes.push('-node', `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`);
+    }
+  }
+
+  async start(...flags: string[]): Promise<ScriptProcess> {
+    if (this.#nodes.length === 0) throw new Error('without a node, the agent would ask its default address');
+    const script = this.path('agent.sh');
+    writeFileSync(script, `exec '${await buildAgent()}' "$@"\n`);
+    const folders = ['-confdir', this.folder, '-state-dir', this.path('state')];
+    this.#agent = new ScriptProcess(script, [...this.#nodes, ...folders, ...flags]);
+    return this.#agent;
+  }
+
+  async kill(): Promise<void> {
+    await this.#agent?.end('SIGKILL');
+  }
+
+  async close(): Promise<void> {
+    await this.kill();
+    for (const server of this.#servers) server.close();
+  }
+}
