@@ -44,7 +44,7 @@ type Client struct {
 	nodes     []*url.URL
 	firstNode int
 	transport *http.Transport
-	token     atomic.Pointer[string]
+	session   atomic.Pointer[session]
 }
 
 // New checks the options. It sends no request.

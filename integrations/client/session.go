@@ -2,52 +2,82 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"regexp"
+	"strconv"
+	"time"
 )
 
 const (
 	tokenHeader = "X-Metad-Token"
 	// The longest lifetime that a node allows.
-	tokenSeconds  = "21600"
+	tokenLifetime = 6 * time.Hour
+	// How long to send requests without a token when the nodes give out none.
+	tokenPause    = 5 * time.Minute
 	maxTokenBytes = 4096
 )
 
 var tokenPattern = regexp.MustCompile(`^[!-~]+$`)
 
-// send adds the session token, and gets a new one after a 401. That also renews it: a node ends a long poll with 401
-// when its token expires.
+// session is the outcome of the last request for a token.
+type session struct {
+	// Empty if the node gave out none.
+	token   string
+	renewAt time.Time
+}
+
+// send adds the session token. It asks for one before any is required, because operators watch the reads without a
+// token before they require them.
 func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, error) {
-	if token := c.token.Load(); token != nil {
-		r.header.Set(tokenHeader, *token)
+	if last := c.session.Load(); last == nil || time.Now().After(last.renewAt) {
+		if _, err := c.renew(ctx, node); err != nil {
+			return response{}, err
+		}
 	}
-	answer, err := c.exchange(ctx, node, r)
+	answer, err := c.exchange(ctx, node, c.withToken(r))
+	// A node also ends a long poll with 401, when tokens become required or the key changes.
 	if err != nil || answer.status != http.StatusUnauthorized {
 		return answer, err
 	}
-	token, err := c.fetchToken(ctx, node)
+	issued, err := c.renew(ctx, node)
 	if err != nil {
-		return response{}, fmt.Errorf("cannot get a session token: %w", err)
+		return response{}, err
 	}
-	c.token.Store(&token)
-	r.header = r.header.Clone()
-	r.header.Set(tokenHeader, token)
-	return c.exchange(ctx, node, r)
+	if issued.token() == "" {
+		return response{}, fmt.Errorf("cannot get a session token: %w", issued.refusal())
+	}
+	return c.exchange(ctx, node, c.withToken(r))
 }
 
-func (c *Client) fetchToken(ctx context.Context, node *url.URL) (string, error) {
-	header := http.Header{"X-Metad-Token-Ttl-Seconds": {tokenSeconds}}
+// renew fails only if the node does not answer. Without sessions, and behind Neutron's proxy, it refuses.
+func (c *Client) renew(ctx context.Context, node *url.URL) (response, error) {
+	header := http.Header{"X-Metad-Token-Ttl-Seconds": {strconv.Itoa(int(tokenLifetime.Seconds()))}}
 	answer, err := c.exchange(ctx, node, request{method: http.MethodPut, path: "/latest/api/token", header: header})
-	switch {
-	case err != nil:
-		return "", err
-	case answer.status != http.StatusOK:
-		return "", answer.refusal()
-	case len(answer.body) > maxTokenBytes || !tokenPattern.Match(answer.body):
-		return "", errors.New("the answer is not a token")
+	if err != nil {
+		return response{}, err
 	}
-	return string(answer.body), nil
+	next := session{token: answer.token(), renewAt: time.Now().Add(tokenLifetime * 9 / 10)}
+	if next.token == "" {
+		next.renewAt = time.Now().Add(tokenPause)
+	}
+	c.session.Store(&next)
+	return answer, nil
+}
+
+func (c *Client) withToken(r request) request {
+	if token := c.session.Load().token; token != "" {
+		r.header = r.header.Clone()
+		r.header.Set(tokenHeader, token)
+	}
+	return r
+}
+
+// token is empty if the answer is none.
+func (r response) token() string {
+	if r.status != http.StatusOK || len(r.body) > maxTokenBytes || !tokenPattern.Match(r.body) {
+		return ""
+	}
+	return string(r.body)
 }

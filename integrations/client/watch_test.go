@@ -23,8 +23,8 @@ func stale(state fakenode.State) fakenode.State {
 
 func answering(status int, body string, header ...string) fakenode.State {
 	return fakenode.State{Handler: func(w http.ResponseWriter, _ *http.Request) {
-		for ; len(header) > 0; header = header[2:] {
-			w.Header().Set(header[0], header[1])
+		for pair := range slices.Chunk(header, 2) {
+			w.Header().Set(pair[0], pair[1])
 		}
 		w.WriteHeader(status)
 		fmt.Fprint(w, body)
@@ -149,8 +149,21 @@ func TestGetsAndRenewsAToken(t *testing.T) {
 		node.Set(fakenode.State{Version: uint64(i + 2), Root: `{"self":"b"}`, Token: token})
 		expectNext(t, w, State{Version: uint64(i + 2), Value: "b"})
 	}
-	if count := strings.Count(fmt.Sprint(node.Requests()), "/latest/api/token"); count != 2 {
+	if count := strings.Count(fmt.Sprint(node.Requests()), "/latest/api/token"); count != 3 {
 		t.Fatalf("asked for %d tokens", count)
+	}
+}
+
+func TestSendsATokenBeforeItIsRequired(t *testing.T) {
+	node := fakenode.Start(t, at(1, "a"))
+	w := watchOf(t, node)
+	expectNext(t, w, State{Version: 1, Value: "a"})
+	node.Set(fakenode.State{Version: 2, Root: `{"self":"b"}`, Token: "one"})
+	w.client.session.Load().renewAt = time.Time{}
+	before := len(node.Requests())
+	expectNext(t, w, State{Version: 2, Value: "b"})
+	if got := node.Requests()[before:]; len(got) != 2 || got[0].Path != "/latest/api/token" {
+		t.Fatal(got)
 	}
 }
 
