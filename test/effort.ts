@@ -17,6 +17,7 @@ export const SHORT_PASS = {
   files: [
     'test/bench/bench.test.ts',
     'test/conformance/one-node.test.ts',
+    'test/e2e/agent/upgrade.test.ts',
     'test/e2e/membership/replace-under-load.test.ts',
     'test/e2e/operation/{earlier-releases,metadctl-page,operators-week}.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',

@@ -45,7 +45,7 @@ const LONG: Patterns = {
   faults: ['test/faults/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*'],
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],
-  upgrades: ['test/e2e/operation/{earlier-*,table-layout,upgrade}'],
+  upgrades: ['test/e2e/operation/{earlier-*,table-layout,upgrade}', 'test/e2e/agent/*'],
   operation: ['**/*'],
 };
 

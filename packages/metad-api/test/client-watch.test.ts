@@ -5,7 +5,14 @@ import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import { waitFor } from '../../../test/wait-for.ts';
-import type { MetadataState, MetadClient, WatchFailure, WatchOptions } from '../src/client/index.ts';
+import type {
+  Claim,
+  ClaimOptions,
+  MetadataState,
+  MetadClient,
+  WatchFailure,
+  WatchOptions,
+} from '../src/client/index.ts';
 import { clientOf, deadUrl, type Received, refuse, StubNode, show } from './client-stub.ts';
 
 /** Collects the states that a watch yields. */
@@ -14,7 +21,7 @@ class Watching {
   readonly ended: Promise<void>;
   readonly #abort = new AbortController();
 
-  constructor(client: MetadClient, path: string, options: WatchOptions = {}) {
+  constructor(client: MetadClient, path: string, options: WatchOptions & ClaimOptions = {}) {
     this.ended = this.#run(client, path, options);
     onTestFinished(() => this.end());
   }
@@ -127,6 +134,25 @@ describe('watch', () => {
     state.set(5, 'second');
     await watching.until('second');
     expect(watching.values).toEqual(['first', 'second']);
+  });
+
+  test('sends only the claim for its last state, and moves it up while the content stays', async () => {
+    const { state, node } = await holding();
+    let claim: Claim = { applied: 1 };
+    const client = clientOf([node.url]);
+    new Watching(client, '/a', { waitSeconds: 7, claim: () => claim });
+    const sends = (query: string) =>
+      waitFor(() => expect([state.held, node.received.at(-1)?.target]).toEqual([1, `/a?wait=true&${query}`]));
+    await sends('prev_version=1&timeout=7&applied=1');
+    state.set(3, 'first');
+    await sends('prev_version=3&timeout=7&applied=3');
+    state.set(4, 'second');
+    await sends('prev_version=4&timeout=7');
+    claim = { failed: 4, step: 'reload' };
+    state.release();
+    await sends('prev_version=4&timeout=7&failed=4&step=reload');
+    await client.get('/a', { claim });
+    expect(node.received.at(-1)?.target).toBe('/a?failed=4&step=reload');
   });
 
   test('continues after a version that was seen before', async () => {

@@ -97,5 +97,15 @@ export function changeFlows(stage: Stage): void {
     await tab.region('Changes').waitFor();
     await tab.shows(tab.rows('Hosts that lack the change').locator('th'), ['roll-1']);
     await tab.expectAccessible();
+
+    const { version } = await client.data.get('/rolled/release');
+    const claims = (n: number, claim: string) =>
+      cluster.metadata(n, `/self/app/release?min_version=${version}&${claim}`, `10.40.0.${n}`);
+    await tab.field('Show whether the hosts have applied it').check();
+    await tab.shows(states, ['0 applied 0 failed 1 delivered 1 behind 1 idle']);
+    await Promise.all([claims(1, `failed=${version}&step=reload`), claims(2, `applied=${version}`)]);
+    await tab.shows(states, ['1 applied 1 failed 0 delivered 0 behind 1 idle']);
+    await tab.sees('it has failed at the step reload');
+    await tab.expectAccessible();
   });
 }
