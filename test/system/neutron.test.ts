@@ -127,11 +127,11 @@ describe.each(HANDLERS.map((handler, i) => ({ ...handler, i })))(
       });
     });
 
-    test('passes on text and binary user-data, and unpacks gzip', async () => {
+    test('passes on text and binary user-data, and in 29 unpacks gzip', async () => {
       const bytesOf = async (network: string) =>
         Buffer.from(await (await ask(network, '/openstack/latest/user_data')).arrayBuffer());
       expect(String(await bytesOf('red'))).toBe(SCRIPT);
-      expect(String(await bytesOf('blue'))).toBe(SCRIPT);
+      expect(await bytesOf('blue')).toEqual(release === 29 ? Buffer.from(SCRIPT) : USER_DATA.blue);
       expect(await bytesOf('green')).toEqual(BINARY);
     });
 
