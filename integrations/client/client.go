@@ -1,7 +1,8 @@
-// Package client reads and watches the metadata port of a metad cluster.
+// Package client reads and watches the metadata port of a metad cluster, and sends requests to its manage port.
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -98,6 +99,7 @@ type request struct {
 	path   string
 	query  url.Values
 	header http.Header
+	body   []byte
 	// How long the node may hold the request.
 	hold time.Duration
 }
@@ -114,7 +116,7 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	defer cancel()
 	target := node.JoinPath((&url.URL{Path: r.path}).EscapedPath())
 	target.RawQuery = r.query.Encode()
-	outgoing, err := http.NewRequestWithContext(ctx, r.method, target.String(), nil)
+	outgoing, err := http.NewRequestWithContext(ctx, r.method, target.String(), bytes.NewReader(r.body))
 	if err != nil {
 		return response{}, err
 	}

@@ -1,0 +1,229 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// ManageOptions configures a Manage. Only Nodes is required.
+type ManageOptions struct {
+	Options
+	Token string
+	// Author names the sender in the history, unless it has a credential.
+	Author string
+	// Timeout limits a call with all its attempts. Default 30 s.
+	Timeout time.Duration
+}
+
+// Manage sends requests to the manage ports of one cluster. It stays with a node until that fails. It is safe for concurrent use.
+type Manage struct {
+	client  *Client
+	header  http.Header
+	timeout time.Duration
+	current atomic.Int64
+	// The nodes that `admit` has accepted.
+	admitted sync.Map
+	cluster  atomic.Pointer[string]
+}
+
+// Write is a request that changes the state.
+type Write struct {
+	Method, Path string
+	// Body is sent as JSON, unless it is nil.
+	Body any
+	// IfAbsent requires that the path is missing.
+	IfAbsent bool
+	// IfVersion requires that the path exists, and is unchanged since this version. 0 requires nothing.
+	IfVersion uint64
+}
+
+// Answer is the result of a call.
+type Answer struct {
+	// Found is false if a read has found nothing at its path.
+	Found    bool
+	Version  uint64
+	Body     []byte
+	Warnings []string
+}
+
+// NewManage checks the options. It sends no request.
+func NewManage(options ManageOptions) (*Manage, error) {
+	client, err := New(options.Options)
+	if err != nil {
+		return nil, err
+	}
+	client.transport.MaxIdleConnsPerHost = 32
+	header := http.Header{"Accept": {"application/json"}}
+	if options.Token != "" {
+		header.Set("Authorization", "Bearer "+options.Token)
+	}
+	if options.Author != "" {
+		header.Set("X-Metad-Author", options.Author)
+	}
+	if options.Timeout == 0 {
+		options.Timeout = 30 * time.Second
+	}
+	return &Manage{client: client, header: header, timeout: options.Timeout}, nil
+}
+
+// Read is linearizable.
+func (m *Manage) Read(ctx context.Context, path string) (Answer, error) {
+	return m.call(ctx, request{method: http.MethodGet, path: path, header: m.header})
+}
+
+// Write sends all its attempts with one idempotency key, so the cluster applies at most one of them. If it fails, nothing was
+// changed, unless the error is ErrUnknownOutcome.
+func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
+	r := request{method: write.Method, path: write.Path, header: m.header.Clone()}
+	r.header.Set("Idempotency-Key", rand.Text())
+	if write.IfAbsent {
+		r.header.Set("If-None-Match", "*")
+	}
+	if write.IfVersion != 0 {
+		r.header.Set("If-Match", fmt.Sprintf(`"%d.json"`, write.IfVersion))
+	}
+	if write.Body != nil {
+		body, err := json.Marshal(write.Body)
+		if err != nil {
+			return Answer{}, err
+		}
+		r.body = body
+		r.header.Set("Content-Type", "application/json")
+	}
+	return m.call(ctx, r)
+}
+
+func (m *Manage) call(ctx context.Context, r request) (Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
+	defer cancel()
+	nodes := m.client.nodes
+	failures := make([]error, len(nodes))
+	mayBeApplied := false
+	fail := func(err error) (Answer, error) {
+		// A node looks for the key before it checks the conditions. So a 412 also says that no earlier attempt was applied.
+		if mayBeApplied && !HasStatus(err, http.StatusPreconditionFailed) {
+			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
+		}
+		return Answer{}, err
+	}
+	first := int(m.current.Load())
+	for attempt := 0; ctx.Err() == nil; attempt++ {
+		index := (first + attempt) % len(nodes)
+		var answer Answer
+		err := m.admit(ctx, nodes[index])
+		if err == nil {
+			answer, err = m.attempt(ctx, nodes[index], r)
+			mayBeApplied = mayBeApplied || (r.method != http.MethodGet && leavesDoubt(err))
+		}
+		if err == nil || !isTransient(err) {
+			m.current.Store(int64(index))
+			if err != nil {
+				return fail(err)
+			}
+			return answer, nil
+		}
+		if ctx.Err() == nil || failures[index] == nil {
+			failures[index] = fmt.Errorf("%s: %w", nodes[index].Host, err)
+		}
+		if tried := attempt + 1; tried%len(nodes) == 0 {
+			if areAllUntrusted(failures) {
+				return fail(errors.Join(failures...))
+			}
+			Sleep(ctx, m.client.options.Backoff.After(tried/len(nodes)))
+		}
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return fail(ctx.Err())
+	}
+	return fail(fmt.Errorf("no node has served the request within %s:\n%w", m.timeout, errors.Join(failures...)))
+}
+
+func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer, error) {
+	reply, err := m.client.exchange(ctx, node, r)
+	if err != nil {
+		return Answer{}, err
+	}
+	version, err := strconv.ParseUint(reply.header.Get("X-Metad-Version"), 10, 64)
+	switch {
+	// The 404 of a proxy has no version, and does not mean that the path is missing.
+	case err == nil && reply.status == http.StatusNotFound && r.method == http.MethodGet:
+		return Answer{Version: version}, nil
+	case reply.status != http.StatusOK:
+		return Answer{}, refusalOf(reply)
+	case err != nil:
+		return Answer{}, errors.New("answered without X-Metad-Version: a proxy has made this answer, or hides the header")
+	}
+	answer := Answer{Found: true, Version: version, Body: reply.body}
+	if text := reply.header.Get("X-Metad-Warning"); text != "" && json.Unmarshal([]byte(text), &answer.Warnings) != nil {
+		answer.Warnings = []string{text}
+	}
+	return answer, nil
+}
+
+// admit checks a node before its first request. At a metadata port everything would look deleted, and a node of another
+// cluster would apply a write again. Only the scope `metrics` may see the cluster's id.
+func (m *Manage) admit(ctx context.Context, node *url.URL) error {
+	if _, isKnown := m.admitted.Load(node); isKnown {
+		return nil
+	}
+	reply, err := m.client.exchange(ctx, node, request{method: http.MethodGet, path: "/v1/cluster/status", header: m.header})
+	if err != nil {
+		return err
+	}
+	var status struct{ Ok struct{ Cluster string } }
+	switch {
+	case reply.status == http.StatusForbidden:
+	case reply.status != http.StatusOK && reply.status != http.StatusNotFound:
+		return refusalOf(reply)
+	case reply.status == http.StatusNotFound || json.Unmarshal(reply.body, &status) != nil:
+		return wrongNode(fmt.Sprintf("%s is not a manage port; by default that is port 9611", node.Host))
+	case status.Ok.Cluster == "":
+		return errors.New("the node is in no cluster yet")
+	default:
+		m.cluster.CompareAndSwap(nil, &status.Ok.Cluster)
+		if known := *m.cluster.Load(); known != status.Ok.Cluster {
+			return wrongNode(fmt.Sprintf("%s is in the cluster %q, but another endpoint is in %q; list the nodes of one cluster",
+				node.Host, status.Ok.Cluster, known))
+		}
+	}
+	m.admitted.Store(node, true)
+	return nil
+}
+
+// isTransient tells whether another node, or a later attempt, may succeed.
+func isTransient(err error) bool {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return refusal.isTransient
+	}
+	_, isWrong := errors.AsType[wrongNode](err)
+	return !isWrong
+}
+
+// leavesDoubt tells whether a write that has failed in this way may have been applied.
+func leavesDoubt(err error) bool {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return refusal.Status >= 500 && refusal.Status != http.StatusServiceUnavailable && refusal.Status != http.StatusInsufficientStorage
+	}
+	failure, ok := errors.AsType[*net.OpError](err)
+	return err != nil && !(ok && failure.Op == "dial")
+}
+
+func areAllUntrusted(failures []error) bool {
+	for _, err := range failures {
+		if _, ok := errors.AsType[*tls.CertificateVerificationError](err); !ok {
+			return false
+		}
+	}
+	return true
+}

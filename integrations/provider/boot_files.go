@@ -1,0 +1,119 @@
+package provider
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v2"
+
+	"metad/integrations/provider/plain"
+)
+
+var (
+	bootFileNames      = []string{"user-data", "vendor-data", "meta-data", "network-config", "network_data.json"}
+	bootFileAttributes = []string{"boot_files", "boot_files_base64", "boot_files_wo", "boot_files_base64_wo"}
+)
+
+// bootFiles are the files of all attributes of a configuration.
+type bootFiles struct {
+	byName map[string]bootFile
+	// isOpen is set if a whole attribute is unknown, so that there may be more files.
+	isOpen bool
+}
+
+type bootFile struct {
+	content              []byte
+	isKnown, isWriteOnly bool
+}
+
+// bootFilesOf leaves out a file that is null. Its errors never quote a file.
+func bootFilesOf(config object) (bootFiles, error) {
+	files := bootFiles{byName: map[string]bootFile{}}
+	for _, attribute := range bootFileAttributes {
+		files.isOpen = files.isOpen || config[attribute] == plain.Unknown{}
+		for name, value := range membersOf(config[attribute]) {
+			if !slices.Contains(bootFileNames, name) {
+				return files, fmt.Errorf("%s: %q is not a boot file; expected one of %s", attribute, name, strings.Join(bootFileNames, ", "))
+			}
+			if value == nil {
+				continue
+			}
+			if _, isRepeated := files.byName[name]; isRepeated {
+				return files, fmt.Errorf("%s: another attribute has %s too; keep one", attribute, name)
+			}
+			file := bootFile{content: []byte(textOf(value)), isKnown: plain.IsKnown(value), isWriteOnly: strings.HasSuffix(attribute, "_wo")}
+			if strings.Contains(attribute, "base64") {
+				var err error
+				if file.content, err = base64.StdEncoding.DecodeString(textOf(value)); err != nil {
+					return files, fmt.Errorf("%s: %s is not standard base64, with padding", attribute, name)
+				}
+			}
+			files.byName[name] = file
+		}
+	}
+	return files, nil
+}
+
+func checksumOf(content []byte) string {
+	return fmt.Sprintf("%x", sha256.Sum256(content))
+}
+
+func (f bootFiles) checksums() object {
+	checksums := object{}
+	for name, file := range f.byName {
+		checksums[name] = checksumOf(file.content)
+	}
+	return checksums
+}
+
+func (f bootFiles) areKnown() bool {
+	for _, file := range f.byName {
+		if !file.isKnown {
+			return false
+		}
+	}
+	return !f.isOpen
+}
+
+// plannedChecksums leaves that of a changed write-only file unknown: an ephemeral value can be another in the apply.
+func (f bootFiles) plannedChecksums(prior object) any {
+	if !f.areKnown() {
+		return plain.Unknown{}
+	}
+	checksums := f.checksums()
+	for name, file := range f.byName {
+		if file.isWriteOnly && checksums[name] != prior[name] {
+			checksums[name] = plain.Unknown{}
+		}
+	}
+	return checksums
+}
+
+// mayReplace tells whether these files may give the host another instance id. A node takes it from meta-data when files are written.
+func (f bootFiles) mayReplace(instanceID string, prior object) bool {
+	metaData, hasMetaData := f.byName["meta-data"]
+	if f.isOpen || (hasMetaData && !metaData.isKnown) {
+		return true
+	}
+	if !bytes.Contains(metaData.content, []byte("instance-id")) || (f.areKnown() && reflect.DeepEqual(f.checksums(), prior)) {
+		return false
+	}
+	var parsed struct {
+		InstanceID string `yaml:"instance-id"`
+	}
+	return yaml.Unmarshal(metaData.content, &parsed) != nil || parsed.InstanceID != instanceID
+}
+
+// document returns the member `cloudInit` of a host.
+func (f bootFiles) document() object {
+	document := object{}
+	for name, file := range f.byName {
+		document[name] = object{"base64": base64.StdEncoding.EncodeToString(file.content)}
+	}
+	return document
+}

@@ -1,0 +1,243 @@
+// Package connection makes a client of the manage port from the settings that metadctl takes.
+package connection
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v2"
+
+	"metad/integrations/client"
+)
+
+const (
+	maxFileBytes = 1 << 20
+	// Longer than a node waits for a leader and then for a commit.
+	attemptTimeout = 10 * time.Second
+)
+
+var (
+	tokenPattern  = regexp.MustCompile(`^[!-~]+$`)
+	authorPattern = regexp.MustCompile(`^[!-~]{1,128}$`)
+)
+
+// Settings say how to reach a cluster. An empty member is not set. The tags are those of a context of metadctl.
+type Settings struct {
+	// Endpoints are separated by commas.
+	Endpoints string        `yaml:"endpoints"`
+	TokenFile string        `yaml:"token_file"`
+	CA        string        `yaml:"ca"`
+	Cert      string        `yaml:"cert"`
+	Key       string        `yaml:"key"`
+	Insecure  *bool         `yaml:"insecure"`
+	Token     string        `yaml:"-"`
+	Context   string        `yaml:"-"`
+	Timeout   time.Duration `yaml:"-"`
+}
+
+// Open completes the settings as metadctl does, and returns a client. It sends no request.
+func Open(given Settings) (*client.Manage, error) {
+	settings, err := complete(given)
+	if err != nil {
+		return nil, err
+	}
+	options := client.ManageOptions{Author: author(), Timeout: settings.Timeout}
+	options.AttemptTimeout = attemptTimeout
+	if options.Token, err = settings.token(); err != nil {
+		return nil, err
+	}
+	if options.Nodes, err = settings.nodes(options.Token != ""); err != nil {
+		return nil, err
+	}
+	if options.TLS, err = settings.tls(); err != nil {
+		return nil, err
+	}
+	return client.NewManage(options)
+}
+
+// complete adds the variables, and then the context. A context in the given settings replaces the variables. Unlike metadctl
+// it has no default: after `metadctl context use`, a state would otherwise be applied to another cluster.
+func complete(settings Settings) (Settings, error) {
+	if settings.Context == "" {
+		settings = settings.or(fromVariables())
+	}
+	if settings.Context != "" {
+		saved, err := readContext(settings.Context)
+		if err != nil {
+			return Settings{}, err
+		}
+		if settings.Endpoints != "" {
+			// The context allows plaintext only for its own endpoints.
+			saved.Insecure = nil
+		}
+		settings = settings.or(saved)
+	}
+	if settings.Endpoints == "" {
+		return Settings{}, errors.New("no cluster is named; set endpoints or context in the provider block, or METADCTL_ENDPOINTS or METADCTL_CONTEXT")
+	}
+	return settings, nil
+}
+
+func (s Settings) or(other Settings) Settings {
+	s.Endpoints = cmp.Or(s.Endpoints, other.Endpoints)
+	s.CA = cmp.Or(s.CA, other.CA)
+	s.Insecure = cmp.Or(s.Insecure, other.Insecure)
+	s.Context = cmp.Or(s.Context, other.Context)
+	// A token and a certificate would contradict each other.
+	if s.Token+s.TokenFile+s.Cert+s.Key == "" {
+		s.TokenFile, s.Cert, s.Key = other.TokenFile, other.Cert, other.Key
+	}
+	return s
+}
+
+func fromVariables() Settings {
+	get := func(name string) string { return os.Getenv("METADCTL_" + name) }
+	settings := Settings{
+		Endpoints: get("ENDPOINTS"), TokenFile: get("TOKEN_FILE"), CA: get("CA"), Cert: get("CERT"), Key: get("KEY"), Context: get("CONTEXT"),
+	}
+	if text := strings.ToLower(get("INSECURE")); text != "" {
+		settings.Insecure = new(text == "true" || text == "1")
+	}
+	return settings
+}
+
+func readContext(name string) (Settings, error) {
+	file := os.Getenv("METADCTL_CONFIG")
+	if file == "" {
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return Settings{}, fmt.Errorf("context: %w", err)
+		}
+		file = filepath.Join(home, ".config", "metadctl.yaml")
+	}
+	text, err := readFile(file)
+	var content struct{ Contexts map[string]Settings }
+	if err == nil {
+		err = yaml.Unmarshal(text, &content)
+	}
+	if err != nil {
+		return Settings{}, fmt.Errorf("context: cannot use %s: %w", file, err)
+	}
+	settings, ok := content.Contexts[name]
+	if !ok {
+		return Settings{}, fmt.Errorf("context: %s has no context %q, only %q", file, name, slices.Sorted(maps.Keys(content.Contexts)))
+	}
+	return settings, nil
+}
+
+// token never repeats a token in an error, also not one that was given as the name of the file.
+func (s Settings) token() (string, error) {
+	if s.Token != "" && s.TokenFile != "" {
+		return "", errors.New("token and token_file: set only one")
+	}
+	text := s.Token
+	if s.TokenFile != "" {
+		content, err := readFile(s.TokenFile)
+		if err != nil {
+			return "", fmt.Errorf("token_file: cannot read the file: %w", err)
+		}
+		text = string(content)
+	} else if text == "" {
+		return "", nil
+	}
+	// During a rotation, the second line has the old token.
+	first, _, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")), "\n")
+	if first = strings.TrimSpace(first); len(first) > 1024 || !tokenPattern.MatchString(first) {
+		return "", errors.New("expected a token of 1 to 1024 visible ASCII characters without spaces")
+	}
+	return first, nil
+}
+
+func (s Settings) nodes(hasToken bool) ([]string, error) {
+	var nodes []string
+	hasTLS := false
+	for text := range strings.SplitSeq(s.Endpoints, ",") {
+		if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
+			text = "http://" + text
+		}
+		node, err := url.Parse(text)
+		if err != nil || node.Hostname() == "" || (node.Scheme != "http" && node.Scheme != "https") {
+			return nil, fmt.Errorf("endpoints: expected HOST:PORT or http(s)://HOST:PORT, not %q", text)
+		}
+		if hasToken && node.Scheme == "http" && !isLoopback(node.Hostname()) && (s.Insecure == nil || !*s.Insecure) {
+			return nil, fmt.Errorf("%s: the token would be sent unencrypted; use https://, or set insecure", node.Redacted())
+		}
+		hasTLS = hasTLS || node.Scheme == "https"
+		nodes = append(nodes, text)
+	}
+	if s.Cert != "" && !hasTLS {
+		return nil, errors.New("cert: a certificate needs TLS; write endpoints as https://HOST:PORT")
+	}
+	return nodes, nil
+}
+
+func isLoopback(host string) bool {
+	address, err := netip.ParseAddr(host)
+	return host == "localhost" || (err == nil && address.IsLoopback())
+}
+
+func (s Settings) tls() (*tls.Config, error) {
+	config := &tls.Config{}
+	if s.CA != "" {
+		text, err := readFile(s.CA)
+		if err != nil {
+			return nil, fmt.Errorf("ca: cannot read the file: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(text) {
+			return nil, fmt.Errorf("ca: %s has no certificate in PEM", s.CA)
+		}
+	}
+	if (s.Cert == "") != (s.Key == "") {
+		return nil, errors.New("cert and key: set both")
+	}
+	if s.Cert != "" {
+		cert, certErr := readFile(s.Cert)
+		key, keyErr := readFile(s.Key)
+		pair, err := tls.X509KeyPair(cert, key)
+		if err = cmp.Or(certErr, keyErr, err); err != nil {
+			return nil, fmt.Errorf("cert and key: expected the names of two PEM files: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
+
+// readFile leaves the name out of its errors, because users give the secret itself by mistake.
+func readFile(name string) ([]byte, error) {
+	var content []byte
+	file, err := os.Open(name)
+	if err == nil {
+		defer file.Close()
+		content, err = io.ReadAll(io.LimitReader(file, maxFileBytes+1))
+	}
+	if failure, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, failure.Err
+	}
+	if len(content) > maxFileBytes {
+		return nil, fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
+	}
+	return content, err
+}
+
+func author() string {
+	for _, variable := range []string{"SUDO_USER", "USER", "LOGNAME"} {
+		if name := os.Getenv(variable); authorPattern.MatchString(name) {
+			return name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,56 @@
+package provider
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"unicode"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"metad/integrations/client"
+)
+
+func addError(diagnostics *diag.Diagnostics, summary string, err error) {
+	detail := err.Error()
+	_, isUntrusted := errors.AsType[x509.UnknownAuthorityError](err)
+	switch {
+	case errors.Is(err, client.ErrUnknownOutcome):
+		detail += "\n\nThe next plan shows the result. If a new resource was created, the state lacks it: import it."
+	case client.HasStatus(err, http.StatusUnauthorized):
+		detail = "The token or certificate is missing, wrong or expired. Set token_file or token, or cert and key."
+	case isUntrusted:
+		detail += "\n\nSet ca to the ca.crt of the cluster."
+	}
+	diagnostics.AddError(printable(summary), printable(detail))
+}
+
+// addWarnings puts each text into the summary, because OpenTofu shows only the first warnings of those with equal summaries.
+func addWarnings(diagnostics *diag.Diagnostics, warnings []string) {
+	for _, warning := range warnings {
+		diagnostics.AddWarning(printable(warning), "")
+	}
+}
+
+// causeOf returns a node's message without its advice, which is for users of the API.
+func causeOf(err error) string {
+	if refusal, ok := errors.AsType[*client.Refusal](err); ok && refusal.Details.Cause != "" {
+		return refusal.Details.Cause
+	}
+	return err.Error()
+}
+
+// printable escapes the characters with which stored text could control a terminal.
+func printable(text string) string {
+	var result strings.Builder
+	for _, character := range text {
+		if character == '\n' || unicode.IsGraphic(character) {
+			result.WriteRune(character)
+		} else {
+			fmt.Fprintf(&result, `\u{%x}`, character)
+		}
+	}
+	return result.String()
+}

@@ -1,0 +1,116 @@
+package provider
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"metad/integrations/provider/plain"
+)
+
+// A grant is the mapping and the rules of a host or a range.
+
+var (
+	mappingAttribute = schema.DynamicAttribute{
+		Optional: true, Description: "The keys of /self. Each has a path, a list of layers, or an object with more keys",
+	}
+	rulesAttribute = schema.MapAttribute{
+		Optional: true, ElementType: types.StringType,
+		Description: `"allow" or "forbid" by path. Without rules, the targets of the mapping are readable`,
+	}
+)
+
+// mappingForm leaves out empty objects, as a node does.
+func mappingForm(value any, all object) (any, error) {
+	keys, isObject := value.(object)
+	if value != nil && !isObject {
+		return nil, errors.New(`expected an object such as { role = "/roles/web" }`)
+	}
+	mapping := object{}
+	for key, target := range keys {
+		if err := plain.CheckName(key); err != nil {
+			return nil, err
+		}
+		if _, isBranch := target.(object); isBranch {
+			branch, err := mappingForm(target, all)
+			if err != nil {
+				return nil, err
+			}
+			if len(membersOf(branch)) > 0 {
+				mapping[key] = branch
+			}
+			continue
+		}
+		layers, isList := target.([]any)
+		if !isList {
+			layers = []any{target}
+		}
+		if len(layers) == 0 || slices.ContainsFunc(layers, func(layer any) bool { return !strings.HasPrefix(textOf(layer), "/") }) {
+			return nil, fmt.Errorf(`the key %q needs a path that starts with "/", or a list of such paths`, key)
+		}
+		mapping[key] = target
+	}
+	return mapping, nil
+}
+
+// rulesForm keeps null apart from no rules: null allows the targets of the mapping, and no rules allow nothing.
+func rulesForm(value any, _ object) (any, error) {
+	if value == nil {
+		return nil, nil
+	}
+	rules := object{}
+	for written, mode := range membersOf(value) {
+		clean := path.Clean("/" + written)
+		switch {
+		case !strings.HasPrefix(written, "/"):
+			return nil, fmt.Errorf(`expected a path that starts with "/", not %q`, written)
+		case mode != "allow" && mode != "forbid":
+			return nil, fmt.Errorf(`the rule for %q must be "allow" or "forbid"`, written)
+		case rules[clean] != nil:
+			return nil, fmt.Errorf("there are two rules for the path %q; keep one", clean)
+		}
+		rules[clean] = mode
+	}
+	return rules, nil
+}
+
+// grantOf returns the attributes for a document of the API.
+func grantOf(document object) object {
+	grant := object{"mapping": document["mapping"], "rules": nil}
+	if document["rules"] != nil {
+		rules := object{}
+		for _, item := range itemsOf(document["rules"]) {
+			rule, mode := membersOf(item), "forbid"
+			if rule["mode"] == json.Number("1") {
+				mode = "allow"
+			}
+			rules[textOf(rule["path"])] = mode
+		}
+		grant["rules"] = rules
+	}
+	return grant
+}
+
+// grantDocument is the reverse of grantOf.
+func grantDocument(attributes object) object {
+	document := object{"mapping": attributes["mapping"], "rules": nil}
+	if rules, ok := attributes["rules"].(object); ok {
+		list := []object{}
+		for _, path := range slices.Sorted(maps.Keys(rules)) {
+			mode := 0
+			if rules[path] == "allow" {
+				mode = 1
+			}
+			list = append(list, object{"path": path, "mode": mode})
+		}
+		document["rules"] = list
+	}
+	return document
+}

@@ -1,0 +1,153 @@
+package provider
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"metad/integrations/provider/plain"
+)
+
+const (
+	defaultNetwork = "default"
+	// An import id with this ending leaves /nodes/NAME to others.
+	withoutData = "/without-data"
+)
+
+var hostKind = kind{
+	name:   "host",
+	key:    "name",
+	schema: hostSchema,
+	forms: map[string]form{
+		"name": nameForm, "addresses": addressesForm, "networks": setForm, "tenant": tenantForm, "mapping": hostMappingForm,
+		"rules": rulesForm, "data": dataForm, "session": sessionForm, "identity": identityForm,
+	},
+	read:     readHost,
+	write:    writeHost,
+	imported: importedHost,
+	plan:     planHost,
+}
+
+var hostSchema = schema.Schema{
+	Description: "A machine that reads metadata",
+	Attributes: map[string]schema.Attribute{
+		"name": keyAttribute("Name of the host"),
+		"addresses": schema.SetAttribute{
+			Optional: true, ElementType: types.StringType,
+			Description: "Each is ADDRESS or ADDRESS@NETWORK. Without this attribute, the addresses are left to a DHCP server",
+		},
+		"networks": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "Further networks in which a DHCP server may bind an address"},
+		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant, or the OpenStack project"},
+		"mapping":  mappingAttribute,
+		"rules":    rulesAttribute,
+		"data":     schema.DynamicAttribute{Optional: true, Description: "The content of /nodes/NAME. Without this attribute, that path is left to others"},
+		"session":  schema.StringAttribute{Optional: true, Description: `Session mode: "off", "reported" or "required"`},
+		"identity": schema.SingleNestedAttribute{
+			Optional: true, Description: "Lets the host ask for identity tokens",
+			Attributes: map[string]schema.Attribute{
+				"audiences": schema.SetAttribute{Required: true, ElementType: types.StringType, Description: "The host may ask for a token for each of these"},
+				"claims":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Further claims of its tokens"},
+			},
+		},
+		"boot_files":           schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files by name, as text"},
+		"boot_files_base64":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files by name, in base64"},
+		"boot_files_wo":        schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files, but in neither the state nor the plan"},
+		"boot_files_base64_wo": schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files_base64, but in neither the state nor the plan"},
+		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The checksum of each boot file"},
+		"instance_id":          schema.StringAttribute{Optional: true, Computed: true, Description: "cloud-init's instance-id. Default: that in meta-data, or a random one"},
+		"id":                   schema.StringAttribute{Computed: true, Description: "The id of this life of the host"},
+		"differs": schema.MapAttribute{
+			Computed: true, ElementType: types.StringType,
+			Description: "Addresses that were given another mapping or other rules than the host's. An apply makes them equal again",
+		},
+	},
+}
+
+func dataPathOf(host string) string {
+	return "/nodes/" + host
+}
+
+func addressesForm(value any, _ object) (any, error) {
+	addresses, err := textsOf(value)
+	for i, written := range addresses {
+		text, _, _ := strings.Cut(written, "@")
+		address, err := netip.ParseAddr(text)
+		if err != nil || address.Zone() != "" {
+			return nil, fmt.Errorf("%q is not an address; expected one such as 10.0.0.5 or 10.0.0.5@red", written)
+		}
+		addresses[i] = address.Unmap().String()
+		if network := networkOf(written); network != defaultNetwork {
+			addresses[i] += "@" + network
+		}
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses), err
+}
+
+func networkOf(address string) string {
+	if _, network, ok := strings.Cut(address, "@"); ok {
+		return network
+	}
+	return defaultNetwork
+}
+
+func tenantForm(value any, _ object) (any, error) {
+	return textOf(value), nil
+}
+
+func hostMappingForm(value any, host object) (any, error) {
+	if value == nil {
+		return object{"node": dataPathOf(textOf(host["name"]))}, nil
+	}
+	return mappingForm(value, host)
+}
+
+func identityForm(value any, _ object) (any, error) {
+	if value == nil {
+		return nil, nil
+	}
+	identity, claims := membersOf(value), object{}
+	maps.Copy(claims, membersOf(identity["claims"]))
+	audiences, err := setForm(identity["audiences"], nil)
+	return object{"audiences": audiences, "claims": claims}, err
+}
+
+func importedHost(id string) object {
+	name, leavesData := strings.CutSuffix(id, withoutData)
+	host := object{"name": name, "addresses": []any{}}
+	if !leavesData {
+		host["data"] = []any{}
+	}
+	return host
+}
+
+func planHost(config, prior object) (computed object, warnings []string, err error) {
+	if config["addresses"] == nil && config["networks"] == nil {
+		return nil, nil, errors.New("set addresses, or the networks in which a DHCP server gives the host its address")
+	}
+	files, err := bootFilesOf(config)
+	if err != nil {
+		return nil, nil, err
+	}
+	computed = object{"differs": object{}, "boot_files_sha256": files.plannedChecksums(membersOf(prior["boot_files_sha256"]))}
+	if prior == nil {
+		return computed, nil, nil
+	}
+	computed["id"] = prior["id"]
+	if config["instance_id"] == nil {
+		computed["instance_id"] = prior["instance_id"]
+		if files.mayReplace(textOf(prior["instance_id"]), membersOf(prior["boot_files_sha256"])) {
+			computed["instance_id"] = plain.Unknown{}
+		}
+	}
+	if config["addresses"] == nil && len(itemsOf(prior["addresses"])) > 0 {
+		warnings = append(warnings, fmt.Sprintf("the host %q keeps its addresses; to release them, set addresses = []", prior["name"]))
+	}
+	return computed, warnings, nil
+}

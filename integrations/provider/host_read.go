@@ -1,0 +1,103 @@
+package provider
+
+import (
+	"context"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+
+	"metad/integrations/client"
+	"metad/integrations/provider/plain"
+)
+
+// readHost reads the host before its files. So if a condition on its version holds, the files are those that were read.
+func readHost(ctx context.Context, api *client.Manage, prior object) (*found, error) {
+	name := textOf(prior["name"])
+	host, err := readDocument(ctx, api, "/v1/hosts/"+name)
+	// A host that somebody has added under the same name is not this resource.
+	if host == nil || (prior["id"] != nil && prior["id"] != host.attributes["id"]) {
+		return nil, err
+	}
+	stored := host.attributes
+	host.addresses = distinct(stored["addresses"])
+	host.attributes = grantOf(stored)
+	for attribute, member := range map[string]string{"id": "id", "instance_id": "instanceId", "tenant": "tenant", "session": "session"} {
+		host.attributes[attribute] = stored[member]
+	}
+	host.attributes["identity"] = identityOf(stored)
+	host.attributes["networks"] = furtherNetworks(stored, itemsOf(prior["networks"]))
+	host.attributes["differs"] = differingGrants(stored)
+	if prior["addresses"] != nil {
+		host.attributes["addresses"] = host.addresses
+	}
+	if err := readBootFiles(ctx, api, prior, stored, host.attributes); err != nil {
+		return nil, err
+	}
+	if prior["data"] != nil {
+		if host.data, err = readTree(ctx, api, dataPathOf(name)); err != nil {
+			return nil, err
+		}
+		host.attributes["data"] = plain.Spelled(host.data.attributes["value"], prior["data"])
+	}
+	return host, nil
+}
+
+func identityOf(stored object) any {
+	identity := membersOf(stored["identity"])
+	if identity == nil {
+		return nil
+	}
+	if len(membersOf(identity["claims"])) == 0 {
+		delete(identity, "claims")
+	}
+	return identity
+}
+
+// furtherNetworks leaves out the networks that a node lists only because the host has an address there.
+func furtherNetworks(stored object, listed []any) []any {
+	return slices.DeleteFunc(distinct(stored["networks"]), func(network any) bool {
+		isThere := func(address any) bool { return networkOf(textOf(address)) == network }
+		return !slices.Contains(listed, network) && slices.ContainsFunc(itemsOf(stored["addresses"]), isThere)
+	})
+}
+
+// differingGrants returns JSON by address. The grant for the next address of a network is under `@NETWORK`.
+func differingGrants(stored object) object {
+	differs, own := object{}, grantOf(stored)
+	for member, prefix := range map[string]string{"differs": "", "next": "@"} {
+		for name, document := range membersOf(stored[member]) {
+			if grant := grantOf(membersOf(document)); !reflect.DeepEqual(grant, own) {
+				text, _ := json.Marshal(grant)
+				differs[prefix+name] = string(text)
+			}
+		}
+	}
+	return differs
+}
+
+// readBootFiles adds the checksums to `attributes`. It adds the text only of files that the state has as text: any other may be a secret.
+func readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attributes object) error {
+	checksums, texts := object{}, object{}
+	for _, item := range itemsOf(stored["files"]) {
+		name := textOf(item)
+		file, err := api.Read(ctx, "/v1/hosts/"+textOf(prior["name"])+"/files/"+name)
+		if err != nil {
+			return err
+		}
+		if !file.Found {
+			continue
+		}
+		checksums[name] = checksumOf(file.Body)
+		if membersOf(prior["boot_files"])[name] != nil && utf8.Valid(file.Body) {
+			texts[name] = norm.NFC.String(string(file.Body))
+		}
+	}
+	attributes["boot_files_sha256"] = checksums
+	if prior["boot_files"] != nil {
+		attributes["boot_files"] = texts
+	}
+	return nil
+}

@@ -1,0 +1,211 @@
+package provider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/planmodifier"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringplanmodifier"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"metad/integrations/client"
+	"metad/integrations/provider/plain"
+)
+
+// object has the attributes of a resource, or the members of a document of the API.
+type object = plain.Object
+
+// kind is what one type of resource adds to the lifecycle.
+type kind struct {
+	// name follows `metad_` in the name of the type.
+	name string
+	// key is the attribute that identifies a resource in the cluster.
+	key    string
+	schema schema.Schema
+	// forms has the attributes that have several spellings, or invalid values.
+	forms map[string]form
+	// read returns nil if the resource is gone. `prior` says which parts it manages, and how they are spelled.
+	read func(ctx context.Context, api *client.Manage, prior object) (*found, error)
+	// write sends one write, which fails with 412 unless the resource is still as in `before`.
+	write func(ctx context.Context, api *client.Manage, c change) (written, error)
+
+	// The rest is optional.
+
+	// imported returns the `prior` for an import. By default the id is the key.
+	imported func(id string) object
+	// plan returns the computed attributes, and warnings. `prior` is nil for a new resource.
+	plan func(config, prior object) (object, []string, error)
+}
+
+// form returns the canonical form of a known attribute. Other attributes in `all` may be unknown.
+type form func(value any, all object) (any, error)
+
+// found is a resource as the cluster has it.
+type found struct {
+	attributes object
+	// version is that of the read. It is 0 if the resource is empty, so that nothing is stored.
+	version uint64
+	// Only a host has these. `addresses` also has those that the resource does not manage.
+	addresses []any
+	data      *found
+}
+
+// change is a write to make.
+type change struct {
+	key string
+	// before is nil for a new resource.
+	before *found
+	// wanted has the canonical forms of the configuration. It is nil for a removal.
+	wanted object
+	// config is the configuration as it is written. It tells null from empty.
+	config object
+}
+
+// written is the result of a write that was applied.
+type written struct {
+	warnings []string
+	// computed has values for the attributes that the plan has left unknown.
+	computed object
+	// incomplete says why some of those are missing.
+	incomplete error
+}
+
+func (k kind) describe(resource object) string {
+	return fmt.Sprintf("the %s %q", k.name, resource[k.key])
+}
+
+// canonical returns the canonical form of each attribute.
+func (k kind) canonical(resource object) (object, error) {
+	result := maps.Clone(resource)
+	for name, form := range k.forms {
+		var err error
+		if result[name], err = form(resource[name], resource); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return result, nil
+}
+
+// differences returns the attributes of `fresh` that don't mean the same as in `prior`.
+func (k kind) differences(prior, fresh object) object {
+	changed := object{}
+	for name, value := range fresh {
+		if !k.meanTheSame(name, prior[name], value, prior) {
+			changed[name] = value
+		}
+	}
+	return changed
+}
+
+func (k kind) meanTheSame(name string, a, b any, all object) bool {
+	if form := k.forms[name]; form != nil {
+		formA, errA := form(a, all)
+		formB, errB := form(b, all)
+		if errA == nil && errB == nil {
+			a, b = formA, formB
+		}
+	}
+	return reflect.DeepEqual(a, b)
+}
+
+func keyAttribute(description string) schema.Attribute {
+	return schema.StringAttribute{
+		Required: true, Description: description, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
+	}
+}
+
+// readDocument returns nil if the path is missing.
+func readDocument(ctx context.Context, api *client.Manage, path string) (*found, error) {
+	answer, err := api.Read(ctx, path)
+	if err != nil || !answer.Found {
+		return nil, err
+	}
+	value, err := plain.Parse(answer.Body)
+	document, ok := value.(object)
+	if err != nil || !ok {
+		return nil, fmt.Errorf("the answer for %s is not a JSON object", path)
+	}
+	return &found{attributes: document, version: answer.Version}, nil
+}
+
+// writeDocument replaces or removes the document at a path, on the condition that it is still as in `c.before`.
+func writeDocument(ctx context.Context, api *client.Manage, c change, write client.Write) (written, error) {
+	if c.before != nil {
+		write.IfVersion = c.before.version
+	}
+	write.IfAbsent = write.IfVersion == 0
+	if c.wanted == nil {
+		write.Method, write.Body = http.MethodDelete, nil
+	}
+	answer, err := api.Write(ctx, write)
+	return written{warnings: answer.Warnings}, err
+}
+
+// objectOf returns nil for a null value.
+func objectOf(value tftypes.Value) object {
+	return membersOf(plain.Of(value))
+}
+
+// membersOf, itemsOf and textOf return the zero value for null, and for another type.
+
+func membersOf(value any) object {
+	members, _ := value.(object)
+	return members
+}
+
+func itemsOf(value any) []any {
+	items, _ := value.([]any)
+	return items
+}
+
+func textOf(value any) string {
+	text, _ := value.(string)
+	return text
+}
+
+func textsOf(list any) ([]string, error) {
+	texts := []string{}
+	for _, item := range itemsOf(list) {
+		text, ok := item.(string)
+		if !ok {
+			return nil, errors.New("expected only strings, and no null")
+		}
+		texts = append(texts, text)
+	}
+	return texts, nil
+}
+
+// setForm is the form of a set of strings. Null is the empty set.
+func setForm(value any, _ object) (any, error) {
+	texts, err := textsOf(value)
+	slices.Sort(texts)
+	return slices.Compact(texts), err
+}
+
+// distinct lets a list of the API be the value of a set.
+func distinct(list any) []any {
+	items := []any{}
+	for _, item := range itemsOf(list) {
+		if !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+func nameForm(value any, _ object) (any, error) {
+	return value, plain.CheckName(textOf(value))
+}
+
+func sessionForm(value any, _ object) (any, error) {
+	if !slices.Contains([]any{nil, "off", "reported", "required"}, value) {
+		return nil, fmt.Errorf(`expected "off", "reported" or "required", not %q`, value)
+	}
+	return value, nil
+}

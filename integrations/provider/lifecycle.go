@@ -1,0 +1,209 @@
+package provider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"metad/integrations/client"
+	"metad/integrations/provider/plain"
+)
+
+// How often a write is tried whose condition fails although the resource still equals the plan's.
+const maxRounds = 5
+
+var roundPause = client.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+
+// lifecycle is a resource of any kind.
+type lifecycle struct {
+	kind
+	api *client.Manage
+}
+
+var (
+	_ resource.ResourceWithConfigure      = (*lifecycle)(nil)
+	_ resource.ResourceWithValidateConfig = (*lifecycle)(nil)
+	_ resource.ResourceWithModifyPlan     = (*lifecycle)(nil)
+	_ resource.ResourceWithImportState    = (*lifecycle)(nil)
+)
+
+func (l *lifecycle) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_" + l.name
+}
+
+func (l *lifecycle) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = l.schema
+}
+
+func (l *lifecycle) Configure(_ context.Context, req resource.ConfigureRequest, _ *resource.ConfigureResponse) {
+	l.api, _ = req.ProviderData.(*client.Manage)
+}
+
+func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
+	config := objectOf(req.Config.Raw)
+	for name, form := range l.forms {
+		if !plain.IsKnown(config[name]) {
+			continue
+		}
+		if _, err := form(config[name], config); err != nil {
+			resp.Diagnostics.AddAttributeError(path.Root(name), "Invalid "+name, printable(err.Error()))
+		}
+	}
+}
+
+func (l *lifecycle) ModifyPlan(_ context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if l.plan == nil || req.Plan.Raw.IsNull() {
+		return
+	}
+	config := objectOf(req.Config.Raw)
+	computed, warnings, err := l.plan(config, objectOf(req.State.Raw))
+	if err != nil {
+		addError(&resp.Diagnostics, "Invalid "+l.name, err)
+		return
+	}
+	addWarnings(&resp.Diagnostics, warnings)
+	resp.Plan.Raw = plain.With(req.Plan.Raw, computed)
+}
+
+// Read keeps the state's spelling of each attribute whose meaning has not changed.
+func (l *lifecycle) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	prior := objectOf(req.State.Raw)
+	fresh, err := l.read(ctx, l.api, prior)
+	switch {
+	case err != nil:
+		addError(&resp.Diagnostics, "Cannot read "+l.describe(prior), err)
+	case fresh == nil:
+		resp.State.RemoveResource(ctx)
+	default:
+		resp.State.Raw = plain.With(req.State.Raw, l.differences(prior, fresh.attributes))
+	}
+}
+
+func (l *lifecycle) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	seed := object{l.key: req.ID}
+	if l.imported != nil {
+		seed = l.imported(req.ID)
+	}
+	var fresh *found
+	_, err := l.forms[l.key](seed[l.key], seed)
+	if err == nil {
+		fresh, err = l.read(ctx, l.api, seed)
+	}
+	if err == nil && fresh == nil {
+		err = errors.New("it does not exist")
+	}
+	if err != nil {
+		addError(&resp.Diagnostics, "Cannot import "+l.describe(seed), err)
+		return
+	}
+	state := object{l.key: seed[l.key]}
+	for name, value := range fresh.attributes {
+		// A configuration leaves out what has its default.
+		attribute := l.schema.Attributes[name]
+		if attribute.IsComputed() || attribute.IsRequired() || !l.meanTheSame(name, nil, value, seed) {
+			state[name] = value
+		}
+	}
+	resp.State.Raw = plain.As(l.schema.Type().TerraformType(ctx), state)
+}
+
+func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	config := objectOf(req.Config.Raw)
+	result, err := l.apply(ctx, nil, config)
+	if err != nil {
+		addError(&resp.Diagnostics, "Cannot create "+l.describe(config), err)
+		return
+	}
+	resp.State.Raw = l.finish(req.Plan.Raw, result, &resp.Diagnostics)
+}
+
+func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	prior := objectOf(req.State.Raw)
+	result, err := l.apply(ctx, prior, objectOf(req.Config.Raw))
+	if err != nil {
+		addError(&resp.Diagnostics, "Cannot change "+l.describe(prior), err)
+		return
+	}
+	resp.State.Raw = l.finish(req.Plan.Raw, result, &resp.Diagnostics)
+}
+
+func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	prior := objectOf(req.State.Raw)
+	result, err := l.apply(ctx, prior, nil)
+	if err != nil {
+		addError(&resp.Diagnostics, "Cannot remove "+l.describe(prior), err)
+	}
+	addWarnings(&resp.Diagnostics, result.warnings)
+}
+
+// apply creates a resource if `prior` is nil, and removes it if `config` is nil.
+//
+// `prior` is what the plan has seen. The resource is read again and compared with it, and the write is conditional on the
+// version of that read. The plan's own version would not do: a node can look back only so many versions, and a lease from
+// DHCP changes a host's version.
+func (l *lifecycle) apply(ctx context.Context, prior, config object) (result written, err error) {
+	// An interrupt must not cut a write off, or the state would miss it. The client has its own time limit.
+	ctx = context.WithoutCancel(ctx)
+	c := change{key: textOf(prior[l.key]), config: config}
+	if config != nil {
+		c.key = textOf(config[l.key])
+		if c.wanted, err = l.canonical(config); err != nil {
+			return written{}, err
+		}
+	}
+	for round := range maxRounds {
+		client.Sleep(ctx, roundPause.After(round))
+		if prior != nil {
+			if c.before, err = l.read(ctx, l.api, prior); err != nil || (c.before == nil && config == nil) {
+				return written{}, err
+			}
+			if err = l.expectUnchanged(prior, c.before); err != nil {
+				return written{}, err
+			}
+		}
+		result, err = l.write(ctx, l.api, c)
+		if !client.HasStatus(err, http.StatusPreconditionFailed) {
+			return result, err
+		}
+		if prior == nil {
+			return written{}, fmt.Errorf("%s. Nothing was written. To manage it here, import it", causeOf(err))
+		}
+	}
+	return written{}, errors.New("others keep changing it. Nothing was written. Apply again")
+}
+
+func (l *lifecycle) expectUnchanged(prior object, fresh *found) error {
+	const advice = "Nothing was written. Make a new plan, which shows the change"
+	if fresh == nil {
+		return errors.New("it was removed after the plan. " + advice)
+	}
+	if changed := slices.Sorted(maps.Keys(l.differences(prior, fresh.attributes))); len(changed) > 0 {
+		return fmt.Errorf("it has changed after the plan: %s. %s", strings.Join(changed, ", "), advice)
+	}
+	return nil
+}
+
+// finish returns the new state. It has the planned values, so that a later change by others shows as drift.
+func (l *lifecycle) finish(plan tftypes.Value, result written, diagnostics *diag.Diagnostics) tftypes.Value {
+	planned, computed := objectOf(plan), object{}
+	for name, value := range planned {
+		if !plain.IsKnown(value) {
+			computed[name] = result.computed[name]
+		}
+	}
+	addWarnings(diagnostics, result.warnings)
+	if result.incomplete != nil {
+		addError(diagnostics, "Cannot read "+l.describe(planned)+" after writing it", result.incomplete)
+	}
+	return plain.With(plan, computed)
+}

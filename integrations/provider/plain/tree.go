@@ -1,0 +1,131 @@
+package plain
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// These numbers come back from OpenTofu with the same digits.
+var numberPattern = regexp.MustCompile(`^(0|-?[1-9]\d{0,14}|-?(0|[1-9]\d{0,8})\.\d{0,5}[1-9])$`)
+
+// Stored returns the tree that metad stores for a known value: a string, an Object of trees, or nil for nothing.
+func Stored(value any) (any, error) {
+	switch value := value.(type) {
+	case nil:
+		return "", nil
+	case []any:
+		return Stored(byIndex(value))
+	case Object:
+		branch := Object{}
+		for name, member := range value {
+			if err := CheckName(name); err != nil {
+				return nil, err
+			}
+			tree, err := Stored(member)
+			if err != nil {
+				return nil, err
+			}
+			if tree != nil {
+				branch[name] = tree
+			}
+		}
+		if len(branch) == 0 {
+			return nil, nil
+		}
+		return branch, nil
+	}
+	return fmt.Sprint(value), nil
+}
+
+// CheckName refuses a text that metad would read as a path.
+func CheckName(name string) error {
+	if name == "" || name == "." || name == ".." || strings.Contains(name, "/") {
+		return fmt.Errorf(`%q is not a single name; expected one that has no "/", and is not empty, "." or ".."`, name)
+	}
+	return nil
+}
+
+// Spelled returns a value that is stored as this tree, and is as close to `like` as possible. So a plan shows only real changes.
+// Where `like` has nothing, it guesses lists, numbers and booleans.
+func Spelled(tree, like any) any {
+	if stored, err := Stored(like); like != nil && err == nil && reflect.DeepEqual(stored, tree) {
+		return like
+	}
+	if text, ok := tree.(string); ok {
+		return spelledLeaf(text, like)
+	}
+	branch, _ := tree.(Object)
+	members, wasObject := like.(Object)
+	if list, ok := like.([]any); ok {
+		members = byIndex(list)
+	}
+	object := Object{}
+	for name, member := range members {
+		stored, err := Stored(member)
+		if wasObject && err == nil && reflect.DeepEqual(stored, branch[name]) {
+			object[name] = member
+		}
+	}
+	for name, member := range branch {
+		if _, isKept := object[name]; !isKept {
+			object[name] = Spelled(member, members[name])
+		}
+	}
+	if wasObject {
+		return object
+	}
+	return listIfIndexed(object)
+}
+
+func spelledLeaf(text string, like any) any {
+	if _, wasText := like.(string); wasText {
+		return text
+	}
+	if text == "true" || text == "false" {
+		return text == "true"
+	}
+	if numberPattern.MatchString(text) {
+		return json.Number(text)
+	}
+	return text
+}
+
+// WithLists turns each branch whose names are 0 to n-1 into a list.
+func WithLists(tree any) any {
+	branch, ok := tree.(Object)
+	if !ok {
+		return tree
+	}
+	object := make(Object, len(branch))
+	for name, member := range branch {
+		object[name] = WithLists(member)
+	}
+	return listIfIndexed(object)
+}
+
+func byIndex(list []any) Object {
+	object := make(Object, len(list))
+	for i, item := range list {
+		object[strconv.Itoa(i)] = item
+	}
+	return object
+}
+
+func listIfIndexed(object Object) any {
+	if len(object) == 0 {
+		return object
+	}
+	list := make([]any, len(object))
+	for i := range list {
+		item, ok := object[strconv.Itoa(i)]
+		if !ok {
+			return object
+		}
+		list[i] = item
+	}
+	return list
+}

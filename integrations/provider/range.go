@@ -1,0 +1,54 @@
+package provider
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+
+	"metad/integrations/client"
+	"metad/integrations/provider/plain"
+)
+
+var rangeKind = kind{
+	name: "range",
+	key:  "range",
+	schema: schema.Schema{
+		Description: "One mapping and one set of rules for the addresses of a range that have none of their own",
+		Attributes: map[string]schema.Attribute{
+			"range":   keyAttribute("A range such as 10.0.8.0/24 or 10.0.8.0/24@red"),
+			"mapping": mappingAttribute,
+			"rules":   rulesAttribute,
+		},
+	},
+	forms: map[string]form{"range": rangeForm, "mapping": mappingForm, "rules": rulesForm},
+	read:  readRange,
+	write: writeRange,
+}
+
+func rangeForm(value any, _ object) (any, error) {
+	text, network, hasNetwork := strings.Cut(textOf(value), "@")
+	prefix, err := netip.ParsePrefix(text)
+	if err != nil || (hasNetwork && plain.CheckName(network) != nil) {
+		return nil, fmt.Errorf("%q is not a range; expected one such as 10.0.8.0/24 or 10.0.8.0/24@red", value)
+	}
+	if prefix != prefix.Masked() {
+		return nil, fmt.Errorf("%q has host bits set; the range around it is %s", value, prefix.Masked())
+	}
+	return value, nil
+}
+
+func readRange(ctx context.Context, api *client.Manage, prior object) (*found, error) {
+	stored, err := readDocument(ctx, api, "/v1/ranges/"+textOf(prior["range"]))
+	if stored != nil {
+		stored.attributes = grantOf(stored.attributes)
+	}
+	return stored, err
+}
+
+func writeRange(ctx context.Context, api *client.Manage, c change) (written, error) {
+	return writeDocument(ctx, api, c, client.Write{Method: http.MethodPut, Path: "/v1/ranges/" + c.key, Body: grantDocument(c.wanted)})
+}

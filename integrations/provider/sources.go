@@ -1,0 +1,155 @@
+package provider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"metad/integrations/client"
+	"metad/integrations/provider/plain"
+)
+
+const (
+	standardReportWait = 10 * time.Minute
+	// Reports make no version, so there is no long poll for them.
+	reportPause = time.Second
+)
+
+// source has what both data sources share.
+type source struct {
+	api *client.Manage
+}
+
+func (s *source) Configure(_ context.Context, req datasource.ConfigureRequest, _ *datasource.ConfigureResponse) {
+	s.api, _ = req.ProviderData.(*client.Manage)
+}
+
+type dataSource struct{ source }
+
+func (*dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_data"
+}
+
+func (*dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	resp.Schema.Description = "Reads a value, or a branch with everything below it"
+	resp.Schema.Attributes = map[string]schema.Attribute{
+		"path":  schema.StringAttribute{Required: true, Description: "A path such as /roles/web/port"},
+		"value": schema.DynamicAttribute{Computed: true, Description: "A string, or lists and objects of strings"},
+	}
+}
+
+func (s *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	path := textOf(objectOf(req.Config.Raw)["path"])
+	var data *found
+	err := checkPath(path)
+	if err == nil {
+		data, err = readTree(ctx, s.api, path)
+	}
+	if err == nil && data.attributes == nil {
+		err = errors.New("there is nothing at this path")
+	}
+	if err != nil {
+		addError(&resp.Diagnostics, fmt.Sprintf("Cannot read the data %q", path), err)
+		return
+	}
+	resp.State.Raw = plain.With(req.Config.Raw, object{"value": plain.WithLists(data.attributes["value"])})
+}
+
+type hostSource struct{ source }
+
+func (*hostSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_host"
+}
+
+func (*hostSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	text := func(description string) schema.Attribute {
+		return schema.StringAttribute{Computed: true, Description: description}
+	}
+	list := func(description string) schema.Attribute {
+		return schema.ListAttribute{Computed: true, ElementType: types.StringType, Description: description}
+	}
+	resp.Schema.Description = "Reads a host with its report"
+	resp.Schema.Attributes = map[string]schema.Attribute{
+		"name":               schema.StringAttribute{Required: true, Description: "Name of the host"},
+		"wait_for":           schema.StringAttribute{Optional: true, Description: `Wait until the host has reported its "boot" or its "password"`},
+		"timeout":            schema.StringAttribute{Optional: true, Description: `Time limit of the wait. Default: "10m"`},
+		"id":                 text("The id of this life of the host"),
+		"instance_id":        text("cloud-init's instance-id"),
+		"tenant":             text("The tenant, or the OpenStack project"),
+		"addresses":          list("Each is ADDRESS or ADDRESS@NETWORK"),
+		"networks":           list("All networks of the host"),
+		"booted_at":          text("The time of the boot report"),
+		"hostname":           text("The hostname that the guest has reported"),
+		"fqdn":               text("The FQDN that the guest has reported"),
+		"ssh_host_keys":      list("The SSH host keys that the guest has reported"),
+		"encrypted_password": text("The Windows password that the guest has reported, in base64"),
+	}
+}
+
+func (s *hostSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	config := objectOf(req.Config.Raw)
+	attributes, err := s.await(ctx, config)
+	if err != nil {
+		addError(&resp.Diagnostics, "Cannot read "+hostKind.describe(config), err)
+		return
+	}
+	resp.State.Raw = plain.With(req.Config.Raw, attributes)
+}
+
+func (s *hostSource) await(ctx context.Context, config object) (object, error) {
+	name, awaited := textOf(config["name"]), config["wait_for"]
+	timeout, err := timeoutOf(config, standardReportWait)
+	if err = errors.Join(err, plain.CheckName(name)); err != nil {
+		return nil, err
+	}
+	if awaited != nil && awaited != "boot" && awaited != "password" {
+		return nil, fmt.Errorf(`wait_for: expected "boot" or "password", not %q`, awaited)
+	}
+	for end := time.Now().Add(timeout); ; client.Sleep(ctx, reportPause) {
+		report, err := s.readMembers(ctx, "/v1/reports/"+name)
+		if err != nil {
+			return nil, err
+		}
+		if awaited == nil || report[textOf(awaited)] != nil {
+			host, err := s.readMembers(ctx, "/v1/hosts/"+name)
+			if err != nil {
+				return nil, err
+			}
+			// Otherwise the host was replaced between the two reads.
+			if host["instanceId"] == report["instanceId"] {
+				return hostWithReport(host, report), nil
+			}
+		} else if report["allowed"] != true {
+			return nil, errors.New("none of its networks allows reports; set reports = true in a metad_network, and depend on that")
+		}
+		if time.Now().After(end) {
+			return nil, fmt.Errorf("it has not reported within %s; metadctl requests %s shows whether it has asked", timeout, name)
+		}
+	}
+}
+
+func (s *hostSource) readMembers(ctx context.Context, path string) (object, error) {
+	document, err := readDocument(ctx, s.api, path)
+	if err != nil {
+		return nil, err
+	}
+	if document == nil {
+		return nil, errors.New("it does not exist")
+	}
+	return document.attributes, nil
+}
+
+func hostWithReport(host, report object) object {
+	boot := membersOf(report["boot"])
+	return object{
+		"id": host["id"], "instance_id": host["instanceId"], "tenant": host["tenant"],
+		"addresses": host["addresses"], "networks": host["networks"],
+		"booted_at": boot["time"], "hostname": boot["hostname"], "fqdn": boot["fqdn"], "ssh_host_keys": boot["keys"],
+		"encrypted_password": membersOf(report["password"])["encrypted"],
+	}
+}
