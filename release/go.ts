@@ -7,6 +7,7 @@ import { ROOT, VERSION } from './workspace.mjs';
 
 export const MODULE = join(ROOT, 'integrations');
 export const AGENT_PACKAGE = './cmd/metad-agent';
+export const PROVIDER_PACKAGE = './cmd/terraform-provider-metad';
 
 /** Programs are static, and Go never downloads another toolchain. */
 export const GO_ENV: NodeJS.ProcessEnv = { ...process.env, CGO_ENABLED: '0', GOTOOLCHAIN: 'local' };
@@ -22,7 +23,7 @@ export interface Toolchain {
 
 const found = ['go', '/usr/local/go/bin/go'].flatMap(toolchainOf).find(isNewEnough);
 
-/** Why the agent can't be built here, or null if it can. */
+/** Why the agent and the provider can't be built here, or null if it can. */
 export const missingGo: string | null =
   found === undefined ? `Go ${OLDEST} or later is neither on the PATH nor in /usr/local/go` : null;
 
@@ -38,7 +39,11 @@ export function pathOf(program: 'go' | 'gofmt'): string {
 
 /** The arguments of `go` that build the agent, in the folder `MODULE`. */
 export function agentBuild(file: string): string[] {
-  return ['build', ...BUILD_FLAGS, `-ldflags=-s -w -X main.version=${VERSION}`, '-o', file, AGENT_PACKAGE];
+  return programBuild(AGENT_PACKAGE, file);
+}
+
+export function programBuild(program: string, file: string): string[] {
+  return ['build', ...BUILD_FLAGS, `-ldflags=-s -w -X main.version=${VERSION}`, '-o', file, program];
 }
 
 function toolchainOf(program: string): Toolchain[] {

@@ -17,6 +17,7 @@ import { buildClient } from './client.mjs';
 import { buildDebianPackage } from './debian.mjs';
 import { missingGo } from './go.ts';
 import { buildNpmPackage, stageProgram } from './program.mjs';
+import { buildProviderRelease } from './provider.ts';
 import { buildTarball, stageTree } from './tree.mjs';
 import { ARCHITECTURES, ROOT, run, VERSION } from './workspace.mjs';
 
@@ -42,8 +43,10 @@ try {
     buildDebianPackage({ tree, work, arch, out });
   }
   if (missingGo === null) buildAgentRelease({ architectures: chosen, work, out });
+  if (missingGo === null) buildProviderRelease({ architectures: chosen, work, out });
   writeChecksums();
-  if (missingGo !== null) process.stderr.write(`warning: this release lacks metad-agent: ${missingGo}\n`);
+  if (missingGo !== null)
+    process.stderr.write(`warning: this release lacks metad-agent and the provider: ${missingGo}\n`);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

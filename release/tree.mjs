@@ -7,7 +7,7 @@ import { normalizeModes, ROOT, run, VERSION } from './workspace.mjs';
 
 /** Operators need these without a checkout. */
 const DOCUMENTS = ['LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'];
-const EXAMPLES = ['confd', 'helm', 'hypervisor', 'monitoring', 'proxies', 'ssh-keys'].map(
+const EXAMPLES = ['confd', 'helm', 'hypervisor', 'monitoring', 'opentofu', 'proxies', 'ssh-keys'].map(
   (name) => `examples/${name}`,
 );
 

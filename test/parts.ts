@@ -31,6 +31,7 @@ const FOR_EACH_CHANGE: Patterns = {
   console: ['test/console/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*', 'test/faults/**/*'],
   security: ['test/e2e/security/*'],
+  provider: ['test/provider'],
   operation: ['**/*'],
 };
 

@@ -60,11 +60,11 @@ jobs:
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install the programs that Debian lacks
-        if: contains(fromJSON('["helm", "vault"]'), matrix.part)
+        if: contains(fromJSON('["helm", "opentofu", "vault"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2
         with:
           environment-name: tools
-          create-args: -c conda-forge kubernetes-helm kubernetes-client kubernetes-server etcd vault
+          create-args: -c conda-forge kubernetes-helm kubernetes-client kubernetes-server etcd opentofu vault
       - name: Run the part
         env:
           PART: ${{ matrix.part }}

@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { agentBuild, GO_ENV, MODULE, pathOf } from '../go.ts';
+import { AGENT_PACKAGE, agentBuild, GO_ENV, MODULE, pathOf } from '../go.ts';
+import { goComponents } from '../go-components.ts';
 import { writeLicences } from '../licences.mjs';
 import { ARCHITECTURES, normalizeModes, ROOT, run, VERSION } from '../workspace.mjs';
-import { goComponents } from './components.ts';
 import { buildDebianPackage } from './debian.ts';
 
 interface AgentRelease {
@@ -34,7 +34,7 @@ function stageTree(dir: string, arch: string): string {
   run(pathOf('go'), agentBuild(join(dir, 'metad-agent')), { cwd: MODULE, env });
   cpSync(join(import.meta.dirname, 'metad-agent.service'), join(dir, 'metad-agent.service'));
   cpSync(join(ROOT, 'LICENSE'), join(dir, 'LICENSE'));
-  writeLicences(dir, goComponents(env), 'metad-agent');
+  writeLicences(dir, goComponents(AGENT_PACKAGE, env), 'metad-agent');
   normalizeModes(dir);
   return dir;
 }

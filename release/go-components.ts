@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { AGENT_PACKAGE, MODULE, pathOf, toolchain } from '../go.ts';
-import { run } from '../workspace.mjs';
+import { MODULE, pathOf, toolchain } from './go.ts';
+import { run } from './workspace.mjs';
 
-/** A work of others that the agent contains. */
+/** A work of others that a Go program contains. */
 export interface Component {
   readonly name: string;
   readonly version: string;
@@ -16,16 +16,18 @@ export interface Component {
 /** A Go module does not name its licence. Each of these is known by a phrase of its text. */
 const LICENCES: Readonly<Record<string, RegExp>> = {
   'Apache-2.0': /Apache License,? Version 2\.0/,
+  'BSD-2-Clause': /Redistribution and use in source and binary forms(?!.*Neither the name)/,
   'BSD-3-Clause': /Redistribution and use in source and binary forms.*Neither the name/,
   MIT: /Permission is hereby granted, free of charge/,
+  'MPL-2.0': /Mozilla Public License,? version 2\.0/i,
 };
 
 const LICENCE_FILE = /^(licen[cs]e|copying|notice|patents)/i;
 const MODULE_LINE = '{{with .Module}}{{if not .Main}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{end}}{{end}}';
 
-/** Go's runtime and library, and the modules that a build with `env` links into the agent. Throws if a licence is unknown. */
-export function goComponents(env: NodeJS.ProcessEnv): Component[] {
-  const listed: string = run(pathOf('go'), ['list', '-deps', '-f', MODULE_LINE, AGENT_PACKAGE], {
+/** Go's runtime and library, and the modules that a build with `env` links into the program. Throws if a licence is unknown. */
+export function goComponents(program: string, env: NodeJS.ProcessEnv): Component[] {
+  const listed: string = run(pathOf('go'), ['list', '-deps', '-f', MODULE_LINE, program], {
     cwd: MODULE,
     env,
   });

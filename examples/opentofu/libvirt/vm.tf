@@ -1,0 +1,48 @@
+terraform {
+  required_providers {
+    metad   = { source = "metad.internal/metad/metad" }
+    libvirt = { source = "dmacvicar/libvirt", version = "~> 0.9.7" }
+  }
+}
+
+provider "libvirt" {
+  uri = "qemu+ssh://root@10.0.0.21/system"
+}
+
+resource "libvirt_domain" "web" {
+  # The reference makes the VM start after its host is registered.
+  name        = metad_host.web.name
+  type        = "kvm"
+  memory      = 1
+  memory_unit = "GiB"
+  running     = true
+  features    = { acpi = true }
+
+  os = {
+    type         = "hvm"
+    type_arch    = "x86_64"
+    type_machine = "q35"
+    sm_bios      = { mode = "sysinfo" }
+  }
+
+  sys_info = [{
+    smbios = {
+      system = { entry = [{ name = "serial", value = "ds=nocloud-net;s=http://169.254.169.254/nocloud/" }] }
+    }
+  }]
+
+  devices = {
+    disks = [{
+      driver = { name = "qemu", type = "qcow2" }
+      source = { file = { file = "/var/lib/libvirt/images/web-3.qcow2" } }
+      target = { dev = "vda", bus = "virtio" }
+    }]
+    interfaces = [{
+      source = { bridge = { bridge = "br0" } }
+      target = { dev = "vm-web-3" }
+      model  = { type = "virtio" }
+      mac    = { address = "52:54:00:00:00:13" }
+    }]
+    serials = [{}]
+  }
+}

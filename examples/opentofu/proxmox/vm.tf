@@ -1,0 +1,32 @@
+terraform {
+  required_providers {
+    metad   = { source = "metad.internal/metad/metad" }
+    proxmox = { source = "bpg/proxmox" }
+  }
+}
+
+# It takes PROXMOX_VE_ENDPOINT and its credentials from the environment. Only root@pam may set a hook.
+provider "proxmox" {}
+
+resource "proxmox_virtual_environment_vm" "web" {
+  # The reference makes the VM start after its host is registered.
+  name                = metad_host.web.name
+  node_name           = "pve"
+  vm_id               = 113
+  hook_script_file_id = "metad:snippets/pin-guests.sh"
+
+  # The template must have no cloud-init drive.
+  clone {
+    vm_id = 9000
+  }
+
+  network_device {
+    bridge      = "vmbr0"
+    mac_address = "52:54:00:00:00:13"
+    firewall    = true
+  }
+
+  smbios {
+    serial = "ds=nocloud-net;s=http://169.254.169.254/nocloud/"
+  }
+}
