@@ -7,8 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"sync"
@@ -123,8 +123,10 @@ func (m *Manage) call(ctx context.Context, r request) (Answer, error) {
 		var answer Answer
 		err := m.admit(ctx, nodes[index])
 		if err == nil {
-			answer, err = m.attempt(ctx, nodes[index], r)
-			mayBeApplied = mayBeApplied || (r.method != http.MethodGet && leavesDoubt(err))
+			var connections atomic.Int32
+			trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connections.Add(1) }}
+			answer, err = m.attempt(httptrace.WithClientTrace(ctx, trace), nodes[index], r)
+			mayBeApplied = mayBeApplied || (r.method != http.MethodGet && leavesDoubt(err, connections.Load()))
 		}
 		if err == nil || !isTransient(err) {
 			m.current.Store(int64(index))
@@ -210,13 +212,13 @@ func isTransient(err error) bool {
 	return !isWrong
 }
 
-// leavesDoubt tells whether a write that has failed in this way may have been applied.
-func leavesDoubt(err error) bool {
-	if refusal, ok := errors.AsType[*Refusal](err); ok {
+// leavesDoubt tells whether a write that has failed in this way may have been applied. The error is only that of the last
+// connection: the transport repeats a request by itself if a reused connection breaks.
+func leavesDoubt(err error, connections int32) bool {
+	if refusal, ok := errors.AsType[*Refusal](err); ok && connections == 1 {
 		return refusal.Status >= 500 && refusal.Status != http.StatusServiceUnavailable && refusal.Status != http.StatusInsufficientStorage
 	}
-	failure, ok := errors.AsType[*net.OpError](err)
-	return err != nil && !(ok && failure.Op == "dial")
+	return connections > 0
 }
 
 func areAllUntrusted(failures []error) bool {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -56,6 +57,13 @@ func bootFilesOf(config object) (bootFiles, error) {
 			files.byName[name] = file
 		}
 	}
+	return files, nil
+}
+
+// textFilesForm leaves out a file that is null.
+func textFilesForm(value any, _ object) (any, error) {
+	files := maps.Clone(membersOf(value))
+	maps.DeleteFunc(files, func(_ string, text any) bool { return text == nil })
 	return files, nil
 }
 

@@ -26,7 +26,7 @@ var hostKind = kind{
 	schema: hostSchema,
 	forms: map[string]form{
 		"name": nameForm, "addresses": addressesForm, "networks": setForm, "tenant": tenantForm, "mapping": hostMappingForm,
-		"rules": rulesForm, "data": dataForm, "session": sessionForm, "identity": identityForm,
+		"rules": rulesForm, "data": dataForm, "session": sessionForm, "identity": identityForm, "boot_files": textFilesForm,
 	},
 	read:     readHost,
 	write:    writeHost,

@@ -127,8 +127,7 @@ func addData(ctx context.Context, api *client.Manage, c change, b *batch) (warni
 		}
 		if data.version != 0 {
 			if !reflect.DeepEqual(data.attributes["value"], wanted) {
-				return nil, fmt.Errorf("%s has other data, which the plan has not shown. Nothing was written. "+
-					"Delete them, copy them into data, or import the host if it exists", path)
+				return nil, refuseOtherData(ctx, api, c)
 			}
 			warnings = append(warnings, fmt.Sprintf("%s already had these data; from now on they are removed with the host", path))
 		}
@@ -138,6 +137,20 @@ func addData(ctx context.Context, api *client.Manage, c change, b *batch) (warni
 		b.Do = append(b.Do, object{"post": "/v1/data" + dataPathOf(url.PathEscape(c.key)), "value": orEmpty(wanted)})
 	}
 	return warnings, nil
+}
+
+// refuseOtherData does not advise to delete the data of a host that exists.
+func refuseOtherData(ctx context.Context, api *client.Manage, c change) error {
+	if c.before == nil {
+		host, err := api.Read(ctx, "/v1/hosts/"+c.key)
+		if err != nil {
+			return err
+		}
+		if host.Found {
+			return errExists
+		}
+	}
+	return fmt.Errorf("%s has other data, which the plan has not shown. Nothing was written. Copy them into data, or delete them", dataPathOf(c.key))
 }
 
 func sendBatch(ctx context.Context, api *client.Manage, b batch) (client.Answer, error) {

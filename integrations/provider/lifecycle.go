@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ import (
 const maxRounds = 5
 
 var roundPause = client.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+
+var errExists = errors.New("it exists. Nothing was written. To manage it here, import it")
 
 // lifecycle is a resource of any kind.
 type lifecycle struct {
@@ -176,7 +179,10 @@ func (l *lifecycle) apply(ctx context.Context, prior, config object) (result wri
 			return result, err
 		}
 		if prior == nil {
-			return written{}, fmt.Errorf("%s. Nothing was written. To manage it here, import it", causeOf(err))
+			// A host has a second condition, on its data.
+			if present, err := l.read(ctx, l.api, config); err != nil || (present != nil && present.version != 0) {
+				return written{}, cmp.Or(err, errExists)
+			}
 		}
 	}
 	return written{}, errors.New("others keep changing it. Nothing was written. Apply again")

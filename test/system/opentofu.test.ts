@@ -144,7 +144,7 @@ const STORIES: readonly Story[] = [
        data = { cores = 4, keys = ["a", "b"], blank = "", no_items = [] }
        session = "required"
        identity = { audiences = ["vault", "aws"], claims = { role = "web" } }
-       boot_files = { meta-data = "local-hostname: full\\n", vendor-data = "" }
+       boot_files = { meta-data = "local-hostname: full\\n", vendor-data = "", network-config = null }
        boot_files_base64 = { user-data = "${BINARY.toString('base64')}" }`,
       {
         ...{ name: 'full', id: expect.any(String), instanceId: expect.any(String), differs: {} },
@@ -341,6 +341,20 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     expect(await tofu.apply()).toContain('1 added, 0 changed, 1 destroyed');
   });
 
+  test('another name replaces a host, with its data', async () => {
+    const named = (name: string) =>
+      resource('metad_host', `name = "${name}"\naddresses = ["10.3.0.4"]\ndata = { a = 1 }`);
+    const tofu = await open(named('before'));
+    await tofu.apply();
+    tofu.write(named('after'));
+    expect(await tofu.apply()).toContain('1 added, 0 changed, 1 destroyed');
+    expect([await read('/v1/data/nodes/before'), await read('/v1/data/nodes/after')]).toEqual([
+      null,
+      { a: '1' },
+    ]);
+    await tofu.expectEmptyPlan();
+  });
+
   test('a host of the same name that somebody else has added is neither changed nor removed', async () => {
     const tofu = await open(host('reborn', 'addresses = ["10.3.0.3"]'));
     await tofu.apply();
@@ -349,7 +363,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await write('PUT', '/v1/hosts/reborn', { addresses: ['10.3.0.3'] });
     const added = await version();
     await tofu.apply('destroy');
-    expect(await tofu.fails('apply', '-auto-approve')).toContain('the host reborn exists');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain('it exists');
     expect(await version()).toBe(added);
   });
 
@@ -502,6 +516,18 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     expect(await version()).toBe(before);
   });
 
+  test('does not fail over to a node of another cluster', async () => {
+    await cluster.add(4);
+    await cluster.start(4);
+    using lossy = await relay(cluster.node(2).ports.manage, { losesAnswer: () => true });
+    const tofu = await open(resource('metad_data', 'path = "/one-cluster"\nvalue = 1'));
+    tofu.env.METADCTL_ENDPOINTS = `${lossy.endpoint},${endpointOf(4)}`;
+    const output = await tofu.fails('apply', '-auto-approve');
+    expect(output).toMatch(/may have been applied: .* list the nodes of one cluster/);
+    expect(await cluster.manage(4, 'GET', '/v1/data/one-cluster')).toMatchObject({ status: 404 });
+    await cluster.stop(4);
+  });
+
   test('does not take the answers of a metadata port for deletions', async () => {
     const tofu = await open(resource('metad_data', 'path = "/port"\nvalue = 1'));
     await tofu.apply();
@@ -552,7 +578,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       (await read('/v1/hosts?prefix=fleet-&limit=1000'))?.hosts as { name: string; id: string }[];
     const applyAndKill = async (configuration: string) => {
       const leader = await cluster.leader();
-      const others = cluster.ids.filter((id) => id !== leader);
+      const others = cluster.runningIds.filter((id) => id !== leader);
       tofu.env.METADCTL_ENDPOINTS = [leader, ...others].map(endpointOf).join(',');
       tofu.write(configuration);
       const before = await version();

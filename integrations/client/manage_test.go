@@ -1,0 +1,128 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// hangUp is a status of a scripted node: it closes the connection without an answer.
+const hangUp = 0
+
+// scriptedNodes answer requests with the statuses of one list, and repeat its last one.
+type scriptedNodes struct {
+	mutex    sync.Mutex
+	statuses []int
+	// Each request's idempotency key, condition and body.
+	requests []string
+}
+
+func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/cluster/status" {
+			fmt.Fprintf(w, `{"Ok": {"cluster": %q}}`, cluster)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		s.mutex.Lock()
+		status := s.statuses[min(len(s.requests), len(s.statuses)-1)]
+		s.requests = append(s.requests, fmt.Sprint(r.Header["Idempotency-Key"], r.Header["If-Match"], string(body)))
+		s.mutex.Unlock()
+		if status == hangUp {
+			panic(http.ErrAbortHandler)
+		}
+		if r.URL.Path != "/of-a-proxy" {
+			w.Header().Set("X-Metad-Version", "7")
+		}
+		w.Header().Set("X-Metad-Warning", `["careful"]`)
+		w.WriteHeader(status)
+		fmt.Fprintf(w, `{"message": "status %d"}`, status)
+	}))
+	t.Cleanup(server.Close)
+	return server
+}
+
+func manageOf(t *testing.T, timeout time.Duration, servers ...*httptest.Server) *Manage {
+	options := ManageOptions{Timeout: timeout}
+	options.Backoff = Backoff{First: time.Millisecond, Max: 10 * time.Millisecond}
+	for _, server := range servers {
+		options.Nodes = append(options.Nodes, server.URL)
+	}
+	manage, err := NewManage(options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return manage
+}
+
+var someWrite = Write{Method: http.MethodPut, Path: "/v1/data/a", Body: "b", IfVersion: 6}
+
+func TestAllAttemptsOfAWriteAreEqual(t *testing.T) {
+	nodes := scriptedNodes{statuses: []int{hangUp, 504, 503, 429, 502, 200}}
+	manage := manageOf(t, time.Minute, nodes.start(t, "c"), nodes.start(t, "c"))
+	for range 2 {
+		answer, err := manage.Write(t.Context(), someWrite)
+		if err != nil || answer.Version != 7 || !slices.Equal(answer.Warnings, []string{"careful"}) {
+			t.Fatal(answer, err)
+		}
+	}
+	if len(nodes.requests) != 7 || len(slices.Compact(nodes.requests)) != 2 || !strings.HasSuffix(nodes.requests[0], `["6.json"]"b"`) {
+		t.Errorf("expected six equal attempts, and another key for the next write: %q", nodes.requests)
+	}
+}
+
+func TestAFailedWriteSaysWhetherItMayBeApplied(t *testing.T) {
+	for _, c := range []struct {
+		statuses  []int
+		isUnknown bool
+	}{
+		{[]int{400}, false},
+		{[]int{507}, false},
+		{[]int{503, 409}, false},
+		{[]int{504, 412}, false},
+		{[]int{504, 401}, true},
+		{[]int{hangUp, 401}, true},
+		{[]int{hangUp, hangUp, 409}, true},
+	} {
+		nodes := scriptedNodes{statuses: c.statuses}
+		_, err := manageOf(t, time.Minute, nodes.start(t, "c")).Write(t.Context(), someWrite)
+		if !HasStatus(err, c.statuses[len(c.statuses)-1]) || errors.Is(err, ErrUnknownOutcome) != c.isUnknown {
+			t.Errorf("%v: %v", c.statuses, err)
+		}
+	}
+}
+
+func TestAWriteThatReachesNoNodeIsNotApplied(t *testing.T) {
+	server := new(scriptedNodes).start(t, "c")
+	server.Close()
+	_, err := manageOf(t, 50*time.Millisecond, server).Write(t.Context(), someWrite)
+	if err == nil || errors.Is(err, ErrUnknownOutcome) || !strings.Contains(err.Error(), server.Listener.Addr().String()) {
+		t.Error(err)
+	}
+}
+
+func TestAWriteIsNotRepeatedInAnotherCluster(t *testing.T) {
+	own, other := scriptedNodes{statuses: []int{504}}, scriptedNodes{statuses: []int{200}}
+	_, err := manageOf(t, time.Minute, own.start(t, "own"), other.start(t, "other")).Write(t.Context(), someWrite)
+	if !errors.Is(err, ErrUnknownOutcome) || len(other.requests) > 0 {
+		t.Error(err, other.requests)
+	}
+}
+
+func TestOnlyA404WithAVersionMeansMissing(t *testing.T) {
+	nodes := scriptedNodes{statuses: []int{404}}
+	manage := manageOf(t, time.Minute, nodes.start(t, "c"))
+	if answer, err := manage.Read(t.Context(), "/v1/data/a"); err != nil || answer.Found {
+		t.Error(answer, err)
+	}
+	if _, err := manage.Read(t.Context(), "/of-a-proxy"); !HasStatus(err, 404) {
+		t.Error(err)
+	}
+}
