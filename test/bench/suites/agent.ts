@@ -1,14 +1,14 @@
 import type { ChildProcess } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
-import { request } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { buildAgent } from '../../harness/agent.ts';
-import { median, until } from '../cells.mjs';
+import { until } from '../cells.mjs';
 import { put, startCluster } from '../cluster.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { end, residentBytes, start } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
+import { sampleInTurns, send, type Times } from '../wake-times.ts';
 
 const WARM_UP_ROUNDS = 300;
 /** The long poll is held again by then, and the nodes are idle. */
@@ -22,8 +22,6 @@ interface Agent {
   readonly name: string;
   readonly out: string;
   readonly child: ChildProcess;
-  /** From each write to the replaced file, in ms. */
-  readonly times: number[];
 }
 
 /** Measures agents that wait on a follower: the time from a write to the replaced file, and then their cost while idle. */
@@ -41,14 +39,8 @@ export async function measureAgent({ dir, seconds, passes, scale }: SuiteOptions
 
   for (const agent of agents)
     for (let round = 0; round < WARM_UP_ROUNDS * scale; round += 1) await change(agent, leader.manage);
-  for (let pass = 0; pass < passes; pass += 1) {
-    for (const agent of agents) {
-      const deadline = performance.now() + seconds * 1000;
-      do agent.times.push(await change(agent, leader.manage));
-      while (performance.now() < deadline);
-    }
-  }
-  printTimes(agents);
+  const rounds = agents.map((agent) => () => change(agent, leader.manage));
+  printTimes(agents, await sampleInTurns(rounds, { seconds, passes }));
   await printIdleCost(agents, IDLE_MS * scale);
   for (const { child } of agents) await end(child, 'SIGTERM');
   await cluster.stop();
@@ -73,7 +65,7 @@ async function startAgent({ name, program, dir, port }: AgentOptions): Promise<A
   const flags = ['-backend', 'metad', '-watch', '-confdir', dir, '-node', `127.0.0.1:${port}`];
   const child = start(program, name === 'confd' ? flags : [...flags, '-state-dir', join(dir, 'state')]);
   await until(() => existsSync(join(out, 'release')), { what: `the first file of ${name}` });
-  return { name, out, child, times: [] };
+  return { name, out, child };
 }
 
 let writes = 0;
@@ -89,11 +81,10 @@ async function change({ name, out }: Agent, port: number): Promise<number> {
     if (file === 'release' && readFileSync(join(out, file), 'utf8') === value) resolve(performance.now());
   });
   const sentAt = performance.now();
-  // `fetch` would add as much time as the cluster needs.
-  request({ host: '127.0.0.1', port, method: 'PUT', path: `/v1/data/nodes/web/${name}/release` })
-    .on('response', (response) => response.resume())
-    .on('error', reject)
-    .end(JSON.stringify(value));
+  send(port, 'PUT', `/v1/data/nodes/web/${name}/release`, value).then(
+    (response) => response.resume(),
+    reject,
+  );
   try {
     return (await promise) - sentAt;
   } finally {
@@ -102,14 +93,11 @@ async function change({ name, out }: Agent, port: number): Promise<number> {
   }
 }
 
-function printTimes(agents: readonly Agent[]): void {
-  const p50s: number[] = agents.map(({ times }) => median(times));
+function printTimes(agents: readonly Agent[], times: readonly Times[]): void {
+  const p50s = times.map(({ p50 }) => p50);
   printTable(
     ['from a write to the replaced file', 'writes', 'p50 ms', 'p99 ms', 'ratio'],
-    agents.map(({ name, times }, i) => {
-      const p99 = times.toSorted((a, b) => a - b)[Math.floor(times.length * 0.99)];
-      return [name, String(times.length), digits(p50s[i], 2), digits(p99, 2), ratio(p50s, i)];
-    }),
+    times.map(({ cells }, i) => [agents[i]?.name ?? '', ...cells, ratio(p50s, i)]),
   );
 }
 

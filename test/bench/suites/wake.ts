@@ -1,16 +1,14 @@
 import { mkdirSync } from 'node:fs';
-import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { median } from '../cells.mjs';
 import { put, startCluster } from '../cluster.mjs';
 import { etcdVersion, startEtcd } from '../etcd.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { digits, printTable } from '../report.mjs';
+import { CLIENT, sampleInTurns, send } from '../wake-times.ts';
 
-const CLIENT = '10.0.0.5';
 const KEY = btoa('/nodes/web/release');
 const WARM_UP_ROUNDS = 3000;
 /** The long poll is held again by then, and the nodes are idle. */
@@ -33,23 +31,13 @@ export async function measureWakes({ dir, seconds, passes, scale }: SuiteOptions
   const products = [await ours(dir), ...(version === null ? [] : [await etcd(dir, version)])];
   for (const product of products)
     for (let round = 0; round < WARM_UP_ROUNDS * scale; round += 1) await wake(product, 0);
-  const samples = products.map((): number[] => []);
-  for (let pass = 0; pass < passes; pass += 1) {
-    for (const [i, product] of products.entries()) {
-      const end = performance.now() + seconds * 1000;
-      do samples[i]?.push(await wake(product, PAUSE_MS));
-      while (performance.now() < end);
-    }
-  }
+  const rounds = products.map((product) => () => wake(product, PAUSE_MS));
+  const times = await sampleInTurns(rounds, { seconds, passes });
   for (const product of products) await product.stop();
-  const base: number = median(samples.at(-1));
+  const base = times.at(-1)?.p50 ?? 0;
   printTable(
     ['from a write to a waiter on a follower', 'writes', 'p50 ms', 'p99 ms', 'times as fast'],
-    products.map(({ name }, i) => {
-      const times = samples[i]?.toSorted((a, b) => a - b) ?? [];
-      const [p50, p99] = [median(times), times[Math.floor(times.length * 0.99)]];
-      return [name, String(times.length), digits(p50, 2), digits(p99, 2), digits(base / p50, 2)];
-    }),
+    times.map(({ p50, cells }, i) => [products[i]?.name ?? '', ...cells, digits(base / p50, 2)]),
   );
 }
 
@@ -107,18 +95,4 @@ async function etcd(dir: string, version: string): Promise<Waited> {
       await cluster.stop();
     },
   };
-}
-
-/** The default agent keeps its connections. `fetch` would add as much time as a cluster needs. */
-function send(
-  port: number | undefined,
-  method: string,
-  path: string,
-  body?: unknown,
-): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    request({ host: '127.0.0.1', port, method, path, headers: { 'X-Forwarded-For': CLIENT } }, resolve)
-      .on('error', reject)
-      .end(JSON.stringify(body));
-  });
 }
