@@ -107,7 +107,7 @@ function readSeconds(query: URLSearchParams | null, name: string): Checked<numbe
   return ok(Number(text));
 }
 
-function readVersion(text: string | null): Version | null {
+export function readVersion(text: string | null): Version | null {
   if (text === null || !/^\d{1,16}$/.test(text)) return null;
   const value = Number(text);
   return value > 0 && Number.isSafeInteger(value) ? version(value) : null;

@@ -1,6 +1,7 @@
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { CLAIM_STEPS, type Claim, claimedVersion } from '../client/claim.ts';
 import { badOption, type Checked, ok, refuse } from '../http/problem.ts';
+import { readVersion } from '../http/query-options.ts';
 import { type Answers, MAX_EARLIER_VERSIONS, NO_ANSWERS, type PathEntry } from './client-record.ts';
 
 const NO_CLAIM = ok(null);
@@ -11,8 +12,8 @@ export function readClaim(query: URLSearchParams | null): Checked<Claim | null> 
   if (!applied && !failed) return NO_CLAIM;
   if (applied && failed) return refuse(badOption('failed', 'pass either applied or failed, not both'));
   const text = applied || failed || '';
-  const version = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
-  if (!Number.isSafeInteger(version)) {
+  const version = text === '0' ? 0 : readVersion(text);
+  if (version === null) {
     const cause = `${JSON.stringify(text)} is not a version; pass the version of an earlier answer`;
     return refuse(badOption(applied ? 'applied' : 'failed', cause));
   }
@@ -40,9 +41,11 @@ export function noteClaim(
   if ('applied' in latest && claimed > sentVersion) {
     // Each time-out of a long poll moves the claim up. That must not push the earlier answers out.
     const isSame = sentVersion > 0 && sentVersion >= entry.sameSince && claimed <= entry.sentVersion;
-    if (!isSame && sentVersion > 0)
-      earlierVersions = earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(sameSince);
-    if (!isSame) sameSince = claimed;
+    if (!isSame) {
+      if (sentVersion > 0)
+        earlierVersions = earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(sameSince);
+      sameSince = claimed;
+    }
     sentVersion = claimed;
   }
   entry.claims = { latest, time, sentVersion, sameSince, earlierVersions };
