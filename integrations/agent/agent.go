@@ -2,6 +2,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +14,9 @@ import (
 	"metad/integrations/agent/config"
 	"metad/integrations/client"
 )
+
+// How often the agent reads the other paths after a change, before it waits again.
+const maxCatchUps = 3
 
 // Agent runs the resources of one configuration.
 type Agent struct {
@@ -26,7 +30,8 @@ type Agent struct {
 	backoff client.Backoff
 	// In the order of their resource files.
 	targets []*target
-	sources map[string]*source
+	// One for each watched path.
+	sources []*source
 }
 
 // New reads and checks all resources. It changes no file, and sends no request.
@@ -36,9 +41,8 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		client:   nodes,
 		log:      log,
 		out:      out,
-		reloads:  dueReloads{folder: settings.StateDir},
+		reloads:  dueReloads{folder: settings.StateDir, known: map[string]bool{}},
 		backoff:  client.Backoff{First: time.Second, Max: time.Minute},
-		sources:  map[string]*source{},
 	}
 	if err := a.load(); err != nil {
 		return nil, err
@@ -63,17 +67,17 @@ func (a *Agent) load() error {
 	if err != nil {
 		return err
 	}
-	a.targets = nil
-	for _, s := range a.sources {
-		s.targets = nil
-	}
+	known := a.sources
+	a.targets, a.sources = nil, nil
 	for _, resource := range resources {
-		path := watchedPath(resource)
-		if a.sources[path] == nil {
-			a.sources[path] = &source{agent: a, path: path, watch: a.client.Watch(path)}
+		t := &target{Resource: resource, agent: a, isOutdated: true}
+		for _, path := range watchedPaths(resource) {
+			s := cmp.Or(findSource(a.sources, path), findSource(known, path), &source{agent: a, path: path, watch: a.client.Watch(path)})
+			t.sources = append(t.sources, s)
+			if !slices.Contains(a.sources, s) {
+				a.sources = append(a.sources, s)
+			}
 		}
-		t := &target{Resource: resource, agent: a, source: a.sources[path], isOutdated: true}
-		t.source.targets = append(t.source.targets, t)
 		a.targets = append(a.targets, t)
 	}
 	return nil
@@ -85,8 +89,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	case a.settings.Once:
 		return a.runOnce(ctx)
 	case a.settings.Watch:
-		a.eachSource(func(s *source) { s.follow(ctx) })
-		<-ctx.Done()
+		a.follow(ctx)
 	default:
 		a.runAtIntervals(ctx)
 	}
@@ -103,7 +106,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 		}
 		client.Sleep(ctx, min(a.backoff.After(1), time.Until(deadline)))
 	}
-	a.eachSource(func(s *source) { s.report(ctx) })
+	a.report(ctx)
 	failed := slices.DeleteFunc(slices.Clone(a.targets), func(t *target) bool { return t.failure == nil && !t.isOutdated })
 	if len(failed) > 0 {
 		return fmt.Errorf("%d of %d files are not applied; the first is %s", len(failed), len(a.targets), failed[0].Dest)
@@ -114,15 +117,19 @@ func (a *Agent) runOnce(ctx context.Context) error {
 func (a *Agent) runAtIntervals(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; {
 		a.round(ctx)
-		a.eachSource(func(s *source) { s.report(ctx) })
+		a.report(ctx)
 		pause := time.Duration(a.settings.IntervalSeconds) * time.Second
-		if slices.ContainsFunc(a.targets, func(t *target) bool { return t.failure != nil || t.source.problem != "" }) {
+		if slices.ContainsFunc(a.targets, func(t *target) bool { return t.failure != nil || t.hasProblem() }) {
 			failures++
 			pause = min(pause, a.backoff.After(failures))
 		} else {
 			failures = 0
 		}
 		client.Sleep(ctx, pause)
+		// Another run may have written newer files meanwhile.
+		for _, s := range a.sources {
+			s.wasCurrent = false
+		}
 		// Like confd, read the resource files again before each round.
 		if err := a.load(); err != nil {
 			a.log.Error("keeping the previous resources", "error", err)
@@ -133,26 +140,98 @@ func (a *Agent) runAtIntervals(ctx context.Context) {
 	}
 }
 
-// round reads each path once, and then handles the files in their order.
+// follow applies each change until the context ends.
+func (a *Agent) follow(ctx context.Context) {
+	if len(a.sources) == 0 {
+		<-ctx.Done()
+	}
+	a.round(ctx)
+	retries, retryAt := 0, time.Time{}
+	for ctx.Err() == nil {
+		if !slices.ContainsFunc(a.targets, (*target).needsRetry) {
+			retries, retryAt = 0, time.Time{}
+		} else if retryAt.IsZero() {
+			retryAt = time.Now().Add(a.backoff.After(retries + 1))
+		}
+		a.wait(ctx, cmp.Or(retryAt, time.Now().Add(time.Hour)))
+		if a.takeNews() {
+			retries = 0
+			if soon := time.Now().Add(a.backoff.After(1)); soon.Before(retryAt) {
+				retryAt = soon
+			}
+		}
+		if !retryAt.IsZero() && !time.Now().Before(retryAt) {
+			retries, retryAt = retries+1, time.Time{}
+			for _, t := range a.targets {
+				t.isOutdated = t.isOutdated || t.needsRetry()
+			}
+		}
+		a.apply(ctx)
+	}
+}
+
+// wait holds a long poll for each path, until one of them needs attention.
+func (a *Agent) wait(ctx context.Context, until time.Time) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	claims := a.claims()
+	each(a.sources, func(s *source) {
+		defer cancel()
+		s.wait(ctx, claims[s], until)
+	})
+}
+
+// round reads each path, and then handles the files.
 func (a *Agent) round(ctx context.Context) {
-	a.eachSource(func(s *source) {
+	a.read(ctx, a.sources)
+	a.apply(ctx)
+}
+
+func (a *Agent) read(ctx context.Context, sources []*source) {
+	each(sources, func(s *source) {
 		if state, err := s.watch.Read(ctx, client.Claim{}); ctx.Err() == nil {
 			s.accept(state, err)
 		}
 	})
-	for _, t := range a.targets {
-		if t.isOutdated && ctx.Err() == nil {
-			t.sync(ctx)
+	a.takeNews()
+}
+
+// apply handles the files in their order. A change at one path may also show at the others, so it then reads those.
+func (a *Agent) apply(ctx context.Context) {
+	for reads := 0; ctx.Err() == nil; reads++ {
+		for _, t := range a.targets {
+			if t.isOutdated && ctx.Err() == nil {
+				t.sync(ctx)
+			}
 		}
+		behind := slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool {
+			return s.problem != "" || !slices.ContainsFunc(a.sources, s.isBehind)
+		})
+		if len(behind) == 0 || reads == maxCatchUps {
+			return
+		}
+		a.read(ctx, behind)
 	}
 }
 
-func (a *Agent) eachSource(work func(*source)) {
-	var group sync.WaitGroup
-	for _, s := range a.sources {
-		if len(s.targets) > 0 {
-			group.Go(func() { work(s) })
+// takeNews marks the targets whose sources have news, and returns whether there were any.
+func (a *Agent) takeNews() (hasNews bool) {
+	for _, t := range a.targets {
+		for _, s := range t.sources {
+			t.isOutdated = t.isOutdated || s.hasChanged || (s.hasRecovered && t.failure.lacksMetadata())
 		}
+	}
+	for _, s := range a.sources {
+		hasNews = hasNews || s.hasNews()
+		s.hasChanged, s.hasRecovered = false, false
+	}
+	return hasNews
+}
+
+func each(sources []*source, work func(*source)) {
+	var group sync.WaitGroup
+	for _, s := range sources {
+		group.Go(func() { work(s) })
 	}
 	group.Wait()
 }

@@ -115,6 +115,44 @@ func TestAReloadIsDueAfterARestartEvenWithoutANode(t *testing.T) {
 	g.expectClaims("/self reload 1", "/self applied 1")
 }
 
+func TestRunsAReloadThatAnotherRunHasLeftDue(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showX, `reload_cmd = "test ! -e broken && cat out/a >> reloads"`)
+	a := g.agent()
+	a.round(t.Context())
+	g.write("broken", "")
+	g.node.Set(selfAt(2, `{"x":"2"}`))
+	g.mustFail(g.once())
+	g.must(os.Remove("broken"))
+	a.round(t.Context())
+	g.expectFile("reloads", "12")
+}
+
+func TestAnIntervalWithoutAnAnswerKeepsWhatAnotherRunHasWritten(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resource("a", showX)
+	g.settings.IntervalSeconds = 0
+	stop := g.start()
+	g.untilClaim("/self applied 1")
+	g.node.Set(fakenode.State{Handler: http.NotFound})
+	g.untilMoreRequests(3)
+	g.write("out/a", "newer")
+	g.untilMoreRequests(6)
+	stop()
+	g.expectFile("out/a", "newer")
+}
+
+func TestAMissingPrefixOnlyCreatesAFileFromTheDefaults(t *testing.T) {
+	g := newGuest(t, selfAt(1, `{"x":"1"}`))
+	g.resourceAt("/overrides", "a", `{{getv "/port" "80"}}`)
+	g.must(g.once())
+	g.expectFile("out/a", "80")
+	g.must(g.once())
+	g.write("out/a", "8080")
+	g.mustFail(g.once())
+	g.expectFile("out/a", "8080")
+}
+
 func TestReloadsWithoutAStateFolder(t *testing.T) {
 	g := newGuest(t, selfAt(1, `{"x":"1"}`))
 	g.resource("a", showX, `reload_cmd = "echo >> reloads"`)
@@ -197,7 +235,7 @@ func TestWithoutATemplateTheFileEqualsItsKey(t *testing.T) {
 	g.expectFile("missing", "")
 }
 
-func TestWatchedPath(t *testing.T) {
+func TestWatchedPaths(t *testing.T) {
 	for _, c := range []struct{ src, prefix, keys, want string }{
 		{"t", "/", "/self/a /self/b", "/self"},
 		{"t", "/self/a", "/self/a/b", "/self"},
@@ -205,8 +243,12 @@ func TestWatchedPath(t *testing.T) {
 		{"t", "/roles/web", "/roles/web/port", "/roles/web"},
 		{"t", "/roles/web", "/roles/db", "/roles"},
 		{"", "/", "/latest/user-data", "/latest/user-data"},
+		{"", "/", "/roles/web", "/roles/web"},
+		{"t", "/", "/nocloud/meta-data /self/a /latest", "/nocloud/meta-data /latest /self"},
+		{"t", "/openstack/latest", "/openstack/latest/meta_data.json", "/openstack/latest/meta_data.json"},
+		{"t", "/roles", "", "/roles"},
 	} {
-		if got := watchedPath(config.Resource{Src: c.src, Prefix: c.prefix, Keys: strings.Fields(c.keys)}); got != c.want {
+		if got := watchedPaths(config.Resource{Src: c.src, Prefix: c.prefix, Keys: strings.Fields(c.keys)}); strings.Join(got, " ") != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

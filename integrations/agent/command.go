@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -27,13 +26,12 @@ func runCommand(ctx context.Context, command string, limit time.Duration) error 
 	if err != nil {
 		return err
 	}
+	defer reader.Close()
 	var output firstBytes
-	drained := make(chan struct{})
-	// The pipe outlives the command, or such a daemon would die of SIGPIPE.
+	copied := make(chan error)
 	go func() {
-		defer close(drained)
-		defer reader.Close()
-		_, _ = io.Copy(&output, reader)
+		_, err := io.Copy(&output, reader)
+		copied <- err
 	}()
 	shell := exec.CommandContext(ctx, "/bin/sh", "-c", command)
 	shell.Stdout, shell.Stderr = writer, writer
@@ -41,35 +39,35 @@ func runCommand(ctx context.Context, command string, limit time.Duration) error 
 	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
 	err = shell.Run()
 	writer.Close()
+	if err != nil {
+		err = cmp.Or(context.Cause(ctx), err)
+	}
+	_ = reader.SetReadDeadline(time.Now().Add(outputGrace))
+	if <-copied != nil {
+		discard(reader)
+	}
 	if err == nil {
 		return nil
 	}
-	err = cmp.Or(context.Cause(ctx), err)
-	select {
-	case <-drained:
-	case <-time.After(outputGrace):
-	}
-	if text := output.String(); text != "" {
+	if text := bytes.TrimSpace(output); len(text) > 0 {
 		return fmt.Errorf("%w: %s", err, text)
 	}
 	return err
 }
 
-// firstBytes keeps the start of an output, and drops the rest.
-type firstBytes struct {
-	mutex sync.Mutex
-	kept  []byte
+// discard gives the output of a daemon a reader that outlives the agent. Without one, the daemon would die of SIGPIPE.
+func discard(output *os.File) {
+	reader := exec.Command("/bin/sh", "-c", "exec cat")
+	reader.Stdin, reader.SysProcAttr = output, &syscall.SysProcAttr{Setpgid: true}
+	if reader.Start() == nil {
+		go reader.Wait()
+	}
 }
+
+// firstBytes keeps the start of an output, and drops the rest.
+type firstBytes []byte
 
 func (f *firstBytes) Write(part []byte) (int, error) {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	f.kept = append(f.kept, part[:min(len(part), maxOutputBytes-len(f.kept))]...)
+	*f = append(*f, part[:min(len(part), maxOutputBytes-len(*f))]...)
 	return len(part), nil
-}
-
-func (f *firstBytes) String() string {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	return string(bytes.TrimSpace(f.kept))
 }

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,22 +19,35 @@ import (
 
 const self = "/self"
 
-var errMissing = errors.New("the node has no metadata for this machine at the path")
+var errMissing = errors.New("the node has no metadata for this machine")
 
-// watchedPath returns a path that contains all keys of the resource. Below /self it is /self itself: a deeper 404 would
-// not tell a removed value from a machine that is not registered.
-func watchedPath(r config.Resource) string {
+// The documents of cloud-init. The answer for a path above one does not contain it.
+var documentPaths = regexp.MustCompile(`^/(latest|\d{4}-\d\d-\d\d|openstack|nocloud)(/|$)`)
+
+// watchedPaths returns the paths that contain the keys of the resource: each document, and one path for all other keys.
+func watchedPaths(r config.Resource) []string {
+	var paths, others []string
+	for _, key := range r.Keys {
+		if documentPaths.MatchString(key) {
+			paths = append(paths, key)
+		} else {
+			others = append(others, key)
+		}
+	}
+	switch {
+	case others == nil && paths != nil:
+		return paths
+	case others != nil && allWithin(others, self):
+		// A deeper 404 would not tell a removed value from a machine that is not registered.
+		return append(paths, self)
+	case r.Src == "":
+		return others
+	}
 	watched := r.Prefix
-	if r.Src == "" {
-		watched = r.Keys[0]
-	}
-	if len(r.Keys) > 0 && allWithin(r.Keys, self) {
-		return self
-	}
-	for !allWithin(r.Keys, watched) {
+	for !allWithin(others, watched) {
 		watched = path.Dir(watched)
 	}
-	return watched
+	return append(paths, watched)
 }
 
 func allWithin(keys []string, root string) bool {
@@ -42,31 +58,38 @@ func isWithin(key, root string) bool {
 	return root == "/" || key == root || strings.HasPrefix(key, root+"/")
 }
 
-// snapshot is the value of a watched path.
-type snapshot struct {
-	path  string
-	value any
-}
+// snapshot has the value of each watched path.
+type snapshot map[string]any
 
 // at returns nil for a missing key.
 func (s snapshot) at(key string) any {
-	value := s.value
-	for name := range strings.SplitSeq(strings.TrimPrefix(key, s.path), "/") {
-		if name != "" {
-			tree, _ := value.(client.Tree)
-			value = tree[name]
+	value, isWatched := s[key]
+	if isWatched || key == "/" {
+		return value
+	}
+	tree, _ := s.at(path.Dir(key)).(client.Tree)
+	return tree[path.Base(key)]
+}
+
+// findMissing names a watched path that has no value.
+func (s snapshot) findMissing() error {
+	for _, watched := range slices.Sorted(maps.Keys(s)) {
+		if s[watched] == nil {
+			return fmt.Errorf("%w at %s", errMissing, watched)
 		}
 	}
-	return value
+	return nil
 }
 
 // contentOf returns the bytes that the destination should have.
 func contentOf(r config.Resource, s snapshot) ([]byte, error) {
-	needsSelf := slices.ContainsFunc(r.Keys, func(key string) bool { return isWithin(key, self) })
-	if s.value == nil || (needsSelf && s.at(self) == nil) {
-		return nil, errMissing
+	if slices.ContainsFunc(r.Keys, func(key string) bool { return isWithin(key, self) }) && s.at(self) == nil {
+		return nil, fmt.Errorf("%w at %s", errMissing, self)
 	}
 	if r.Src == "" {
+		if err := s.findMissing(); err != nil {
+			return nil, err
+		}
 		return encode(s.at(r.Keys[0]))
 	}
 	store := render.Store{}

@@ -42,8 +42,12 @@ func (g *guest) write(name, content string) {
 
 // resource adds a template for the file out/NAME.
 func (g *guest) resource(name, template string, lines ...string) {
+	g.resourceAt("/self", name, template, lines...)
+}
+
+func (g *guest) resourceAt(prefix, name, template string, lines ...string) {
 	g.write("templates/"+name, template)
-	lines = append([]string{"[template]", `prefix = "/self"`, `keys = ["/"]`, "src = '" + name + "'", "dest = 'out/" + name + "'"}, lines...)
+	lines = append([]string{"[template]", "prefix = '" + prefix + "'", `keys = ["/"]`, "src = '" + name + "'", "dest = 'out/" + name + "'"}, lines...)
 	g.write("conf.d/"+name+".toml", strings.Join(lines, "\n"))
 }
 

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 )
 
 // dueReloads knows the destinations that were replaced and not reloaded yet. Each has a file in the folder, so it is
@@ -15,19 +14,19 @@ import (
 type dueReloads struct {
 	folder string
 	// By destination: whether its reload is due. This wins over the folder.
-	known sync.Map
+	known map[string]bool
 }
 
 func (d *dueReloads) has(dest string) bool {
-	if isDue, isKnown := d.known.Load(dest); isKnown {
-		return isDue.(bool)
+	if isDue, isKnown := d.known[dest]; isKnown {
+		return isDue
 	}
 	_, err := os.Stat(d.marker(dest))
 	return err == nil
 }
 
 func (d *dueReloads) add(dest string) error {
-	d.known.Store(dest, true)
+	d.known[dest] = true
 	if err := os.MkdirAll(d.folder, 0o700); err != nil {
 		return err
 	}
@@ -38,10 +37,12 @@ func (d *dueReloads) add(dest string) error {
 }
 
 func (d *dueReloads) remove(dest string) error {
-	d.known.Store(dest, false)
-	if err := os.Remove(d.marker(dest)); !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(d.marker(dest)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		d.known[dest] = false
 		return err
 	}
+	// Another run may leave a reload due.
+	delete(d.known, dest)
 	return nil
 }
 

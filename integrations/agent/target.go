@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 
 	"metad/integrations/agent/config"
 	"metad/integrations/client"
@@ -13,15 +14,15 @@ import (
 
 var (
 	errNoAnswer = errors.New("no node has answered")
-	errStale    = errors.New("only stale nodes have answered since the start, and the file may be newer")
+	errStale    = errors.New("no current node has answered yet, and the file may be newer")
 )
 
 // target keeps the destination of one resource up to date.
 type target struct {
 	config.Resource
-	agent  *Agent
-	source *source
-	// Whether the source has news since the last attempt.
+	agent   *Agent
+	sources []*source
+	// Whether another attempt is due.
 	isOutdated bool
 	// Of the last attempt. Nil: applied.
 	failure *failure
@@ -42,6 +43,17 @@ func (t *target) needsRetry() bool {
 	return t.failure != nil && (!t.failure.lacksMetadata() || t.isReloadDue())
 }
 
+func (t *target) hasProblem() bool {
+	return slices.ContainsFunc(t.sources, func(s *source) bool { return s.problem != "" })
+}
+
+func (t *target) version() (version uint64) {
+	for _, s := range t.sources {
+		version = max(version, s.state.Version)
+	}
+	return version
+}
+
 func (t *target) sync(ctx context.Context) {
 	t.isOutdated = false
 	updated := t.update(ctx)
@@ -52,28 +64,36 @@ func (t *target) sync(ctx context.Context) {
 		switch {
 		case f == nil || ctx.Err() != nil || errors.Is(f.err, errNoAnswer):
 		case f.lacksMetadata():
-			t.agent.log.Warn("keeping the file", "dest", t.Dest, "path", t.source.path, "reason", f.err)
+			t.agent.log.Warn("keeping the file", "dest", t.Dest, "reason", f.err)
 		default:
-			t.agent.log.Error(string(f.step)+" failed", "dest", t.Dest, "version", t.source.version(), "error", f.err)
+			t.agent.log.Error(string(f.step)+" failed", "dest", t.Dest, "version", t.version(), "error", f.err)
 		}
 	}
 }
 
 func (t *target) update(ctx context.Context) *failure {
-	if t.source.state == nil {
-		return &failure{err: errNoAnswer}
+	values, wasCurrent := snapshot{}, true
+	for _, s := range t.sources {
+		if !s.hasState {
+			return &failure{err: errNoAnswer}
+		}
+		values[s.path], wasCurrent = s.state.Value, wasCurrent && s.wasCurrent
 	}
-	content, renderErr := contentOf(t.Resource, snapshot{t.source.path, t.source.state.Value})
+	content, renderErr := contentOf(t.Resource, values)
+	missing := values.findMissing()
 	old, readErr := readDestination(t.Dest)
 	wanted := t.fileWith(content, old)
 	switch {
 	case readErr != nil:
 		return &failure{client.Install, readErr}
 	case renderErr == nil && wanted.equals(old):
-		t.agent.log.Debug("the file is up to date", "dest", t.Dest, "version", t.source.version())
+		t.agent.log.Debug("the file is up to date", "dest", t.Dest, "version", t.version())
 		return nil
-	case old != nil && !t.source.wasCurrent:
+	case old != nil && !wasCurrent:
 		return &failure{err: errStale}
+	// A 404 may mean that the machine is not registered. Like confd, use the template's defaults, but only for a new file.
+	case missing != nil && (old != nil || renderErr != nil):
+		return &failure{client.Render, missing}
 	case renderErr != nil:
 		return &failure{client.Render, renderErr}
 	case t.agent.settings.DryRun:
@@ -112,7 +132,7 @@ func (t *target) replace(ctx context.Context, wanted file) *failure {
 	if err := wanted.install(staged, t.Dest); err != nil {
 		return &failure{client.Install, err}
 	}
-	t.agent.log.Info("the file has been updated", "dest", t.Dest, "version", t.source.version())
+	t.agent.log.Info("the file has been updated", "dest", t.Dest, "version", t.version())
 	return nil
 }
 

@@ -110,7 +110,7 @@ func (w *Watch) Next(ctx context.Context, claim Claim, atMost time.Duration) (St
 	Sleep(ctx, w.client.options.Backoff.After(w.failures-1))
 	// The claim stays out, because its version may be one of an earlier cluster.
 	state, err := w.Read(ctx, Claim{})
-	if err != nil {
+	if err != nil && ctx.Err() == nil {
 		w.failures++
 	}
 	return state, err

@@ -99,7 +99,7 @@ func (s Settings) check() error {
 		return fmt.Errorf("the agent lacks the backend %q; pass -backend metad", s.Backend)
 	case !isLevel:
 		return fmt.Errorf("log-level: %q is not a level; pass debug, info, warn or error", s.LogLevel)
-	case s.IntervalSeconds < 1 || s.IntervalSeconds > maxIntervalSeconds:
+	case !s.Once && !s.Watch && (s.IntervalSeconds < 1 || s.IntervalSeconds > maxIntervalSeconds):
 		return fmt.Errorf("interval: %d is out of range; pass 1 to %d seconds", s.IntervalSeconds, maxIntervalSeconds)
 	case s.CommandTimeout < time.Millisecond:
 		return fmt.Errorf("command-timeout: %s is too short; pass a duration like 60s", s.CommandTimeout)

@@ -45,7 +45,7 @@ func TestNamesAMistakeBeforeAnyRequest(t *testing.T) {
 	}{
 		`backend "etcd"`:     {args: []string{"-backend", "etcd"}},
 		"-srv-domain":        {args: []string{"-srv-domain", "example.test"}},
-		"interval: 0":        {args: []string{"-interval", "0"}},
+		"interval: 0":        {args: []string{"-once=false", "-interval", "0"}},
 		`argument "watch"`:   {args: []string{"watch"}},
 		"is not valid":       {args: []string{"-node", "ftp://127.0.0.1"}},
 		"none.toml":          {args: []string{"-config-file", "none.toml"}},
