@@ -174,10 +174,11 @@ func (a *Agent) follow(ctx context.Context) {
 func (a *Agent) wait(ctx context.Context, until time.Time) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	claims := a.claims()
+	claims, behind := a.claims(), a.behind()
 	each(a.sources, func(s *source) {
 		defer cancel()
-		s.wait(ctx, claims[s], until)
+		// For these, any answer may allow a claim.
+		s.wait(ctx, claims[s], until, claims[s].Version == 0 || slices.Contains(behind, s))
 	})
 }
 
@@ -204,14 +205,17 @@ func (a *Agent) apply(ctx context.Context) {
 				t.sync(ctx)
 			}
 		}
-		behind := slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool {
-			return s.problem != "" || !slices.ContainsFunc(a.sources, s.isBehind)
-		})
+		behind := slices.DeleteFunc(a.behind(), func(s *source) bool { return s.problem != "" })
 		if len(behind) == 0 || reads == maxCatchUps {
 			return
 		}
 		a.read(ctx, behind)
 	}
+}
+
+// behind returns the paths that were last read before another one changed.
+func (a *Agent) behind() []*source {
+	return slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return !slices.ContainsFunc(a.sources, s.isBehind) })
 }
 
 // takeNews marks the targets whose sources have news, and returns whether there were any.

@@ -34,16 +34,15 @@ func findSource(sources []*source, path string) *source {
 	return nil
 }
 
-// wait returns with news, at the given time, or when the context ends. Without a claim it returns after any answer, because
-// that may allow one.
-func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time) {
+// wait returns with news, at the given time, or when the context ends. With anyAnswer, it also returns without news.
+func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, anyAnswer bool) {
 	for {
 		state, err := s.watch.Next(ctx, claim, time.Until(until))
 		if err != nil && ctx.Err() != nil {
 			return
 		}
 		s.accept(state, err)
-		if s.hasNews() || !time.Now().Before(until) || (err == nil && claim.Version == 0) {
+		if s.hasNews() || !time.Now().Before(until) || (err == nil && anyAnswer) {
 			return
 		}
 		if err == nil {
