@@ -543,6 +543,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await write('PUT', '/v1/networks/default', { reports: true });
     tofu.write(guest + source('wait_for = "boot"\ntimeout = "1s"'));
     expect(await tofu.fails('plan')).toContain('it has not reported within 1s');
+    expect(await tofu.ok('plan', '-destroy', '-refresh=false')).toContain('1 to destroy');
     tofu.write(`${guest + source('')}output "it" {\nvalue = data.metad_host.it\n}`);
     await tofu.apply();
     expect(tofu.outputs().it).toMatchObject({ addresses: ['127.0.0.13'], ssh_host_keys: null });
