@@ -60,6 +60,18 @@ func bootFilesOf(config object) (bootFiles, error) {
 	return files, nil
 }
 
+// expectNoIgnoredFile guards the files whose content is not in the state. To a plan, `ignore_changes` looks like their removal.
+func expectNoIgnoredFile(plan, config, prior object) error {
+	files, err := bootFilesOf(config)
+	planned, present := membersOf(plan["boot_files_sha256"]), membersOf(prior["boot_files_sha256"])
+	for _, name := range slices.Sorted(maps.Keys(files.byName)) {
+		if planned[name] == nil && (files.byName[name].isWriteOnly || present[name] != nil) {
+			return fmt.Errorf("ignore_changes can't keep %s, because the state has only its checksum. Nothing was written. Don't ignore its attribute", name)
+		}
+	}
+	return err
+}
+
 // textFilesForm leaves out a file that is null.
 func textFilesForm(value any, _ object) (any, error) {
 	files := maps.Clone(membersOf(value))

@@ -28,10 +28,11 @@ var hostKind = kind{
 		"name": nameForm, "addresses": addressesForm, "networks": setForm, "tenant": tenantForm, "mapping": hostMappingForm,
 		"rules": rulesForm, "data": dataForm, "session": sessionForm, "identity": identityForm, "boot_files": textFilesForm,
 	},
-	read:     readHost,
-	write:    writeHost,
-	imported: importedHost,
-	plan:     planHost,
+	read:      readHost,
+	write:     writeHost,
+	imported:  importedHost,
+	plan:      planHost,
+	checkPlan: expectNoIgnoredFile,
 }
 
 var hostSchema = schema.Schema{

@@ -79,9 +79,6 @@ func hostDocument(c change, files bootFiles) object {
 	if c.before == nil || c.config["addresses"] != nil {
 		document["addresses"] = c.wanted["addresses"]
 	}
-	if c.wanted["instance_id"] != nil {
-		document["instanceId"] = c.wanted["instance_id"]
-	}
 	if c.wanted["session"] != before["session"] {
 		document["session"] = c.wanted["session"]
 	}
@@ -90,6 +87,10 @@ func hostDocument(c change, files bootFiles) object {
 	}
 	if !reflect.DeepEqual(files.checksums(), before["boot_files_sha256"]) {
 		document["cloudInit"] = files.document()
+	}
+	// With files, a node refuses meta-data that name another id. Without, an equal id would end that from a mapped `cloud-init` branch.
+	if id := c.wanted["instance_id"]; id != nil && (id != before["instance_id"] || document["cloudInit"] != nil) {
+		document["instanceId"] = id
 	}
 	return document
 }

@@ -41,6 +41,8 @@ type kind struct {
 	imported func(id string) object
 	// plan returns the computed attributes, and warnings. `prior` is nil for a new resource.
 	plan func(config, prior object) (object, []string, error)
+	// checkPlan refuses an update whose plan can't be carried out with this configuration.
+	checkPlan func(plan, config, prior object) error
 }
 
 // form returns the canonical form of a known attribute. Other attributes in `all` may be unknown.
@@ -63,7 +65,7 @@ type change struct {
 	before *found
 	// wanted has the canonical forms of the configuration. It is nil for a removal.
 	wanted object
-	// config is the configuration as it is written. It tells null from empty.
+	// config is the configuration in its own spelling. It tells null from empty.
 	config object
 }
 

@@ -132,12 +132,33 @@ func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp
 
 func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	prior := objectOf(req.State.Raw)
-	result, err := l.apply(ctx, prior, objectOf(req.Config.Raw))
+	var result written
+	planned, err := l.planned(objectOf(req.Plan.Raw), objectOf(req.Config.Raw), prior)
+	if err == nil {
+		result, err = l.apply(ctx, prior, planned)
+	}
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot change "+l.describe(prior), err)
 		return
 	}
 	resp.State.Raw = l.finish(req.Plan.Raw, result, &resp.Diagnostics)
+}
+
+// planned returns the configuration that the plan has shown. An update gets the one that is written, without `ignore_changes`.
+func (l *lifecycle) planned(plan, config, prior object) (object, error) {
+	if l.checkPlan != nil {
+		if err := l.checkPlan(plan, config, prior); err != nil {
+			return nil, err
+		}
+	}
+	result := object{}
+	for name, value := range plan {
+		if l.schema.Attributes[name].IsWriteOnly() || !plain.IsKnown(value) {
+			value = config[name]
+		}
+		result[name] = value
+	}
+	return result, nil
 }
 
 func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {

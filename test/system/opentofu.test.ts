@@ -325,6 +325,55 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await tofu.expectEmptyPlan();
   });
 
+  test('an update leaves alone what ignore_changes names', async () => {
+    const configuration = (word: string) =>
+      host(
+        'seeded',
+        `addresses = ["10.2.1.1"]
+         rules = { "/${word}" = "allow" }
+         data = { a = 1 }
+         boot_files = { user-data = "#!/bin/echo ${word}" }
+         lifecycle { ignore_changes = [addresses, data, boot_files] }`,
+      ) +
+      resource(
+        'metad_network',
+        `name = "seeded"\nmax_lag = ${word.length}\nlifecycle { ignore_changes = [reports] }`,
+      );
+    const tofu = await open(configuration('first'));
+    await tofu.apply();
+    await write('PUT', '/v1/data/nodes/seeded/b', 'theirs');
+    await write('PUT', '/v1/hosts/seeded/addresses/10.2.1.2');
+    await write('PUT', '/v1/networks/seeded', { maxLag: 5, reports: true });
+    tofu.write(configuration('second'));
+    await tofu.apply();
+    expect(await read('/v1/hosts/seeded')).toMatchObject({
+      addresses: ['10.2.1.1', '10.2.1.2'],
+      rules: [{ path: '/second', mode: 1 }],
+    });
+    expect(await read('/v1/data/nodes/seeded')).toEqual({ a: '1', b: 'theirs' });
+    expect(String(await fileOf('seeded', 'user-data'))).toBe('#!/bin/echo first');
+    expect(await read('/v1/networks/seeded')).toMatchObject({ maxLag: 6, reports: true });
+    await tofu.expectEmptyPlan();
+  });
+
+  test('an ignored file that the state lacks is neither removed nor replaced', async () => {
+    const ignoring = (attribute: string, word: string) =>
+      host(
+        'ignored',
+        `addresses = ["10.2.1.3"]
+         ${attribute} = { user-data = "#!/bin/echo ${word}" }
+         lifecycle { ignore_changes = [${attribute}] }`,
+      );
+    const tofu = await open(ignoring('boot_files_wo', 'first'));
+    await tofu.apply();
+    const before = await version();
+    for (const attribute of ['boot_files_wo', 'boot_files']) {
+      tofu.write(ignoring(attribute, 'second'));
+      expect(await tofu.fails('apply', '-auto-approve')).toContain("ignore_changes can't keep user-data");
+    }
+    expect(await version()).toBe(before);
+  });
+
   test('two states claim one address: the second fails, and names the owner', async () => {
     await (await open(host('first', 'addresses = ["10.3.0.1@red"]'))).apply();
     const second = await open(host('second', 'addresses = ["10.3.0.1@red"]\ndata = { a = 1 }'));
