@@ -28,6 +28,7 @@ var dataKind = kind{
 	forms: map[string]form{"path": ownedPathForm, "value": dataForm},
 	read:  readData,
 	write: writeData,
+	owns:  func(config object) string { return textOf(config["path"]) },
 }
 
 func checkPath(text string) error {

@@ -31,6 +31,7 @@ var hostKind = kind{
 	read:      readHost,
 	write:     writeHost,
 	imported:  importedHost,
+	owns:      ownedByHost,
 	plan:      planHost,
 	checkPlan: expectNoIgnoredFile,
 }
@@ -72,6 +73,14 @@ var hostSchema = schema.Schema{
 
 func dataPathOf(host string) string {
 	return "/nodes/" + host
+}
+
+// ownedByHost waits with unknown data, which may turn out to be null.
+func ownedByHost(config object) string {
+	if data := config["data"]; data == nil || data == (plain.Unknown{}) {
+		return ""
+	}
+	return dataPathOf(textOf(config["name"]))
 }
 
 func addressesForm(value any, _ object) (any, error) {

@@ -39,6 +39,8 @@ type kind struct {
 
 	// imported returns the `prior` for an import. By default the id is the key.
 	imported func(id string) object
+	// owns returns the path of the data that the resource replaces, or "".
+	owns func(config object) string
 	// plan returns the computed attributes, and warnings. `prior` is nil for a new resource.
 	plan func(config, prior object) (object, []string, error)
 	// checkPlan refuses an update whose plan can't be carried out with this configuration.

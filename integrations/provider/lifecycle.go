@@ -30,7 +30,13 @@ var errExists = errors.New("it exists. Nothing was written. To manage it here, i
 // lifecycle is a resource of any kind.
 type lifecycle struct {
 	kind
-	api *client.Manage
+	cluster
+}
+
+// cluster is what the resources of one provider block share.
+type cluster struct {
+	api    *client.Manage
+	owners *owners
 }
 
 var (
@@ -49,7 +55,7 @@ func (l *lifecycle) Schema(_ context.Context, _ resource.SchemaRequest, resp *re
 }
 
 func (l *lifecycle) Configure(_ context.Context, req resource.ConfigureRequest, _ *resource.ConfigureResponse) {
-	l.api, _ = req.ProviderData.(*client.Manage)
+	l.cluster, _ = req.ProviderData.(cluster)
 }
 
 func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
@@ -65,10 +71,17 @@ func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfi
 }
 
 func (l *lifecycle) ModifyPlan(_ context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if l.plan == nil || req.Plan.Raw.IsNull() {
+	if req.Plan.Raw.IsNull() {
 		return
 	}
 	config := objectOf(req.Config.Raw)
+	if err := l.claim(config); err != nil {
+		addError(&resp.Diagnostics, "Cannot plan "+l.describe(config), err)
+		return
+	}
+	if l.plan == nil {
+		return
+	}
 	computed, warnings, err := l.plan(config, objectOf(req.State.Raw))
 	if err != nil {
 		addError(&resp.Diagnostics, "Invalid "+l.name, err)
@@ -76,6 +89,17 @@ func (l *lifecycle) ModifyPlan(_ context.Context, req resource.ModifyPlanRequest
 	}
 	addWarnings(&resp.Diagnostics, warnings)
 	resp.Plan.Raw = plain.With(req.Plan.Raw, computed)
+}
+
+func (l *lifecycle) claim(config object) error {
+	if l.owns == nil || l.owners == nil || !plain.IsKnown(config[l.key]) {
+		return nil
+	}
+	// An invalid key has its own error.
+	if owned := l.owns(config); owned != "" && checkPath(owned) == nil {
+		return l.owners.claim(owned, l.describe(config))
+	}
+	return nil
 }
 
 // Read keeps the state's spelling of each attribute whose meaning has not changed.

@@ -57,7 +57,7 @@ func (metadProvider) Configure(_ context.Context, req provider.ConfigureRequest,
 		addError(&resp.Diagnostics, "Cannot configure the metad provider", err)
 		return
 	}
-	resp.ResourceData, resp.DataSourceData = api, api
+	resp.ResourceData, resp.DataSourceData = cluster{api, newOwners()}, api
 }
 
 func connect(config object) (*client.Manage, error) {

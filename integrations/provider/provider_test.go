@@ -84,6 +84,23 @@ func TestThePlanOfAHost(t *testing.T) {
 	}
 }
 
+func TestTwoResourcesCannotOwnTheSameData(t *testing.T) {
+	for _, c := range []struct {
+		first, second string
+		overlap       bool
+	}{{"/a", "/a", true}, {"/a", "/a/b/c", true}, {"/a/b/c", "/a", true}, {"/a/b", "/a/c", false}, {"/a", "/ab", false}} {
+		plan := newOwners()
+		for range 2 {
+			if err := plan.claim(c.first, "the first"); err != nil {
+				t.Errorf("%v: %v", c, err)
+			}
+		}
+		if err := plan.claim(c.second, "the second"); (err != nil) != c.overlap || (err != nil && !strings.Contains(err.Error(), "the first")) {
+			t.Errorf("%v: %v", c, err)
+		}
+	}
+}
+
 func TestErrorsOfBootFilesQuoteNoContent(t *testing.T) {
 	for want, config := range map[string]object{
 		"is not standard base64": {"boot_files_base64_wo": object{"user-data": "secret!"}},

@@ -549,6 +549,16 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     [resource('metad_data', 'path = "/"\nvalue = 1'), "can't own the root"],
     [resource('metad_data', 'path = "/a/../b"\nvalue = 1'), 'expected a path such as "/b"'],
     [resource('metad_data', 'path = "/a"\nvalue = { "../b" = 1 }'), '"../b" is not a single name'],
+    [
+      resource('metad_data', 'path = "/a"\nvalue = {}') +
+        resource('metad_data', 'path = "/a/b"\nvalue = 1', 'b'),
+      'overlaps with the data "/a',
+    ],
+    [
+      host('bad', 'addresses = []\ndata = { a = 1 }') +
+        resource('metad_data', `path = "/nodes/\${metad_host.bad.name}/keys"\nvalue = 1`),
+      '/nodes/bad/keys overlaps with the host "bad"',
+    ],
     [resource('metad_range', 'range = "10.0.8.5/24"'), 'the range around it is 10.0.8.0/24'],
     [resource('metad_network', 'name = "Red"'), 'lower-case letters'],
     [host('bad', ''), 'set addresses, or the networks'],
