@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"path"
-	"slices"
+	"reflect"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
@@ -79,22 +78,19 @@ func readData(ctx context.Context, api *client.Manage, prior object) (*found, er
 }
 
 func writeData(ctx context.Context, api *client.Manage, c change) (written, error) {
-	write := client.Write{Method: http.MethodPost, Path: "/v1/data" + c.key, Body: orEmpty(c.wanted["value"])}
-	result, err := writeDocument(ctx, api, c, write)
-	if err == nil && c.wanted["value"] != nil && (c.before == nil || c.before.version == 0) {
-		result.warnings = append(result.warnings, hiddenAbove(ctx, api, c.key)...)
-	}
-	return result, err
-}
-
-// hiddenAbove returns warnings. It ignores a failure: the write is done, and older nodes lack the route.
-func hiddenAbove(ctx context.Context, api *client.Manage, path string) (warnings []string) {
-	if page, _ := readDocument(ctx, api, "/v1/hidden"+path); page != nil {
-		for _, above := range slices.Sorted(maps.Keys(membersOf(page.attributes["values"]))) {
-			warnings = append(warnings, fmt.Sprintf("%s hides the value of %s, until everything below that is deleted", path, above))
+	// Another spelling changes only the state. A write would delete hidden values.
+	if c.before != nil {
+		if stored, err := dataForm(c.before.attributes["value"], nil); err == nil && reflect.DeepEqual(stored, c.wanted["value"]) {
+			return written{}, nil
 		}
 	}
-	return warnings
+	hiddenChanges := watchHidden(ctx, api, c.key)
+	write := client.Write{Method: http.MethodPost, Path: "/v1/data" + c.key, Body: orEmpty(c.wanted["value"])}
+	result, err := writeDocument(ctx, api, c, write)
+	if err == nil {
+		result.warnings = append(result.warnings, hiddenChanges()...)
+	}
+	return result, err
 }
 
 // orEmpty returns the document that replaces a path by this tree.

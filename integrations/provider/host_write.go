@@ -57,11 +57,15 @@ func writeHost(ctx context.Context, api *client.Manage, c change) (result writte
 	if result.warnings, err = addData(ctx, api, c, &b); err != nil {
 		return written{}, err
 	}
+	hiddenChanges := func() []string { return nil }
+	if writesData := len(b.Do) > 1; writesData {
+		hiddenChanges = watchHidden(ctx, api, dataPathOf(c.key))
+	}
 	answer, err := sendBatch(ctx, api, b)
 	if err != nil {
 		return written{}, err
 	}
-	result.warnings = append(result.warnings, answer.Warnings...)
+	result.warnings = slices.Concat(result.warnings, answer.Warnings, hiddenChanges())
 	if c.wanted != nil {
 		result.computed, result.incomplete = readIDs(ctx, api, c, files)
 	}

@@ -545,6 +545,33 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       expect(warnings).toContainEqual(expect.stringContaining(part));
   });
 
+  test('names the hidden values that a write deletes or uncovers, and keeps them if only a spelling changes', async () => {
+    const configuration = (value: string) =>
+      resource('metad_data', `path = "/cover/own"\nvalue = { a = { b = ${value} } }`) +
+      host('cover', `addresses = ["10.8.0.2"]\ndata = { a = { b = ${value} } }`);
+    const paths = ['/cover/own/a', '/nodes/cover/a'];
+    const hidden = async () => (await read('/v1/hidden'))?.values;
+    await write('PUT', '/v1/data/cover', 'above');
+    const tofu = await open(configuration('1'));
+    await tofu.apply();
+    for (const path of paths) await write('PUT', `/v1/data${path}`, 'theirs');
+    const theirs = Object.fromEntries(paths.map((path) => [path, 'theirs']));
+
+    tofu.write(configuration('"1"'));
+    expect(await tofu.apply()).toContain('2 changed');
+    expect(await hidden()).toMatchObject(theirs);
+
+    tofu.write(configuration('2'));
+    const before = await version();
+    const output = await tofu.apply();
+    for (const path of paths) expect(output).toContain(`Warning: the hidden value of ${path} was deleted`);
+    for (const step of [2, 1]) await write('POST', '/v1/undo', { version: before + step });
+    expect(await hidden()).toMatchObject(theirs);
+    expect(await tofu.ok('destroy', '-auto-approve')).toContain(
+      'the hidden value of /cover is visible again',
+    );
+  });
+
   test.for([
     [resource('metad_data', 'path = "/"\nvalue = 1'), "can't own the root"],
     [resource('metad_data', 'path = "/a/../b"\nvalue = 1'), 'expected a path such as "/b"'],
