@@ -169,12 +169,15 @@ func (s Settings) nodes(hasToken bool) ([]string, error) {
 		if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
 			text = "http://" + text
 		}
+		if strings.Contains(text, "@") {
+			return nil, errors.New("endpoints: a URL can't have a user or a password; set token_file or token")
+		}
 		node, err := url.Parse(text)
 		if err != nil || node.Hostname() == "" || (node.Scheme != "http" && node.Scheme != "https") {
 			return nil, fmt.Errorf("endpoints: expected HOST:PORT or http(s)://HOST:PORT, not %q", text)
 		}
 		if hasToken && node.Scheme == "http" && !isLoopback(node.Hostname()) && (s.Insecure == nil || !*s.Insecure) {
-			return nil, fmt.Errorf("%s: the token would be sent unencrypted; use https://, or set insecure", node.Redacted())
+			return nil, fmt.Errorf("%s: the token would be sent unencrypted; use https://, or set insecure", text)
 		}
 		hasTLS = hasTLS || node.Scheme == "https"
 		nodes = append(nodes, text)

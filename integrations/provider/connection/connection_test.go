@@ -64,6 +64,7 @@ func TestRefusals(t *testing.T) {
 		`no context "test", only`:       {Context: "test"},
 		"would be sent unencrypted":     {Endpoints: "https://a.invalid, b.invalid:9611", Token: secret},
 		"expected HOST:PORT":            {Endpoints: local + ","},
+		"can't have a user":             {Endpoints: "http://ann:" + secret + "@" + local},
 		"set only one":                  {Endpoints: local, Token: secret, TokenFile: "f"},
 		"token_file: cannot read":       {Endpoints: local, TokenFile: secret},
 		"expected a token":              {Endpoints: local, Token: secret + " " + secret},
