@@ -126,3 +126,15 @@ func TestOnlyA404WithAVersionMeansMissing(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestARefusalOfABatchCanLeaveOutItsPosition(t *testing.T) {
+	for _, body := range []string{
+		`{"message": "if[0]: no scope", "details": {"position": {"list": "if", "index": 0}}}`,
+		`{"message": "do[1]: no scope", "details": {"position": {"list": "do", "index": 1}}}`,
+		`{"message": "no scope"}`,
+	} {
+		if got := refusalOf(response{status: http.StatusForbidden, body: []byte(body)}).WithoutPosition(); got != "no scope" {
+			t.Errorf("%s: %q", body, got)
+		}
+	}
+}

@@ -3,7 +3,9 @@ package client
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
+	"strings"
 )
 
 // ErrUnknownOutcome marks the failure of a write that the cluster may have applied.
@@ -18,12 +20,22 @@ type Refusal struct {
 		// Cause is the message without its advice.
 		Cause  string
 		Remedy string
+		// Position is the refused item of a batch.
+		Position struct {
+			List  string
+			Index int
+		}
 	}
 	isTransient bool
 }
 
 func (r *Refusal) Error() string {
 	return r.Message
+}
+
+// WithoutPosition returns the message for a user who has not seen the batch.
+func (r *Refusal) WithoutPosition() string {
+	return strings.TrimPrefix(r.Message, fmt.Sprintf("%s[%d]: ", r.Details.Position.List, r.Details.Position.Index))
 }
 
 // HasStatus tells whether the error is a Refusal with this status.

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"metad/integrations/client"
@@ -166,8 +165,7 @@ func sendBatch(ctx context.Context, api *client.Manage, b batch) (client.Answer,
 		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
 			return answer, err
 		case refusal.Details.Remedy != "takeOver":
-			// The user has not seen the batch.
-			refusal.Message = strings.TrimPrefix(strings.TrimPrefix(refusal.Message, "do[0]: "), "do[1]: ")
+			refusal.Message = refusal.WithoutPosition()
 			return answer, err
 		case time.Now().After(end):
 			return answer, fmt.Errorf("%s. Nothing was written. Release the address there first", causeOf(err))
