@@ -8,6 +8,7 @@ import {
   type Problem,
   type Share,
 } from '@metad/metad-api';
+import { SocketTable } from './socket-table.ts';
 
 /** Part of a port's connections for refused clients. They get the reason as an answer, so they need a connection. */
 const REFUSED_PART = 1 / 4;
@@ -72,7 +73,7 @@ export class Connections {
   readonly pipelined = new PipelinedRequests();
   readonly #maxRefused: number;
   readonly #claimantOf: Claimants['ofConnection'];
-  readonly #counted = new Map<Socket, Counted>();
+  readonly #counted = new SocketTable<Counted>();
   /** Connections over a limit, oldest first. Their first request is answered with the problem. */
   readonly #refused = new Map<Socket, Problem>();
   #lastSweep = Number.NEGATIVE_INFINITY;
@@ -124,7 +125,7 @@ export class Connections {
 
   /** Closes connections without any request so far. Node.js does not close them as idle. */
   closeSilent(): void {
-    for (const [socket, { since }] of this.#counted)
+    for (const [socket, { since }] of this.#counted.entries())
       if (openResponseOf(socket) === undefined && since !== LINKED) socket.destroy();
     for (const socket of this.#refused.keys()) socket.destroy();
   }
@@ -155,7 +156,7 @@ export class Connections {
       const response = openResponseOf(socket);
       return response === null || (response === undefined && now - since >= MAX_SILENCE_MS);
     };
-    const closed = [...this.#counted].filter(
+    const closed = this.#counted.entries().filter(
       ([socket, { share, since }]) => isIdle(socket, since) && this.budget.findProblem(share) !== null,
     );
     for (const [socket] of closed) {

@@ -78,31 +78,39 @@ export function maybeRefuseHostless(
  * By default Node.js answers at once, and a client would take the 400 for the answer to its earlier write.
  */
 export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void {
-  const newest = new WeakMap<Socket, ServerResponse>();
   const refused = new WeakSet<Socket>();
-  server.on('request', (request, response) => newest.set(request.socket, response));
-  // Without this listener, Node.js answers these requests itself, and `newest` would miss them.
+  server.on('request', noteNewest);
+  // Without this listener, Node.js answers these requests itself, and `NEWEST` would miss them.
   server.on('checkExpectation', (request, response) => {
-    newest.set(request.socket, response);
+    noteNewest(request, response);
     if (maybeRefuseHostless(request, response, onMalformed)) return;
     response.writeHead(417).end();
     onMalformed?.(request.socket, { status: 417, reason: 'the Expect header is not 100-continue' });
   });
-  server.on('clientError', (error: ClientError, socket: Socket) => {
+  server.on('clientError', (error: ClientError, socket: Answering) => {
     // Each further packet of the connection is another error.
     if (refused.has(socket)) return;
     refused.add(socket);
     closeWhenSilent(socket);
     const status = STATUS_OF_ERROR.get(error.code) ?? 400;
     // A request whose body is malformed has reached its handler, which reports it.
-    const reason = newest.get(socket)?.req.complete === false ? null : explain(error, socket);
+    const reason = socket[NEWEST]?.req.complete === false ? null : explain(error, socket);
     if (reason !== null) onMalformed?.(socket, { status, reason });
-    whenInTurn(newest.get(socket), (isAnswered) => {
+    whenInTurn(socket[NEWEST], (isAnswered) => {
       const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`;
       // `destroy` would reset the connection if the client still sends, and the client might lose its answers.
       if (socket.writable) socket.end(isAnswered ? '' : head);
     });
   });
+}
+
+/** The response to the last request. As the value of a WeakMap, it would keep its closed socket alive until a full garbage collection. */
+const NEWEST = Symbol('newest response');
+
+type Answering = Socket & { [NEWEST]?: ServerResponse };
+
+function noteNewest({ socket }: { readonly socket: Answering }, response: ServerResponse): void {
+  socket[NEWEST] = response;
 }
 
 /** A busy node can need longer than one period for the answers to the earlier requests. */
