@@ -156,9 +156,11 @@ export class Connections {
       const response = openResponseOf(socket);
       return response === null || (response === undefined && now - since >= MAX_SILENCE_MS);
     };
-    const closed = this.#counted.entries().filter(
-      ([socket, { share, since }]) => isIdle(socket, since) && this.budget.findProblem(share) !== null,
-    );
+    const closed = this.#counted
+      .entries()
+      .filter(
+        ([socket, { share, since }]) => isIdle(socket, since) && this.budget.findProblem(share) !== null,
+      );
     for (const [socket] of closed) {
       this.#remove(socket);
       socket.destroy();
