@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { AssertionError } from '@metad/raft-core';
 import Database from 'better-sqlite3';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Command, Leaf } from '../src/commands/command.ts';
 import { version } from '../src/commands/version.ts';
 import { StoreError } from '../src/files/store-error.ts';
@@ -109,6 +109,26 @@ test('the reads of one turn see one version, until a newer one is requested or t
   applyCommands(state, put(['/a', '4']));
   await new Promise((resolve) => setImmediate(resolve));
   expect(seen(3)).toBe(4);
+});
+
+test('a longer turn lasts until its time is over, or until it is renewed', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const file = join(temporaryDirectory(), 'state.db');
+  const state = StateMachine.open(file);
+  onTestFinished(() => state.close());
+  const reader = StateDatabase.open(file, { turnMs: 5 });
+  onTestFinished(() => reader.close());
+  const seen = () => reader.readInTurn(version(0), (view) => view.version());
+  expect(seen()).toBe(0);
+  applyCommands(state, put(['/a', '1']));
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(seen()).toBe(0);
+  reader.renewTurn();
+  expect(seen()).toBe(1);
+  applyCommands(state, put(['/a', '2']));
+  vi.advanceTimersByTime(5);
+  expect(seen()).toBe(2);
 });
 
 test('an error in a turn with shared reads leaves no open transaction', async () => {

@@ -21,28 +21,34 @@ export interface StateSource extends StateReader {
   openCursor(): StateCursor;
 }
 
+interface ReaderOptions {
+  /** Limits the cached pages. Default: 32 MiB. */
+  readonly cacheBytes?: number;
+  /** A turn of `readInTurn` lasts this long. Default: until the end of the event loop's turn. */
+  readonly turnMs?: number;
+}
+
 /** A cursor reads most pages once. */
 const CURSOR_CACHE_BYTES = 2 * 1024 * 1024;
 
 /** A read-only connection to state.db, for any thread. Reader and writer never wait for each other. */
 export class StateDatabase implements StateSource {
   readonly #cacheBytes: number | undefined;
+  readonly #turnMs: number | undefined;
   #connection: Connection;
   #isReading = false;
   /** Whether `readInTurn` has left a transaction open until the end of this turn. */
   #isTurnOpen = false;
 
-  private constructor(file: string, cacheBytes: number | undefined) {
+  private constructor(file: string, { cacheBytes, turnMs }: ReaderOptions) {
     this.#cacheBytes = cacheBytes;
+    this.#turnMs = turnMs;
     this.#connection = connect(file, cacheBytes);
   }
 
-  /**
-   * Throws a StoreError if the file does not exist. The consensus thread creates it before it starts other threads.
-   * `cacheBytes` limits the cached pages; the default is 32 MiB.
-   */
-  static open(file: string, { cacheBytes }: { readonly cacheBytes?: number } = {}): StateDatabase {
-    return new StateDatabase(file, cacheBytes);
+  /** Throws a StoreError if the file does not exist. The consensus thread creates it before it starts other threads. */
+  static open(file: string, options: ReaderOptions = {}): StateDatabase {
+    return new StateDatabase(file, options);
   }
 
   /** Switches to another file, after a snapshot was installed. Open cursors keep the old one. */
@@ -139,10 +145,12 @@ export class StateDatabase implements StateSource {
   #endWithTurn(): void {
     if (this.#isTurnOpen) return;
     this.#isTurnOpen = true;
-    setImmediate(() => {
+    const end = (): void => {
       this.#isTurnOpen = false;
       this.#endTransaction();
-    });
+    };
+    if (this.#turnMs === undefined) setImmediate(end);
+    else setTimeout(end, this.#turnMs);
   }
 
   #endTransaction(): void {

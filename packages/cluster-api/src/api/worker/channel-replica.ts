@@ -98,6 +98,8 @@ export class ChannelReplica implements Replica {
 
   /** Handles a message of the consensus thread. */
   receive(message: ToHttp): void {
+    // It may tell of a write that has made no version.
+    this.#database.renewTurn();
     switch (message.type) {
       case 'ping':
         this.#post({ type: 'pong' });
@@ -126,12 +128,10 @@ export class ChannelReplica implements Replica {
         this.#onReload(message);
         return;
       case 'outcomes':
-        this.#database.renewTurn();
         if (message.batch !== null) this.#takeBatch(message.batch);
         this.#takeOutcomes(message);
         return;
       case 'barrier':
-        this.#database.renewTurn();
         this.#clockOffsetMs = message.clockOffsetMs ?? this.#clockOffsetMs;
         settle(this.#barriers, message.id, message.outcome);
         return;

@@ -39,6 +39,9 @@ import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './me
 import { accessLog, answerSurveys } from './request-log.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
+/** Each new connection has a turn of the event loop to itself. Within this time, its read can share the transaction of others. */
+const READ_TURN_MS = 5;
+
 /** How long open requests may take to end when the node stops. */
 const STOP_GRACE_MS = 5_000;
 
@@ -161,7 +164,10 @@ function serveNode(
   { ports, logger }: ServiceOptions,
 ): Service {
   const post = (message: ToConsensus) => channel.postMessage(message);
-  const state = StateDatabase.open(stateFile, { cacheBytes: cacheSizes(config.limits).readerBytes });
+  const state = StateDatabase.open(stateFile, {
+    cacheBytes: cacheSizes(config.limits).readerBytes,
+    turnMs: READ_TURN_MS,
+  });
   const replica = new ChannelReplica({
     channel,
     state,
