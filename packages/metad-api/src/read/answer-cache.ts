@@ -3,6 +3,7 @@ import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
 import type { Bookmark } from '../requests/client-record.ts';
+import { RecentSeeds } from '../view/boot-files.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Asked } from './answer-keys.ts';
@@ -109,6 +110,7 @@ const OVERHEAD_BYTES = 200;
  */
 export class AnswerCache {
   readonly maxBytes: number;
+  readonly seeds = new RecentSeeds();
   readonly #feed: Pick<ChangeFeed, 'deliveredVersion'>;
   readonly #stamps: ChangeStamps;
   readonly #entries: SecondChanceCache<string | number, Part | Recipe>;

@@ -230,10 +230,11 @@ function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
   return { ...made, body: shareable(made) };
 }
 
-function* readWhole({ question, view, version, profile }: Look): Steps<Reading> {
+function* readWhole({ question, view, version, profile, cache }: Look): Steps<Reading> {
   const { path } = question;
   const boot = bootAt(profile, path);
-  if (boot !== null) return fileReading(readBootFile(view.registry(), boot, path), question, version);
+  if (boot !== null)
+    return fileReading(readBootFile(view.registry(), boot, path, cache.seeds), question, version);
   const reader = new LeafReader(view, METADATA_LIMITS);
   const found = yield* readMetadata(reader, profile, path);
   if (reader.isOver) return refuse(TOO_LARGE);

@@ -91,8 +91,10 @@ export class Access {
    * forbidden. Then the data are not read at all, and the response time does not show whether they exist.
    */
   searchPaths(path: string): readonly string[] {
+    const match = this.#match(path);
+    if (match.ruling?.allows) return [path];
     const search = new PathSearch();
-    search.collect(this.#match(path), path);
+    search.collect(match, path);
     return search.isOver ? [path] : search.found;
   }
 

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { type HostRecord, networkNameOf, type RegistryView } from '@metad/kv-store/internal';
-import { readMetaData } from '../boot/files/meta-data.ts';
+import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
 import { type Members, NO_MEMBERS } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
-import type { HostFacts } from '../boot/views/seed.ts';
+import type { HostFacts, Seed } from '../boot/views/seed.ts';
 import { addressOf } from '../http/client-name.ts';
 import { type Document, record } from '../render/document.ts';
 
@@ -35,11 +35,40 @@ function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts,
   };
 }
 
+/** The part of a seed that needs no read transaction. */
+type Prepared = Required<Pick<Seed, 'metaData' | 'kept'>>;
+
+const MAX_RECENT = 128;
+/** The views of a larger `meta-data` are made anew for each request. The weight is that of 100 values. */
+const [MAX_RECENT_BYTES, MAX_RECENT_WEIGHT] = [4096, 100 * VALUE_WEIGHT];
+
+/** The parsed `meta-data` of the hosts that have asked last. cloud-init asks for a dozen paths in a row. */
+export class RecentSeeds {
+  readonly #byBoot = new Map<Boot, Prepared>();
+
+  of(boot: Boot, read: () => Buffer | undefined): Prepared {
+    const known = this.#byBoot.get(boot);
+    if (known !== undefined) return known;
+    const bytes = read();
+    const prepared = { metaData: membersIn(bytes), kept: {} };
+    if (this.#byBoot.size === MAX_RECENT) this.#byBoot.clear();
+    if ((bytes?.length ?? 0) <= MAX_RECENT_BYTES && weigh(prepared.metaData) <= MAX_RECENT_WEIGHT)
+      this.#byBoot.set(boot, prepared);
+    return prepared;
+  }
+}
+
 /** Returns the file or the list of files that a host with boot files finds at a source path; null for none. */
-export function readBootFile(registry: Pick<RegistryView, 'file'>, boot: Boot, path: string): Buffer | null {
+export function readBootFile(
+  registry: Pick<RegistryView, 'file'>,
+  boot: Boot,
+  path: string,
+  recent = new RecentSeeds(),
+): Buffer | null {
   const file = (name: string) =>
     boot.files.some((one) => one.name === name) ? registry.file(boot.host, name) : undefined;
-  const found = findInSeed({ metaData: membersIn(file('meta-data')), file, host: boot }, path);
+  const { metaData, kept } = recent.of(boot, () => file('meta-data'));
+  const found = findInSeed({ metaData, kept, file, host: boot }, path);
   return typeof found === 'string' ? Buffer.from(found) : found;
 }
 

@@ -36,10 +36,10 @@ function invalid(reason: string): Refused {
   return refuse(badRequest(`meta-data ${reason}`));
 }
 
-const VALUE_WEIGHT = 128;
+export const VALUE_WEIGHT = 128;
 
 /** Texts don't count: an alias shares them, and all others are in the file. */
-function weigh(value: Value): number {
+export function weigh(value: Value): number {
   const parts = isMembers(value) ? [...value.values()] : isList(value) ? value : [];
   return parts.reduce((sum: number, part) => sum + weigh(part), VALUE_WEIGHT);
 }

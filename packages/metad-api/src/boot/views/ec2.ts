@@ -15,16 +15,23 @@ import { type Entry, type Folder, folder, identityOf, type Seed } from './seed.t
 
 /** The files below `/latest` and below each date. */
 export function ec2Files(seed: Seed): Folder {
+  const kept = seed.kept ?? {};
+  kept.ec2 ??= metaDataFiles(seed);
+  const { metaData, files } = kept.ec2;
+  return folder({
+    // Without this document, cloud-init asks again while its network is down, and loses 15 seconds or more.
+    dynamic: folder({ 'instance-identity': folder({ document: () => identityDocument(seed, metaData) }) }),
+    'meta-data': files,
+    'user-data': () => seed.file('user-data') ?? '',
+  });
+}
+
+function metaDataFiles(seed: Seed): { readonly metaData: Members; readonly files: Folder } {
   const metaData = withDefaults(seed);
   const keys = [...publicKeysIn(metaData)].map(
     ([name, key], i) => [`${i}=${name}`, folder({ 'openssh-key': key })] as const,
   );
-  return folder({
-    // Without this document, cloud-init asks again while its network is down, and loses 15 seconds or more.
-    dynamic: folder({ 'instance-identity': folder({ document: () => identityDocument(seed, metaData) }) }),
-    'meta-data': folderOf(metaData).set('public-keys', new Map(keys)),
-    'user-data': () => seed.file('user-data') ?? '',
-  });
+  return { metaData, files: folderOf(metaData).set('public-keys', new Map(keys)) };
 }
 
 /** cloud-init makes a request for each value, so there are defaults only for those that some agent needs. */

@@ -10,6 +10,8 @@ export interface Seed {
    * its next request to a node of release 0.2.0.
    */
   readonly host: HostFacts | null;
+  /** Where the EC2 view may keep what it has made of `metaData` and `host`, for the guest's next requests. */
+  readonly kept?: { ec2?: { readonly metaData: Members; readonly files: Folder } };
 }
 
 /** The parts of a host's record that guests see. */
