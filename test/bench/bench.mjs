@@ -66,7 +66,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   wake        from a write until a waiter on another node has it, compared with a watch of etcd (if it is on the PATH)
   agent       metad-agent's memory, idle CPU, and time from a write to the replaced file, compared with confd (if the
               variable BENCH_CONFD names its binary); needs Go
-  first       each host's first read, on kept and new connections, compared with yunify-metad (if it is on the PATH)
+  first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
+              with yunify-metad (if it is on the PATH)
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   waits       10,000 waiting requests, compared with a node:http server

@@ -25,7 +25,7 @@ const TABLES = {
   ...(missingGo === null && {
     agent: ['from a write to the replaced file', 'a waiting agent', 'metad-agent'],
   }),
-  first: ['first GET /self', 'kept connections', 'new connections'],
+  first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],

@@ -100,7 +100,7 @@ export async function startBareLogs(dir) {
 }
 
 /** Starts a server that prints its port. */
-async function startBare(name, job, options) {
+export async function startBare(name, job, options) {
   const child = startServer([programFile(name), JSON.stringify(job)], options);
   const port = await new Promise((resolve) => child.stdout.once('data', (text) => resolve(Number(text))));
   return { port, child, stop: () => end(child, 'SIGKILL') };

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import {
   ask,
   compare,
@@ -7,18 +8,22 @@ import {
   type SuiteOptions,
   warmUp,
 } from '../fleet/comparison.ts';
-import { FleetNode, SELF_AS_JSON, startOriginal } from '../fleet/servers.ts';
-import { end } from '../processes.mjs';
+import { FleetNode, SELF_AS_JSON, type Server, startOriginal } from '../fleet/servers.ts';
+import { end, startBare } from '../processes.mjs';
+import type { FloorJob } from '../programs/floor.ts';
+import { digits, printTable } from '../report.mjs';
 
 const HOSTS = 100_000;
 
-/** Measures the first read of each host, as in a boot. Compares it with the original Metad, if that is on the PATH. */
+/** Measures the first read of each host, as in a boot. Compares it with a floor, and with the original Metad if that is on the PATH. */
 export async function measureFirstReads({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
   const node = await FleetNode.start(dir);
   const original = await startOriginal();
-  const servers = original === null ? ([node] as const) : ([node, original] as const);
   const size = Math.ceil((HOSTS * scale) / (passes + 1));
   const hosts = { from: 0, count: size * (passes + 1) };
+  const job: FloorJob = { file: join(dir, 'floor.db'), hosts: hosts.count };
+  const floor: Server = { name: 'the floor', ...(await startBare('floor.ts', job)) };
+  const servers = [node, floor, ...(original === null ? [] : [original])] as const;
   for (const server of servers) await server.register?.(hosts);
   await warmUp(servers, { hosts, question: SELF_AS_JSON, seconds });
   const rows: Row[] = [];
@@ -30,5 +35,14 @@ export async function measureFirstReads({ dir, seconds, passes, scale }: SuiteOp
     rows.push(...(await compare(`${connection} connections`, servers, repeated(passes, part))));
   }
   printRows(`first GET /self of ${hosts.count} hosts`, rows);
+  const floors = rows.filter(({ server }) => server === floor.name);
+  printTable(
+    ["CPU of a first read / the floor's", 'server', 'ratio'],
+    floors.flatMap(({ work, ratio }) =>
+      rows
+        .filter((row) => row.work === work && row.server !== floor.name)
+        .map((row) => [work, row.server, digits(ratio / row.ratio, 2)]),
+    ),
+  );
   for (const { child } of servers) await end(child, 'SIGKILL');
 }
