@@ -19,6 +19,7 @@ import {
   type HostConflict,
   isRegistryCommand,
   networkAt,
+  type PutHost,
   standsAlone,
 } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
@@ -33,6 +34,7 @@ import { KEPT_LIMITS, type KeptLimits, KeptValues } from './kept-values.ts';
 import { settingsAfter, withdrawals } from './key-set.ts';
 import { LARGE_LIMITS, type LargeLimits } from './large-edits.ts';
 import { passesAfter } from './learner-passes.ts';
+import { hostsToRegister } from './new-hosts.ts';
 import { type Effect, type Position, timeOfWrite } from './position.ts';
 import { Preconditions } from './preconditions.ts';
 import { HISTORY_ONLY, PriorValues } from './prior-values.ts';
@@ -65,6 +67,14 @@ const ROWS_PER_HOST = 5;
 
 /** For the history. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
+
+/** The plan of a registration. See new-hosts.ts. */
+export interface Registration {
+  readonly hosts: readonly PutHost[];
+  /** On data, mappings, rules and settings. */
+  readonly commands: readonly ContentCommand[];
+  readonly records: ReturnType<RecordEdits['changed']>;
+}
 
 interface ContentChange extends ChangedRows {
   /** Whether restored rows have kept their old versions. */
@@ -169,6 +179,25 @@ export class CommandApplier {
       default:
         return this.#applyBare(command, before);
     }
+  }
+
+  /** Plans a write that would be applied as a registration. Null for any other write. Changes no row. */
+  planRegistration(write: WriteCommand, before: Position): Registration | null {
+    const { operations } = write;
+    const hosts = hostsToRegister(operations);
+    if (hosts === null || isUndo(operations) || before.featureLevel < HOSTS_LEVEL) return null;
+    const time = timeOfWrite(write.time, before);
+    if (this.#refuse(write, time, before) !== null) return null;
+    const edits = this.#editHosts(version(before.version + 1), time, before);
+    const commands = new HostPlan(edits, this.#settings, before.featureLevel).expand(operations, write);
+    return 'cause' in commands || !this.#areNew(hosts)
+      ? null
+      : { hosts, commands, records: this.#records.changed() };
+  }
+
+  /** Call it after the plan: an earlier look at the records would change their order in the history. */
+  #areNew(hosts: readonly PutHost[] | null): boolean {
+    return hosts?.every(({ name }) => !this.#records.wasStored('host', name)) ?? false;
   }
 
   /**
@@ -293,7 +322,10 @@ export class CommandApplier {
     const record = (change: (recording: Recording) => ContentChange): Effect =>
       this.#record(write, { time, before }, (recording) => {
         const changed = change(recording);
-        return hosts === null ? changed : this.#withRecords(changed, hosts, recording);
+        if (hosts === null) return changed;
+        if (this.#areNew(hostsToRegister(operations)))
+          return { ...changed, records: hosts.finishNew(recording) };
+        return this.#withRecords(changed, hosts, recording);
       });
     const refused = (why: Obstacle | HostConflict): Effect => {
       const result =

@@ -71,10 +71,10 @@ export class HostEdits {
 
   /** Sets or removes a host. Its new addresses must be free. Changes no mapping and no rules. */
   save(name: string, host: HostRecord | null): void {
-    const [before, after] = [new Set(this.host(name)?.addresses), new Set(host?.addresses)];
+    const present = this.host(name);
+    const [before, after] = [new Set(present?.addresses), new Set(host?.addresses)];
     for (const client of before) if (!after.has(client)) this.#bind(client, null);
     for (const client of after) if (!before.has(client)) this.bind(client, name);
-    const present = this.host(name);
     const born = present !== null && present.id === host?.id ? present.born : this.#version;
     this.records.record('host', name, host && JSON.stringify({ ...host, born }));
   }
@@ -144,6 +144,17 @@ export class HostEdits {
     }
     this.records.flush(recording, hosts);
     return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };
+  }
+
+  /** `follow` and `finish` for a registration. Its addresses were free and have a grant now, so only the hosts need indexes. */
+  finishNew(recording: Recording): NonNullable<ChangedRows['records']> {
+    const clients: string[] = [];
+    for (const { kind, name, value } of this.records.changed()) {
+      if (kind === 'address') clients.push(name);
+      else if (kind === 'host') this.#reindex(name, null, value);
+    }
+    this.records.flush(recording, new Set());
+    return { clients, networks: [] };
   }
 
   /**

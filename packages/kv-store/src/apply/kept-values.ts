@@ -16,6 +16,11 @@ export const KEPT_LIMITS: KeptLimits = { maxVersions: 50_000, purgedRows: 100 };
 /** Size of a row without its texts. */
 const rowBytes = 32;
 
+/** Whether a budget holds these names, which had no old values. */
+export function holdsNewNames(maxBytes: number, names: readonly string[]): boolean {
+  return names.reduce((sum, name) => sum + rowBytes + Buffer.byteLength(name), 0) <= maxBytes;
+}
+
 /** SQL for a row of the table `undo`: whether its version can be undone. */
 export const IS_UNDOABLE = `(expired = 0 AND NOT EXISTS (
   SELECT 1 FROM main.kept WHERE kept.version = undo.version AND kind = 'erased'))`;

@@ -2,6 +2,7 @@ import type Database from 'better-sqlite3';
 import { isRecordKind, type RecordKind } from '../commands/registry.ts';
 import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
 import { ReportTable } from './report-table.ts';
+import { RowInserter } from './row-inserter.ts';
 import type { Recording } from './tree.ts';
 
 /** Null: there is no row. */
@@ -19,23 +20,23 @@ export class RecordEdits {
   /** Does not show the collected changes. */
   readonly stored: RegistryView;
   readonly reports: ReportTable;
-  readonly #edits = new Map<string, Edit>();
-  readonly #set: Database.Statement<
-    [kind: string, name: string, version: number, touched: number, value: string]
+  /** In the order of their first use, which is that of the history. */
+  #edits: Edit[] = [];
+  /** By kind, then by name: a key made of both would have to be copied and hashed for each look-up. */
+  readonly #byName = new Map<RowKind, Map<string, Edit>>();
+  readonly #added: RowInserter<[kind: string, name: string, version: number, touched: number, value: string]>;
+  readonly #update: Database.Statement<
+    [version: number, touched: number, value: string, kind: string, name: string]
   >;
   readonly #remove: Database.Statement<[kind: string, name: string]>;
-  readonly #mark: Database.Statement<[kind: string, name: string]>;
   readonly #touch: Database.Statement<[version: number, host: string]>;
 
   constructor(db: Database.Database) {
     this.stored = new RegistryView(db);
     this.reports = new ReportTable(db);
-    this.#set = db.prepare(
-      `INSERT INTO registry (kind, name, version, touched, value) VALUES (?, ?, ?, ?, ?)
-       ON CONFLICT DO UPDATE SET version = excluded.version, touched = excluded.touched, value = excluded.value`,
-    );
-    this.#mark = db.prepare(
-      "INSERT OR IGNORE INTO registry (kind, name, version, touched, value) VALUES (?, ?, 0, 0, '')",
+    this.#added = new RowInserter(db, 'INSERT OR IGNORE INTO registry (kind, name, version, touched, value)');
+    this.#update = db.prepare(
+      'UPDATE registry SET version = ?, touched = ?, value = ? WHERE kind = ? AND name = ?',
     );
     this.#remove = db.prepare('DELETE FROM registry WHERE kind = ? AND name = ?');
     this.#touch = db.prepare("UPDATE registry SET touched = ? WHERE kind = 'host' AND name = ?");
@@ -62,14 +63,15 @@ export class RecordEdits {
     edit.value = value;
   }
 
-  /** Adds or removes a row without a value, at once. */
+  /** Adds or removes a row without a value. Only `flush` may follow, and a row that was added must not be removed. */
   mark(kind: IndexKind, name: string, isPresent: boolean): void {
-    (isPresent ? this.#mark : this.#remove).run(kind, name);
+    if (isPresent) this.#added.add(kind, name, 0, 0, '');
+    else this.#remove.run(kind, name);
   }
 
   /** The rows that differ from the stored ones. */
   changed(): readonly Readonly<Edit>[] {
-    return [...this.#edits.values()].filter(({ stored, value }) => stored !== value);
+    return this.#edits.filter(({ stored, value }) => stored !== value);
   }
 
   /**
@@ -77,30 +79,39 @@ export class RecordEdits {
    * the same, so that an undo knows which life, with which addresses, the version was about.
    */
   flush({ version, prior }: Recording, hosts: ReadonlySet<string>): void {
-    for (const { kind, name, stored, value, prior: before } of this.#edits.values()) {
+    for (const { kind, name, stored, value, prior: before } of this.#edits) {
       const isTouched = kind === 'host' && value !== null && hosts.has(name);
       if (before !== undefined && isRecordKind(kind) && (before !== value || isTouched))
         prior?.note(value === null ? [kind, name, before, 1] : [kind, name, before]);
       if (value === stored) {
         if (isTouched) this.#touch.run(version, name);
       } else if (value === null) this.#remove.run(kind, name);
-      else this.#set.run(kind, name, version, version, value);
+      else if (stored === null) this.#added.add(kind, name, version, version, value);
+      else this.#update.run(version, version, value, kind, name);
       if (kind === 'host' && stored !== null && value !== stored) this.reports.dropOutdated(name);
     }
+    this.#added.flush();
     this.discard();
   }
 
   discard(): void {
-    this.#edits.clear();
+    this.#edits = [];
+    this.#byName.clear();
+    this.#added.discard();
   }
 
   #editOf(kind: RowKind, name: string): Edit {
-    const key = `${kind} ${name}`;
-    let edit = this.#edits.get(key);
+    let edits = this.#byName.get(kind);
+    if (edits === undefined) {
+      edits = new Map();
+      this.#byName.set(kind, edits);
+    }
+    let edit = edits.get(name);
     if (edit === undefined) {
       const stored = this.stored.row(kind, name)?.value ?? null;
       edit = { kind, name, stored, value: stored };
-      this.#edits.set(key, edit);
+      edits.set(name, edit);
+      this.#edits.push(edit);
     }
     return edit;
   }

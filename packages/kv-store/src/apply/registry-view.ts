@@ -153,7 +153,7 @@ export class RegistryView {
   }
 }
 
-const SEED_KEY = '/cloud-init';
+export const SEED_KEY = '/cloud-init';
 const INSTANCE_ID = '/meta-data/instance-id';
 
 function prepareStatements(db: Database.Database) {

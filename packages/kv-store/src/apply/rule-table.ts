@@ -50,7 +50,7 @@ function lastOfEach(commands: readonly RuleCommand[]): Map<string, readonly Acce
   return last;
 }
 
-function encodeRules(rules: readonly AccessRule[]): string {
+export function encodeRules(rules: readonly AccessRule[]): string {
   return JSON.stringify(rules.map(({ path, mode }) => [path, mode]));
 }
 

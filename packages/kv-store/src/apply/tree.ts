@@ -1,11 +1,12 @@
 import type Database from 'better-sqlite3';
 import { combineCommands, type Outcome, type TreeCommand } from '../commands/combine-commands.ts';
 import type { Leaf, TreeName } from '../commands/command.ts';
-import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
+import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { Version } from '../commands/version.ts';
 import type { ChangedLeaves, TreeChange } from './change.ts';
 import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.ts';
 import type { PriorValues } from './prior-values.ts';
+import { RowInserter } from './row-inserter.ts';
 
 /** The change of one row. Has no old value, as there may be too many for the memory: see PriorValues. */
 interface Edit {
@@ -37,12 +38,14 @@ export class Tree {
   readonly #limits: LargeLimits;
   readonly #statements: ReturnType<typeof prepareStatements>;
   readonly #large: LargeEdits;
+  readonly #added: RowInserter<[path: string, hidden: number, value: string, version: number]>;
 
   constructor(db: Database.Database, table: TreeName, limits: LargeLimits) {
     this.#name = table;
     this.#limits = limits;
     this.#statements = prepareStatements(db, table);
     this.#large = new LargeEdits(db, table, limits);
+    this.#added = new RowInserter(db, `INSERT OR FAIL INTO ${table} (path, hidden, value, version)`);
   }
 
   /** Whether the commands change more rows or bytes than LargeLimits. */
@@ -67,7 +70,8 @@ export class Tree {
   apply(commands: readonly TreeCommand[], recording: Recording): TreeChange | null {
     const outcome = combineCommands(commands);
     const { version, prior } = recording;
-    if (this.#isNewBranch(outcome)) return this.#addBranch(outcome, recording);
+    const branches = this.#newBranches(outcome);
+    if (branches !== null) return this.#addBranches(branches, outcome.leaves, recording);
     const isLarge = (prior === null || prior.takesMany) && this.#removesMany(outcome);
     if (isLarge) return this.#applyLarge(outcome, recording);
     const edits = this.#plan(outcome, prior);
@@ -128,31 +132,51 @@ export class Tree {
     return { paths: [...appeared, ...shown], appeared: appeared.length };
   }
 
-  /** Whether the outcome only fills a branch that has no rows yet, as the registration of a host does. */
-  #isNewBranch({ cleared: [branch, other], removed, leaves }: Outcome): boolean {
-    if (branch === undefined || other !== undefined || removed.length > 0 || leaves.length === 0)
-      return false;
-    const { from, to } = rangeBelow(branch);
-    return (
-      leaves.every(([path]) => path.startsWith(from)) && this.#statements.isFree.get(branch, from, to) === 1
-    );
+  /** Whether there is no row at or below the path. */
+  #isFree(path: string): boolean {
+    const { from, to } = rangeBelow(path);
+    return this.#statements.isFree.get(path, from, to) === 1;
+  }
+
+  /** The branches that an outcome fills, if it does nothing else and they have no rows yet; else null. */
+  #newBranches({ cleared, removed, leaves }: Outcome): string[] | null {
+    // For one merged value, the look at its branch would save nothing.
+    if (removed.length > 0 || leaves.length < (cleared.length === 0 ? 2 : 1)) return null;
+    if (!cleared.every((path) => this.#isFree(path))) return null;
+    const branches = new Set(cleared);
+    let last = cleared[0];
+    for (const [path] of leaves) {
+      if (last !== undefined && path !== last && isAtOrBelow(path, last)) continue;
+      const parent = parentOf(path) ?? ROOT;
+      let above: string | null = parent;
+      while (above !== null && !branches.has(above)) above = parentOf(above);
+      if (above === null && !this.#isFree(parent)) return null;
+      last = above ?? parent;
+      branches.add(last);
+    }
+    return [...branches];
   }
 
   /** Needs no look-up for each row, as there are none but the new ones. This is in the path of every registration. */
-  #addBranch({ cleared, leaves }: Outcome, { version, prior }: Recording): ChangedLeaves {
-    const [branch] = cleared;
+  #addBranches(branches: string[], leaves: readonly Leaf[], { version, prior }: Recording): ChangedLeaves {
     const parents = new Set<string>();
-    for (const [path] of leaves)
-      for (let at = parentOf(path); at !== null && at !== branch && !parents.has(at); at = parentOf(at))
-        parents.add(at);
-    const appeared: string[] = [];
-    for (const [path, value] of leaves) {
-      prior?.note([this.#name, path, null]);
-      this.#statements.set.run(path, value, version);
-      if (parents.size > 0 && parents.has(path)) this.#statements.setHidden.run(1, version, path);
-      else appeared.push(path);
+    let last: string | null = null;
+    for (const [path] of leaves) {
+      const parent = parentOf(path);
+      if (parent === last) continue;
+      last = parent;
+      for (let at = parent; at !== null && !parents.has(at); at = parentOf(at)) parents.add(at);
     }
-    const covered = this.#refreshHidden(this.#nearestAbove(cleared), version).map(([path]) => path);
+    const appeared: string[] = [];
+    this.#added.discard();
+    for (const [path, value] of leaves) {
+      const isHidden = parents.has(path);
+      prior?.note([this.#name, path, null]);
+      this.#added.add(path, Number(isHidden), value, version);
+      if (!isHidden) appeared.push(path);
+    }
+    this.#added.flush();
+    const covered = this.#refreshHidden(this.#nearestAbove(branches), version).map(([path]) => path);
     return { paths: [...appeared, ...covered], appeared: appeared.length };
   }
 

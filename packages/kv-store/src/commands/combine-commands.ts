@@ -21,6 +21,8 @@ export interface Outcome {
 export function combineCommands(commands: readonly TreeCommand[]): Outcome {
   const [only] = commands;
   if (commands.length === 1 && only !== undefined) return outcomeOf(only);
+  if (commands.every((command) => command.type === 'merge'))
+    return { cleared: [], removed: [], leaves: eachOnce(commands.flatMap(({ leaves }) => leaves)) };
   const cleared = new Map<string, number>();
   const removed = new Set<string>();
   const leaves = new Map<string, { readonly value: string; readonly setBy: number }>();

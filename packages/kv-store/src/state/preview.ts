@@ -10,7 +10,8 @@ import {
   type WriteResult,
 } from '../commands/command.ts';
 import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../commands/registry.ts';
-import type { Version } from '../commands/version.ts';
+import { type Version, version as versionOf } from '../commands/version.ts';
+import { planPreview } from './planned-preview.ts';
 import { StateView } from './state-view.ts';
 import type { AccessChange } from './version-effects.ts';
 
@@ -23,6 +24,8 @@ export interface Preview {
   /** Whether there are more changes than these. */
   readonly isTruncated: boolean;
   readonly access: readonly AccessChange[];
+  /** Set if the write only adds hosts and their data. It then changes nothing but what its operations say. */
+  readonly onlyRegisters?: true;
   /** All settings of sessions afterwards, if any of them changes. An address takes its mode along, and no history shows that. */
   readonly sessionSettings?: readonly Setting[];
 }
@@ -39,7 +42,7 @@ const MAX_CHANGES = 10_000;
 /** The list ends with the change that makes it longer than this. */
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 
-/** Applies writes on the writer's connection, reads what they did, and rolls them back. */
+/** Applies writes on the writer's connection, reads what they did, and rolls them back. A registration is only planned. */
 export class Previewer {
   readonly #db: Database.Database;
   readonly #view: StateView;
@@ -53,6 +56,13 @@ export class Previewer {
     const reset = commands.mark();
     this.#db.exec('BEGIN IMMEDIATE');
     try {
+      const registration = commands.planRegistration({ ...write, idempotencyKey: '' }, before);
+      const planned = registration && planPreview(registration, write.undoBytes, this.#view.effects());
+      if (planned !== null) {
+        const result = { type: 'applied', version: versionOf(before.version + 1) } as const;
+        const { access, changes } = planned;
+        return { version: before.version, result, ...firstOf(changes), access, onlyRegisters: true };
+      }
       const stamp = this.#view.setting(SESSION_STAMP_SETTING);
       const { result } = commands.apply({ ...write, idempotencyKey: '' }, before);
       const { version } = result;
@@ -93,6 +103,17 @@ export class Previewer {
     const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
     return { changes, isTruncated: !isWhole || priors.length > MAX_CHANGES };
   }
+}
+
+/** Cuts a list where `#changesOf` would. */
+function firstOf(all: readonly PreviewedChange[]): Pick<Preview, 'changes' | 'isTruncated'> {
+  let characters = 0;
+  const last = all.findIndex(({ after }) => {
+    characters += after?.length ?? 0;
+    return characters > MAX_CHARACTERS;
+  });
+  const changes = all.slice(0, last < 0 ? MAX_CHANGES : Math.min(last + 1, MAX_CHANGES));
+  return { changes, isTruncated: last >= 0 || changes.length < all.length };
 }
 
 /** If the list is cut, it has the changes of access, which a sender can foresee least. */

@@ -3,13 +3,21 @@ import { ClientRows } from '../apply/client-rows.ts';
 import { type AccessPrior, EarlierAccess } from '../apply/earlier-access.ts';
 import { IS_UNDOABLE } from '../apply/kept-values.ts';
 import { asideTables } from '../apply/large-edits.ts';
+import { firstGrantOf, hostsToRegister } from '../apply/new-hosts.ts';
 import { decodeValues, type PriorValue } from '../apply/prior-values.ts';
 import { RegistryView } from '../apply/registry-view.ts';
-import type { ChangeKind } from '../commands/command.ts';
+import { type ChangeKind, isUndo, type Operations } from '../commands/command.ts';
 import { LEASES_LEVEL } from '../commands/feature-level.ts';
 import { type HostGrants, hostClaimedBy, hostNamedBy } from '../commands/host-model.ts';
 import { rangeBelow, segmentsOf } from '../commands/path.ts';
-import { clientAt, dataPathOf, type Grant, type HostRecord, networkNameOf } from '../commands/registry.ts';
+import {
+  clientAt,
+  dataPathOf,
+  type Grant,
+  type HostRecord,
+  networkNameOf,
+  type PutHost,
+} from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
 /** Everything that decides what the machines of a host see, and who they are. */
@@ -117,6 +125,41 @@ export class VersionEffects {
     return { hosts, last };
   }
 
+  /**
+   * Like `accessChanges` for a write with these operations that has ended at `version`. A registration needs no old values
+   * for that, and no look at the rows that it has added.
+   */
+  *accessChangesBy(operations: Operations, version: Version): Generator<AccessChange | undefined> {
+    const found = hostsToRegister(operations);
+    const hosts = found !== null && this.#hasOldValues(version) ? found : null;
+    const changes: AccessChange[] = [];
+    for (const put of hosts ?? []) {
+      const record = this.registeredBy(put.name, version);
+      if (record === null) break;
+      changes.push(this.accessOfNew(put, record));
+      yield;
+    }
+    if (changes.length === hosts?.length) yield* changes;
+    else yield* this.accessChanges(version, isUndo(operations) ? operations[0].version : null);
+  }
+
+  /** The record of a host that this version has added, and that is unchanged since; else null. */
+  registeredBy(name: string, version: Version): HostRecord | null {
+    const row = this.#registry.row('host', name);
+    const record: HostRecord | null = row?.touched === version ? JSON.parse(row.value) : null;
+    return record?.born === version && record.isRegistered ? record : null;
+  }
+
+  /** What a registration changes for one of its hosts. */
+  accessOfNew(put: PutHost, record: HostRecord): Extract<AccessChange, { type: 'host' }> {
+    const { name, session = null } = put;
+    const { id, born, tenant, networks, parked } = record;
+    const grant = firstGrantOf(put);
+    const addresses = record.addresses.map((address) => [address, grant] as const);
+    const after = { id, tenant, networks, session, addresses, parked, next: [] };
+    return { type: 'host', name, before: null, after, hasOlderData: this.#hasOlderData(name, born) };
+  }
+
   /** Yields undefined where it has worked without a result. `undone` is the version that this one undid. */
   *accessChanges(version: Version, undone: Version | null): Generator<AccessChange | undefined> {
     const listed = this.listed(version);
@@ -180,6 +223,11 @@ export class VersionEffects {
     }
   }
 
+  #hasOldValues(version: Version): boolean {
+    const { isListed, hasKept } = this.#statements;
+    return isListed.get(version) === 1 || hasKept.get(version) !== undefined;
+  }
+
   #hasOlderData(host: string, version: number): boolean {
     const path = dataPathOf(host);
     return this.#statements.older.get({ path, ...rangeBelow(path), version }) === 1;
@@ -187,7 +235,7 @@ export class VersionEffects {
 }
 
 /** Empty for a path outside the branches of hosts. */
-function hostAbove(path: string): string {
+export function hostAbove(path: string): string {
   const [top, name = ''] = segmentsOf(path);
   return top === 'nodes' ? name : '';
 }
@@ -208,6 +256,11 @@ function prepareStatements(db: Database.Database) {
       .pluck(),
     changes: db
       .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
+      .pluck(),
+    isListed: db
+      .prepare<[version: number], 0 | 1 | null>(
+        "SELECT json_array_length(changes, '$[0]') > 2 FROM history WHERE version = ?",
+      )
       .pluck(),
     hasKept: db.prepare<[version: number], 1>('SELECT 1 FROM undo WHERE version = ? AND expired = 0'),
     keptAccess: db

@@ -65,6 +65,8 @@ export interface SessionChange {
 export interface PreviewOptions extends CallOptions {
   /** Also finds whom the write reaches or refuses. The node goes through all hosts for that, and may ask all members. */
   readonly reach?: boolean | undefined;
+  /** Lets the node leave out the changes of a write that only adds the hosts and data that it names. */
+  readonly brief?: boolean | undefined;
 }
 
 /**
@@ -124,8 +126,12 @@ export class DryRuns {
     return this.#ask({ method: 'PUT', target: '/v1/sessions-preview', body: change }, options);
   }
 
-  async #ask(request: WriteRequest, { reach, ...options }: PreviewOptions): Promise<WritePreview | null> {
-    const target = reach ? `${request.target}?reach=true` : request.target;
+  async #ask(
+    request: WriteRequest,
+    { reach, brief, ...options }: PreviewOptions,
+  ): Promise<WritePreview | null> {
+    const query = [reach && 'reach=true', brief && 'brief=true'].filter(Boolean).join('&');
+    const target = query === '' ? request.target : `${request.target}?${query}`;
     try {
       const { version, document } = await this.#calls.preview({ ...request, target }, options);
       const { warningDetails, ...preview } = expectDocument(document, isPreview, 'the preview of a write');

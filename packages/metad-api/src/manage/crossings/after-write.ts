@@ -22,6 +22,7 @@ export class AfterWrite {
   readonly #formerOwners = new Map<string, HostAccess>();
   readonly #hasForeign = new Map<string, boolean>();
   readonly #changesRanges: boolean;
+  #hasRanges: boolean | undefined;
 
   constructor(changes: readonly AccessChange[]) {
     this.#changesRanges = changes.some(({ type }) => type === 'range');
@@ -103,11 +104,12 @@ export class AfterWrite {
 
   /** The longest other range around an address or a range. */
   rangeAround(view: StateView, name: string): { readonly name: string; readonly grant: Grant } | null {
-    const [address = '', bits] = addressOf(name).split('/');
     if (!this.#changesRanges) {
-      const found = findRange(view.registry(), name);
+      this.#hasRanges ??= view.registry().names('range', { limit: 1 }).length > 0;
+      const found = this.#hasRanges ? findRange(view.registry(), name) : null;
       return found && { name: found.name, grant: JSON.parse(found.grant) };
     }
+    const [address = '', bits] = addressOf(name).split('/');
     const [family, all] = address.includes(':') ? [ipaddr.IPv6, 128] : [ipaddr.IPv4, 32];
     for (let length = bits === undefined ? all : Number(bits) - 1; length >= 0; length -= 1) {
       const first = family.networkAddressFromCIDR(`${address}/${length}`).toString();

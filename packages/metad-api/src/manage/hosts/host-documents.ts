@@ -1,5 +1,11 @@
 import type { StateView } from '@metad/kv-store';
-import type { Grant } from '@metad/kv-store/internal';
+import {
+  firstGrantOf,
+  type Grant,
+  type HostRecord,
+  type PutHost,
+  type SessionMode,
+} from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
@@ -65,10 +71,9 @@ export class HostReader {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
-    const { id, tenant, identity, addresses, networks } = host;
     let first = host.parked;
     const differs = new Map<string, Document>();
-    for (const address of addresses) {
+    for (const address of host.addresses) {
       const grant = yield* this.#grant(address);
       if (grant.type === 'problem') return grant;
       if (first === null) first = grant.value;
@@ -79,23 +84,8 @@ export class HostReader {
     for (const [, grant] of host.next ?? []) yield* this.#count(grant);
     const session = registry.session(name);
     const { files, warnings } = boot ?? { files: registry.files(name), warnings: [] };
-    return ok(
-      record({
-        name,
-        id,
-        instanceId: registry.instanceIdOf(host),
-        ...(tenant !== '' && { tenant }),
-        ...(session && { session }),
-        ...(identity && { identity: identityDocument(identity) }),
-        addresses,
-        networks,
-        ...grantDocument(first ?? NO_GRANT),
-        ...nextDocument(host, differs.size === 0 ? first : null),
-        files: files.map((file) => file.name),
-        ...(warnings.length > 0 && { warnings }),
-        differs,
-      }),
-    );
+    const instanceId = registry.instanceIdOf(host);
+    return ok(hostDocument(name, host, { instanceId, session, first, differs, files, warnings }));
   }
 
   *client(address: string): Steps<Checked<Document>> {
@@ -120,4 +110,49 @@ export class HostReader {
     this.#characters += length;
     if (this.#meter.isFullWith(3 * LOOK_LEAVES, length)) yield;
   }
+}
+
+/** A host without boot files that a registration has just added. */
+export function newHostDocument(put: PutHost, host: HostRecord): Document {
+  return hostDocument(put.name, host, {
+    instanceId: host.instanceId,
+    session: put.session ?? undefined,
+    first: firstGrantOf(put),
+    differs: new Map(),
+    files: [],
+    warnings: [],
+  });
+}
+
+/** What a host has outside its record. */
+interface HostRows {
+  readonly instanceId: string;
+  readonly session: SessionMode | undefined;
+  readonly first: Grant | null;
+  readonly differs: Map<string, Document>;
+  readonly files: readonly { readonly name: string }[];
+  readonly warnings: readonly string[];
+}
+
+function hostDocument(
+  name: string,
+  host: HostRecord,
+  { instanceId, session, first, differs, files, warnings }: HostRows,
+): Document {
+  const { id, tenant, identity, addresses, networks } = host;
+  return record({
+    name,
+    id,
+    instanceId,
+    ...(tenant !== '' && { tenant }),
+    ...(session && { session }),
+    ...(identity && { identity: identityDocument(identity) }),
+    addresses,
+    networks,
+    ...grantDocument(first ?? NO_GRANT),
+    ...nextDocument(host, differs.size === 0 ? first : null),
+    files: files.map((file) => file.name),
+    ...(warnings.length > 0 && { warnings }),
+    differs,
+  });
 }

@@ -39,7 +39,8 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
     )
       continue;
     const { name } = operation;
-    const present = registry.host(name)?.addresses ?? [];
+    const host = registry.host(name);
+    const present = host?.addresses ?? [];
     if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfLostMode(view, operation, present));
     if (operation.type === 'releaseAddress') continue;
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
@@ -47,7 +48,7 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
     const problem = findSessionProblem(
       view,
       addresses,
-      modes.has(name) ? modes.get(name) : registry.session(name),
+      modes.has(name) ? modes.get(name) : host && registry.session(name),
     );
     if (problem !== null) return refuse(problem);
     const early = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;

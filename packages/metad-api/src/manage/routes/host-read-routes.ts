@@ -174,8 +174,11 @@ function* readHost(
     isWarned && files.length > 0 ? yield* bootWarnings((file) => registry.file(name, file)) : [];
   const host = yield* new HostReader(view).host(name, { files, warnings });
   if (host.type === 'problem') return host;
-  const headers = tagHeaders(version, documentForm(form).format);
-  return { type: 'made', answer: documentAnswer(host.value, form, { version, headers }) };
+  return { type: 'made', answer: hostAnswer(host.value, form, version) };
+}
+
+export function hostAnswer(host: Document, form: Form, version: Version): Answer {
+  return documentAnswer(host, form, { version, headers: tagHeaders(version, documentForm(form).format) });
 }
 
 function readFile(view: StateView, { identity, path }: RequestVariables): Result {

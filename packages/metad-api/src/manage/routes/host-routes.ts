@@ -1,8 +1,9 @@
 import { createRoute } from '@hono/zod-openapi';
-import { type ContentCommand, ROOT, segmentsOf } from '@metad/kv-store';
-import { dataPathOf } from '@metad/kv-store/internal';
+import { type ContentCommand, ROOT, segmentsOf, type Version } from '@metad/kv-store';
+import { dataPathOf, hostsToRegister } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { allows } from '../../credentials/credential.ts';
+import type { Answer } from '../../http/answer.ts';
 import { type Checked, ok } from '../../http/problem.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp, PortContext, Result } from '../../routes/context.ts';
@@ -13,9 +14,9 @@ import { documentContent, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '..
 import { findReadLack } from '../base/permissions.ts';
 import { WriteSize } from '../commands/write-size.ts';
 import { addressCommand, HOST_INPUT, putHost } from '../hosts/host-commands.ts';
-import { HOST } from '../hosts/host-documents.ts';
+import { HOST, newHostDocument } from '../hosts/host-documents.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, propose, WRITE_RESPONSES } from '../write/write.ts';
-import { hostReadRoutes, showHost } from './host-read-routes.ts';
+import { hostAnswer, hostReadRoutes, showHost } from './host-read-routes.ts';
 
 const SWITCH = z.enum(['true', 'false'], 'expected "true" or "false"').optional();
 const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
@@ -82,7 +83,9 @@ export function hostRoutes(app: PortApp, parts: ManageParts): void {
     addRoute(app, route, async (c) => {
       const sent = { name: namesIn(c).host, document: c.req.valid('json'), creates: route === PUT };
       const operations = await inTurns(putHost(sent, parts.settings, new WriteSize(parts.settings)));
-      return respond(c, await withHost(c, await change(c, operations, parts), parts));
+      if (operations.type === 'problem') return respond(c, operations.problem);
+      const written = await change(c, operations, parts);
+      return respond(c, await withHost(c, written, operations.value, parts));
     });
   }
   addRoute(app, DELETE, async (c) => {
@@ -136,11 +139,39 @@ async function change(
 }
 
 /** Replaces a confirmation by the host, so that the platform learns its ids. The version stays that of the write. */
-async function withHost(c: PortContext, written: Result, parts: ManageParts): Promise<Result> {
-  if (!('version' in written) || findReadLack(c.var.identity, 'rule', ROOT) !== null) return written;
-  const shown = await showHost(c.var, parts);
-  const born = parts.feed.read((view) => view.registry().host(namesIn(c).host)?.born);
-  if (shown.status !== 200 || born === undefined || born > (written.version ?? 0)) return written;
+async function withHost(
+  c: PortContext,
+  written: Result,
+  operations: readonly ContentCommand[],
+  parts: ManageParts,
+): Promise<Result> {
+  if (!('version' in written) || written.version === null) return written;
+  if (findReadLack(c.get('identity'), 'rule', ROOT) !== null) return written;
+  const { version } = written;
+  const shown = showNewHost(c, operations, version, parts) ?? (await showLivingHost(c, version, parts));
+  if (shown === null) return written;
   const { contentType, body, length } = shown;
   return { ...written, contentType, body, length, headers: { ...shown.headers, ...written.headers } };
+}
+
+/** A host that is as its registration has left it needs only its record. Null for others, and if it has boot files. */
+function showNewHost(
+  c: PortContext,
+  operations: readonly ContentCommand[],
+  written: Version,
+  { feed }: ManageParts,
+): Answer | null {
+  const [put] = hostsToRegister(operations) ?? [];
+  if (put === undefined || put.files?.length) return null;
+  return feed.read((view, version) => {
+    const host = view.effects().registeredBy(put.name, written);
+    return host && hostAnswer(newHostDocument(put, host), c.get('form'), version);
+  });
+}
+
+/** Null if the life that the host had at this version has ended. */
+async function showLivingHost(c: PortContext, written: Version, parts: ManageParts): Promise<Answer | null> {
+  const shown = await showHost(c.var, parts);
+  const born = parts.feed.read((view) => view.registry().host(namesIn(c).host)?.born);
+  return shown.status === 200 && born !== undefined && born <= written ? shown : null;
 }

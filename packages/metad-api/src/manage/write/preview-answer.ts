@@ -22,6 +22,10 @@ export const PREVIEW_QUERY = queryOf(
       .describe(
         'Find whom the write reaches, who would be refused, and what changed mappings and rules show',
       ),
+    brief: z
+      .enum(['true', 'false'], 'expected "true" or "false"')
+      .optional()
+      .describe('Leave out the changes of a write that only adds the hosts and data that it names'),
   }),
 );
 

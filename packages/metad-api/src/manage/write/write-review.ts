@@ -1,4 +1,4 @@
-import { isUndo, type Operations, type StateView, type Version } from '@metad/kv-store';
+import type { Operations, StateView, Version } from '@metad/kv-store';
 import { type AccessChange, LEASES_LEVEL } from '@metad/kv-store/internal';
 import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
@@ -72,7 +72,7 @@ function* collect(view: StateView, { version, author, operations }: Written): St
   const [effects, meter] = [view.effects(), new StepMeter()];
   const changes: AccessChange[] = [];
   if (effects.author(version) !== author) return changes;
-  for (const change of effects.accessChanges(version, isUndo(operations) ? operations[0].version : null)) {
+  for (const change of effects.accessChangesBy(operations, version)) {
     if (change !== undefined) changes.push(change);
     if (meter.isFullWith(CHANGE_LEAVES, 0)) yield;
   }

@@ -201,9 +201,10 @@ async function preview(
   const tried = { preview: outcome, operations: command.operations };
   const forecast = mayReadRules ? await forecastIfAsked(request, tried, parts) : ok(null);
   if (forecast.type === 'problem') return forecast.problem;
+  const isBrief = outcome.onlyRegisters && request.search?.get('brief') === 'true';
   const { document } = await inTurns(
     previewDocument(
-      outcome,
+      isBrief ? { ...outcome, changes: [], isTruncated: false } : outcome,
       { ...(await review(outcome.access)), forecast: forecast.value },
       request.identity,
     ),

@@ -1,0 +1,52 @@
+import type { Registration } from '../apply/command-applier.ts';
+import { holdsNewNames } from '../apply/kept-values.ts';
+import { encodeRules } from '../apply/rule-table.ts';
+import type { ChangeKind } from '../commands/command.ts';
+import { isAtOrBelow } from '../commands/path.ts';
+import { dataPathOf, isRecordKind } from '../commands/registry.ts';
+import type { Preview, PreviewedChange } from './preview.ts';
+import { hostAbove, type VersionEffects } from './version-effects.ts';
+
+/**
+ * What a registration would do, from its plan alone. Null if only the rows can tell: it changes a setting, or data outside the
+ * empty branches of its hosts, or is too large to be undone.
+ */
+export function planPreview(
+  { hosts, commands, records }: Registration,
+  undoBytes: number | null,
+  effects: VersionEffects,
+): Pick<Preview, 'changes' | 'access'> | null {
+  const planned = new Map(
+    records.filter(({ kind }) => kind === 'host').map(({ name, value }) => [name, value]),
+  );
+  const access = hosts.map((put) => effects.accessOfNew(put, JSON.parse(planned.get(put.name) ?? '')));
+  const empty = new Set(access.filter(({ hasOlderData }) => !hasOlderData).map(({ name }) => name));
+  const found: Lists = { rules: [], records: [], mapping: [], file: [], data: [] };
+  for (const command of commands) {
+    if (command.type === 'setSettings' && command.settings.length > 0) return null;
+    if (command.type === 'setRules')
+      for (const [client, rules] of command.rules)
+        found.rules.push(added('rules', client, encodeRules(rules)));
+    if (!('leaves' in command)) continue;
+    const { tree, leaves } = command;
+    if (tree === 'data') {
+      // Once for each host, so that no command overwrites or removes the values of another.
+      const host = hostAbove(command.type === 'replace' ? command.path : (leaves[0]?.[0] ?? ''));
+      const branch = dataPathOf(host);
+      if (!empty.delete(host) || !leaves.every(([path]) => isAtOrBelow(path, branch))) return null;
+    }
+    for (const [path, value] of new Map(leaves)) found[tree].push(added(tree, path, value));
+  }
+  for (const { kind, name, value } of records)
+    if (isRecordKind(kind)) found[kind === 'file' ? kind : 'records'].push(added(kind, name, value));
+  const changes = Object.values(found).flat();
+  const names = changes.map(({ path }) => path);
+  return holdsNewNames(undoBytes ?? 0, names) ? { changes, access } : null;
+}
+
+/** In the order of a preview. */
+type Lists = Record<'rules' | 'records' | 'mapping' | 'file' | 'data', PreviewedChange[]>;
+
+function added(kind: ChangeKind, path: string, after: string | null): PreviewedChange {
+  return { kind, path, before: null, after };
+}
