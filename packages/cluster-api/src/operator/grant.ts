@@ -81,7 +81,16 @@ export function isEmpty({ mapping, rules }: Grant): boolean {
 }
 
 export function isSame(one: Grant, other: Grant): boolean {
-  return grantDifferences('', one, other).length === 0;
+  if (one.mapping.size !== other.mapping.size || !hasSameRules(one, other)) return false;
+  for (const [key, target] of one.mapping) {
+    const found = other.mapping.get(key);
+    if (found === undefined || textOf(found) !== textOf(target)) return false;
+  }
+  return true;
+}
+
+function hasSameRules(one: Grant, other: Grant): boolean {
+  return one.rules === other.rules || JSON.stringify(one.rules) === JSON.stringify(other.rules);
 }
 
 /** All paths that the mapping leads to, each once. */
@@ -91,18 +100,20 @@ export function targetsOf({ mapping }: Pick<Grant, 'mapping'>): string[] {
 
 /** `owner` is the address, host or range that has the grant. */
 export function grantDifferences(owner: string, before: Grant, after: Grant): Difference[] {
+  if (isSame(before, after)) return [];
   const mapped = differencesBetween(textsOf(before), textsOf(after), (key) => ({
     kind: 'mapping',
     place: `mapping of ${owner}${key}`,
   }));
-  const hasNewRules = JSON.stringify(before.rules) !== JSON.stringify(after.rules);
   const rules: Difference = { kind: 'rule', place: `rules of ${owner}`, from: before.rules, to: after.rules };
-  return hasNewRules ? [...mapped, rules] : mapped;
+  return hasSameRules(before, after) ? mapped : [...mapped, rules];
+}
+
+function textsOf({ mapping }: Grant): Map<string, string> {
+  return new Map([...mapping].map(([key, target]) => [key, textOf(target)]));
 }
 
 /** Layers are written as in the history. */
-function textsOf({ mapping }: Grant): Map<string, string> {
-  return new Map(
-    [...mapping].map(([key, target]) => [key, typeof target === 'string' ? target : JSON.stringify(target)]),
-  );
+function textOf(target: Target): string {
+  return typeof target === 'string' ? target : JSON.stringify(target);
 }

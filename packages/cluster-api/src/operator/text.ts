@@ -36,3 +36,7 @@ export function ago(time: string): string {
 export function shortTime(time: string): string {
   return `${time.slice(0, 16).replace('T', ' ')} UTC`;
 }
+
+export function plural(count: number, noun: string, nouns = `${noun}s`): string {
+  return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
+}

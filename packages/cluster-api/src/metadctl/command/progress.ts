@@ -9,6 +9,26 @@ export function hideProgress(): void {
   showProgress('');
 }
 
+const LOG_EVERY_MS = 10_000;
+
+/**
+ * Returns a function that shows which part of a long job is under way, and how long the rest will take. Without a terminal, it
+ * writes a line every ten seconds, so that a log shows that the job is alive.
+ */
+export function partProgress(verb: string): (done: number, all: number) => void {
+  const start = performance.now();
+  let logged = start;
+  return (done, all) => {
+    const now = performance.now();
+    const seconds = done < 2 ? 0 : Math.round((((now - start) / done) * (all - done)) / 1000);
+    const text = `${verb} part ${done + 1} of ${all}${seconds > 0 ? `, about ${seconds} s left` : ''}`;
+    showProgress(text);
+    if (process.stderr.isTTY || now - logged < LOG_EVERY_MS) return;
+    logged = now;
+    process.stderr.write(`metadctl: ${text}\n`);
+  };
+}
+
 const POLL_MS = 250;
 
 export interface Waiting {

@@ -4,14 +4,12 @@ import { FileError } from '../../base/process/file-error.ts';
 import { nameOfFile, readUserText } from '../../base/process/user-file.ts';
 import type { Difference } from '../../operator/differences.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
-import { withoutOperation } from '../../operator/problems.ts';
-import { printable } from '../../operator/text.ts';
+import { plural, printable } from '../../operator/text.ts';
 import { formatDifferences, printedChanges } from '../command/changes.ts';
-import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import { formatForecast } from '../command/forecast.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { hideProgress, showProgress } from '../command/progress.ts';
 import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
 import { CLOUD_INIT, Definition } from '../definition/definition.ts';
 import { readFolder } from '../definition/read-folder.ts';
@@ -19,6 +17,7 @@ import { addSections } from '../definition/read-sections.ts';
 import { addTable, type TableFlags } from '../definition/read-table.ts';
 import { makePlan, type Plan } from './plan.ts';
 import { previewPlan } from './preview-plan.ts';
+import { explain, writeParts } from './write-parts.ts';
 
 export interface ApplyFlags extends WriteFlags {
   readonly prune?: readonly string[];
@@ -40,8 +39,6 @@ const TABLE_FLAGS = [
   'fix_names',
 ] as const;
 const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
-/** How often a plan is made again without a part getting through. */
-const MAX_ATTEMPTS = 5;
 
 /** Reads a folder, a document or a table. `-` is standard input. Throws a FileError. */
 export function readDefinition(source: string, flags: SourceFlags = {}): Definition {
@@ -173,71 +170,4 @@ function describeResults(results: readonly WriteResult[], hasTried: boolean): st
     return hasTried ? 'Somebody else has made these changes meanwhile.' : '';
   if (first === last) return `Done. ${undoAdvice(first)}`;
   return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. metadctl undo reverses one at a time, newest first.`;
-}
-
-/**
- * A condition also fails for a change beside the planned ones, or if the history is too short to tell. So the plan is made
- * again, and continues if it has only changes that the user has seen.
- */
-async function writeParts(
-  approved: Plan,
-  replan: () => Promise<Plan>,
-  { signal }: ManageSession,
-): Promise<WriteResult[]> {
-  const results: WriteResult[] = [];
-  let { version, parts } = approved;
-  try {
-    for (let at = 0, attempts = 0; at < parts.length; ) {
-      showProgress(`writing part ${results.length + 1} of ${results.length + parts.length - at}`);
-      const result = await parts[at]?.send(version).catch((error: unknown) => {
-        if (statusOf(error) !== 412) throw error;
-      });
-      if (result === undefined) {
-        const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
-        if (plan === null || !isWithin(plan, approved))
-          throw new CommandError('somebody else has changed a part of the plan meanwhile', EXIT.conflict);
-        [version, parts, at] = [plan.version, plan.parts, 0];
-        continue;
-      }
-      results.push(result);
-      // Nobody else has written in between, so the rest of the plan is also true for this version.
-      if (result.version === version + 1) version = result.version;
-      [at, attempts] = [at + 1, 0];
-    }
-    return results;
-  } catch (error) {
-    throw explain(error, results, signal.aborted);
-  } finally {
-    hideProgress();
-  }
-}
-
-function isWithin(plan: Plan, approved: Plan): boolean {
-  const seen = Map.groupBy(
-    approved.parts.flatMap((part) => part.differences),
-    ({ place }) => place,
-  );
-  const textOf = ({ from, to }: Difference) => JSON.stringify([from, to]);
-  return plan.parts.every(({ differences }) =>
-    differences.every((one) => seen.get(one.place)?.some((other) => textOf(other) === textOf(one))),
-  );
-}
-
-/** Adds to an error how far the plan got. */
-function explain(error: unknown, results: readonly WriteResult[], isInterrupted: boolean): unknown {
-  if (!(error instanceof Error)) return error;
-  const done = `${plural(results.length, 'write')} got through, up to version ${results.at(-1)?.version}; run the command again for the rest`;
-  // The write that was under way can still take effect.
-  if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: at least ${done}\n`);
-  if (isInterrupted) return error;
-  const isRefused = error instanceof CommandError || Number(statusOf(error)) < 500;
-  const none = isRefused ? 'nothing was written' : 'run the command again';
-  const message = `${withoutOperation(error)}; ${results.length > 0 ? done : none}`;
-  if (statusOf(error) === 409) return new CommandError(printable(message), EXIT.conflict);
-  error.message = message;
-  return error;
-}
-
-export function plural(count: number, noun: string, nouns = `${noun}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? noun : nouns}`;
 }

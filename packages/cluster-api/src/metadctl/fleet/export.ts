@@ -5,7 +5,7 @@ import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import { reasonOf } from '../../base/process/reason.ts';
 import { readUserText } from '../../base/process/user-file.ts';
 import { parseTree } from '../../operator/files/parse-tree.ts';
-import { printable } from '../../operator/text.ts';
+import { plural, printable } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
@@ -13,7 +13,6 @@ import { CLOUD_INIT, Definition } from '../definition/definition.ts';
 import { listFolder, UNFINISHED } from '../definition/folder.ts';
 import { addSection } from '../definition/read-sections.ts';
 import { unknownMembers } from '../definition/settings.ts';
-import { plural } from './apply.ts';
 import { type Files, filesOf } from './layout.ts';
 import { type Present, readPresent } from './present.ts';
 

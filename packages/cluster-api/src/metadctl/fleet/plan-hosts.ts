@@ -22,9 +22,6 @@ export interface HostOptions {
   readonly takesOver: boolean;
 }
 
-/** A step, with the name of the host that it creates. */
-export type HostStep = Step & { readonly creates?: string };
-
 /** Plans hosts, and the addresses without one. */
 export class HostPlanner {
   /** Complete after `plan`. */
@@ -55,9 +52,9 @@ export class HostPlanner {
     if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.failed);
   }
 
-  plan(): HostStep[] {
+  plan(): Step[] {
     const { hosts, addresses } = this.#definition;
-    const steps: HostStep[] = [];
+    const steps: Step[] = [];
     for (const host of this.#present.hosts.values())
       if (this.#isPruned(host)) {
         this.#definition.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
@@ -150,7 +147,7 @@ export class HostPlanner {
     return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
   }
 
-  #planHost(name: string, wanted: HostDefinition): HostStep {
+  #planHost(name: string, wanted: HostDefinition): Step {
     const record = this.#present.hosts.get(name) ?? null;
     const before: Host = record
       ? hostOf(record, 0)

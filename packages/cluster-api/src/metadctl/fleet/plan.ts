@@ -1,5 +1,5 @@
 import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
-import type { WritePreview, WriteResult } from '@metad/metad-api/client';
+import type { BatchCondition, WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, networkDifferences } from '../../operator/differences.ts';
 import { grantOf, NO_GRANT } from '../../operator/grant.ts';
 import { planRange } from '../../operator/hosts/range-changes.ts';
@@ -7,9 +7,9 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { type Definition, withParts } from '../definition/definition.ts';
 import { planData } from './plan-data.ts';
-import { HostPlanner, type HostStep, stepOf } from './plan-hosts.ts';
+import { HostPlanner, stepOf } from './plan-hosts.ts';
 import { type Present, readPresent, rootsOf } from './present.ts';
-import { batchOf, fitsOneWrite, joined, PHASE, partsOf, type Step } from './steps.ts';
+import { batchOf, fitsOneWrite, followsPart, joined, PHASE, partsOf, type Step } from './steps.ts';
 
 export interface PlanOptions {
   /** Paths of the data and names of networks, in which everything is removed that the files omit. */
@@ -21,6 +21,8 @@ export interface PlanOptions {
 export interface Part {
   readonly differences: readonly Difference[];
   readonly send: (version: number) => Promise<WriteResult>;
+  /** Set if it may be sent while the part before it is under way. It fails if it arrives first. */
+  readonly sendEarly?: (version: number) => Promise<WriteResult>;
   /** Tries it on the present state, without its conditions. */
   readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
   /** Takes out the step with the operation at this position. Null: a refusal has named none. */
@@ -72,7 +74,9 @@ export async function makePlan(
     const coarse = stepsAt(1);
     if (fitsOneWrite(coarse)) steps = coarse;
   }
-  const batches = partsOf(steps).map((part) => batchPart(part, session));
+  const batches = partsOf(steps).map((part, i, all) =>
+    batchPart(part, session, followsPart(all[i - 1] ?? [])),
+  );
   const { written, removed } = planNetworks(definition, present, prunedRecords, session);
   return {
     version: present.version,
@@ -81,12 +85,22 @@ export async function makePlan(
   };
 }
 
-function batchPart(steps: readonly Step[], session: ManageSession): Part {
+function batchPart(
+  steps: readonly Step[],
+  session: ManageSession,
+  order: BatchCondition | null = null,
+): Part {
   const { client, signal } = session;
+  const send = (version: number, ...more: BatchCondition[]) => {
+    const batch = batchOf(steps, version);
+    return client.batch({ ...batch, if: [...more, ...(batch.if ?? [])] }, { signal });
+  };
   return {
     differences: steps.flatMap((step) => step.differences),
-    send: (version) => client.batch(batchOf(steps, version), { signal }),
-    preview: (reach) => client.dryRun.batch({ do: batchOf(steps, 0).do }, { signal, reach }),
+    send,
+    ...(order !== null && { sendEarly: (version) => send(version, order) }),
+    preview: (reach) =>
+      client.dryRun.batch({ do: steps.flatMap((step) => step.operations) }, { signal, reach, brief: true }),
     split(position) {
       const owners = steps.flatMap((step) => step.operations.map(() => step));
       const refused = (steps.length === 1 ? steps[0] : owners[position ?? -1]) ?? null;
@@ -112,7 +126,7 @@ function expectUsableSessions({ hosts, networks, origins }: Definition): void {
 }
 
 /** A new host comes with its data, so that it never reads an empty `/self`. */
-function withData(records: readonly HostStep[], data: Map<string, Step[]>): Step[] {
+function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
   const steps = records.map((step) => {
     const path = step.creates === undefined ? '' : dataPathOf(step.creates);
     const own = data.get(path);

@@ -43,13 +43,18 @@ export async function readPresent(interest: Interest, session: ManageSession): P
   const { client, signal } = session;
   let version = 0;
   let count = 0;
+  const hasVersion = Promise.withResolvers<void>();
+  const noteVersion = (): void => {
+    version ||= client.version;
+    if (version > 0) hasVersion.resolve();
+  };
   const each = async <Item>(items: AsyncIterable<Item>, take: (item: Item) => void): Promise<void> => {
     for await (const item of items) {
-      version ||= client.version;
+      if (version === 0) noteVersion();
       take(item);
       if (++count % 10_000 === 0) showProgress(`read ${count.toLocaleString('en')} items of the cluster`);
     }
-    version ||= client.version;
+    noteVersion();
   };
   const byName = async <Item>(
     isWanted: boolean,
@@ -61,7 +66,7 @@ export async function readPresent(interest: Interest, session: ManageSession): P
       throw needsUpgrade('reading hosts, ranges and networks');
     return found;
   };
-  try {
+  const readData = async () => {
     const values = new Map<string, string>();
     const roots = new Set(interest.roots);
     for (const root of interest.roots) {
@@ -73,6 +78,10 @@ export async function readPresent(interest: Interest, session: ManageSession): P
           roots.add(path);
         }
     }
+    hasVersion.resolve();
+    return { roots, values };
+  };
+  const readRecords = async () => {
     const hosts = await byName(interest.hosts, client.hosts.list({ signal }), ({ name }) => name);
     const unnamed = await byName(interest.hosts, client.clients.list({ signal }), ({ address }) => address);
     const ranges = await byName(interest.ranges, client.ranges.list({ signal }), ({ range }) => range);
@@ -81,7 +90,12 @@ export async function readPresent(interest: Interest, session: ManageSession): P
       [...hosts.values()].filter(({ name }) => interest.wantsBootFiles(name)),
       session,
     );
-    return { version, roots, values, hosts, unnamed, ranges, networks, bootFiles };
+    return { hosts, unnamed, ranges, networks, bootFiles };
+  };
+  try {
+    // The node makes a page of one list while this process takes a page of the other. None may be older than the first.
+    const [data, records] = await Promise.all([readData(), hasVersion.promise.then(readRecords)]);
+    return { version, ...data, ...records };
   } finally {
     hideProgress();
   }

@@ -1,5 +1,5 @@
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
-import type { Warned } from '@metad/metad-api/client';
+import type { Warned, WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
 import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../operator/problems.ts';
@@ -8,7 +8,7 @@ import { printable } from '../../operator/text.ts';
 import { EXIT, statusOf } from '../command/command-error.ts';
 import { type Forecast, forecastOf } from '../command/forecast.ts';
 import { type Previewed, previewed } from '../command/preview.ts';
-import { hideProgress, showProgress } from '../command/progress.ts';
+import { hideProgress, partProgress } from '../command/progress.ts';
 import { NO_UNDO, type WriteFlags } from '../command/write.ts';
 import { CLOUD_INIT, type Definition } from '../definition/definition.ts';
 import { MAX_REFUSALS, type Origins, refusalOf } from '../definition/origins.ts';
@@ -32,18 +32,27 @@ export async function previewPlan(
   const { parts } = plan;
   const boot = reviewBootFiles(definition, plan);
   const changes = parts.flatMap((part) => part.differences);
-  const places = new Set(changes.map(({ place }) => place));
+  let places: Set<string> | undefined;
   const reported = new Set<string>();
   const trial = new Trial(definition.origins, flags, boot.refusals);
   let forecast: Forecast = {};
+  const show = partProgress('checking');
+  let early: Promise<WritePreview | null> | undefined;
   try {
     for (const [i, part] of parts.entries()) {
-      showProgress(`checking part ${i + 1} of ${parts.length}`);
-      const { preview, warnings } = await trial.run(part, { isFirst: i === 0 });
+      if (trial.isOver) break;
+      show(i, parts.length);
+      // The node reads the next part while it tries this one.
+      const [asking, next] = [early ?? trial.ask(part), parts[i + 1]];
+      early = next && trial.ask(next);
+      early?.catch(() => undefined);
+      const { preview, warnings } = await trial.run(part, asking, { isFirst: i === 0 });
       forecast = joinForecasts(forecast, preview ?? {});
       for (const warning of withoutFilledTargets(preview ?? { warnings }, definition)) reported.add(warning);
       if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
-      for (const change of preview === null ? [] : unplanned(places, preview)) {
+      if (preview === null || preview.changes.length + (preview.records?.length ?? 0) === 0) continue;
+      places ??= new Set(changes.map(({ place }) => place));
+      for (const change of unplanned(places, preview)) {
         changes.push(change);
         places.add(change.place);
       }
@@ -93,11 +102,22 @@ class Trial {
     this.#flags = flags;
   }
 
+  get isOver(): boolean {
+    return this.#refusedTrials > MAX_REFUSALS;
+  }
+
+  ask(part: Part): Promise<WritePreview | null> {
+    return part.preview(this.#flags.dry_run || !this.#flags.yes);
+  }
+
   /** `isFirst`: the part needs no other change. Else such a change may remove what it conflicts with. */
-  async run(part: Part, { isFirst }: { readonly isFirst: boolean }): Promise<Previewed> {
-    if (this.#refusedTrials > MAX_REFUSALS) return NO_PREVIEW;
+  async run(
+    part: Part,
+    asking: Promise<WritePreview | null>,
+    { isFirst }: { readonly isFirst: boolean },
+  ): Promise<Previewed> {
     try {
-      return await previewed(part.preview(this.#flags.dry_run || !this.#flags.yes), this.#flags);
+      return await previewed(asking, this.#flags);
     } catch (error) {
       const status = statusOf(error);
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
@@ -111,7 +131,9 @@ class Trial {
       if (status === 409) this.exitCode = EXIT.conflict;
       this.refusals.add(text);
       this.#refusedTrials += 1;
-      return rest === null ? NO_PREVIEW : await this.run(rest, { isFirst: false });
+      return rest === null || this.isOver
+        ? NO_PREVIEW
+        : await this.run(rest, this.ask(rest), { isFirst: false });
     }
   }
 }

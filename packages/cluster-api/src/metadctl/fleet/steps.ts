@@ -12,21 +12,24 @@ export interface Step {
   readonly differences: readonly Difference[];
   /** Its item in the files, as `Origins` names it. Data have none. */
   readonly subject?: string;
+  /** The name of its host, if that is new and restricts nobody. */
+  readonly creates?: string;
   /** They describe the state after the earlier steps. Their versions are set when they are sent. */
   readonly conditions: readonly BatchCondition[];
   readonly operations: readonly (BatchOperation | BatchPatch)[];
 }
 
 interface Budget {
+  readonly conditions: number;
   readonly values: number;
   readonly bytes: number;
 }
 
 const MAX_ITEMS = 1000;
 /** The default limits of a node, with room for the conditions. */
-const ONE_WRITE: Budget = { values: 100_000, bytes: 7 * 1024 * 1024 };
-/** Small enough not to delay other writers. */
-export const ONE_PART: Budget = { values: 20_000, bytes: 2 * 1024 * 1024 };
+const ONE_WRITE: Budget = { conditions: MAX_ITEMS, values: 100_000, bytes: 7 * 1024 * 1024 };
+/** Small enough not to delay other writers, and with room for the condition of `followsPart`. */
+export const ONE_PART: Budget = { conditions: MAX_ITEMS - 1, values: 20_000, bytes: 2 * 1024 * 1024 };
 
 export function fitsOneWrite(steps: readonly Step[]): boolean {
   return steps.length <= MAX_ITEMS && pack(steps, ONE_WRITE).length <= 1;
@@ -39,7 +42,7 @@ export function partsOf(steps: readonly Step[]): Step[][] {
 }
 
 function pack(steps: readonly Step[], budget: Budget): Step[][] {
-  const limits = [MAX_ITEMS, MAX_ITEMS, budget.values, budget.bytes];
+  const limits = [budget.conditions, MAX_ITEMS, budget.values, budget.bytes];
   const parts: Step[][] = [];
   let used: number[] = [];
   for (const step of steps) {
@@ -72,6 +75,16 @@ export function batchOf(part: readonly Step[], version: number): Batch<BatchOper
       conditions.set(key, 'version' in condition ? { ...condition, version } : condition);
   }
   return { if: [...conditions.values()], do: part.flatMap((step) => step.operations) };
+}
+
+/**
+ * A condition that holds once this part is written. Null unless it only adds: somebody else could fulfil the condition, and
+ * then later parts must not have lost a restriction.
+ */
+export function followsPart(part: readonly Step[]): BatchCondition | null {
+  const host = part.findLast(({ creates }) => creates !== undefined)?.creates;
+  if (host === undefined || part.some(({ phase }) => phase !== PHASE.addition)) return null;
+  return { tree: 'host', path: `/${host}`, present: true };
 }
 
 /** Holds while a place is as it was read. */

@@ -1,8 +1,8 @@
 import { ROOT } from '@metad/kv-store';
 import { NETWORK_NAME } from '@metad/metad-api/internal';
+import { plural } from '../../operator/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { hideProgress } from '../command/progress.ts';
-import { plural } from '../fleet/apply.ts';
 import type { Cargo } from './cargo.ts';
 import { Denied, type Etcd, parseJson } from './etcd.ts';
 

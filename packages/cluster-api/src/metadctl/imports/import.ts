@@ -1,10 +1,11 @@
 import { readUserText } from '../../base/process/user-file.ts';
+import { plural } from '../../operator/text.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import type { WriteFlags } from '../command/write.ts';
 import { withoutLastBreak } from '../files/document-file.ts';
-import { apply, plural } from '../fleet/apply.ts';
+import { apply } from '../fleet/apply.ts';
 import { makePlan } from '../fleet/plan.ts';
 import { Cargo } from './cargo.ts';
 import { downloaderFor, type SourceFlags } from './download.ts';

@@ -210,6 +210,7 @@ function settingDifferences({ before, settings = {} }: HostChange): Difference[]
   const given = Object.entries({ ...plain, ...identityMembers(identity) }).filter(
     ([, value]) => value !== undefined,
   );
+  if (given.length === 0) return [];
   const present = new Map(Object.entries({ ...before.record, ...identityMembers(before.record?.identity) }));
   const name = `host ${before.name}`;
   const from = Object.fromEntries(given.map(([member]) => [member, present.get(member)]));
