@@ -84,6 +84,11 @@ export class VersionEffects {
     return { names: last === null ? [] : this.#statements.wide.all(after, last), last };
   }
 
+  /** Whether this is the address of a host that `wideAddresses` would leave out. */
+  isNarrowAddress(client: string): boolean {
+    return this.#statements.narrow.get(client) !== undefined;
+  }
+
   /** The old values in the history; null if it has only names, or nothing. */
   listed(version: Version): readonly PriorValue[] | null {
     const text = this.#statements.changes.get(version);
@@ -230,7 +235,8 @@ export class VersionEffects {
 
   #hasOlderData(host: string, version: number): boolean {
     const path = dataPathOf(host);
-    return this.#statements.older.get({ path, ...rangeBelow(path), version }) === 1;
+    const { from, to } = rangeBelow(path);
+    return this.#statements.older.get(path, version, from, to, version) === 1;
   }
 }
 
@@ -246,6 +252,18 @@ function accessOf(state: EarlierAccess, name: string): HostAccess | null {
   const { id, tenant, networks } = host;
   return { id, tenant, networks, session: state.record('session', name), ...state.grantsOf(host) };
 }
+
+/** SQL for addresses of hosts, with their rules and the branch of their `own` data. */
+function addressesWith(condition: string): string {
+  return `(SELECT name, '/nodes/' || (value ->> 'host') AS own FROM registry WHERE kind = 'address' AND ${condition})
+    LEFT JOIN rules ON rules.host = name`;
+}
+
+/** A target may be layers, or a path that is not canonical. */
+const MAY_BE_WIDE = `iif(rules.host IS NOT NULL,
+  instr(replace(rules, '"' || own || '"', ''), '"/nodes') OR instr(rules, '"/*') OR instr(rules, '"/"'),
+  EXISTS (SELECT 1 FROM mapping WHERE path >= '/' || name || '/' AND path < '/' || name || '0' AND value != own
+    AND (instr(value, 'nodes') OR instr(value, '/.') OR instr(value, '/"') OR trim(value, '/') = '')))`;
 
 function prepareStatements(db: Database.Database) {
   const kept = 'SELECT kind, name, before FROM main.kept WHERE version = ? AND kind';
@@ -297,26 +315,20 @@ function prepareStatements(db: Database.Database) {
         "SELECT max(name) FROM (SELECT name FROM registry WHERE kind = 'address' AND name > ? ORDER BY name LIMIT ?)",
       )
       .pluck(),
-    // A target may be layers, or a path that is not canonical.
     wide: db
       .prepare<[after: string, last: string], string>(
-        `SELECT name FROM (
-           SELECT name, '/nodes/' || (value ->> 'host') AS own FROM registry WHERE kind = 'address' AND name > ? AND name <= ?
-         ) LEFT JOIN rules ON rules.host = name
-         WHERE iif(rules.host IS NOT NULL,
-           instr(replace(rules, '"' || own || '"', ''), '"/nodes') OR instr(rules, '"/*') OR instr(rules, '"/"'),
-           EXISTS (SELECT 1 FROM mapping WHERE path >= '/' || name || '/' AND path < '/' || name || '0' AND value != own
-             AND (instr(value, 'nodes') OR instr(value, '/.') OR instr(value, '/"') OR trim(value, '/') = '')))`,
+        `SELECT name FROM ${addressesWith('name > ? AND name <= ?')} WHERE ${MAY_BE_WIDE}`,
       )
       .pluck(),
+    narrow: db.prepare<[name: string], 1>(`SELECT 1 FROM ${addressesWith('name = ?')} WHERE NOT ${MAY_BE_WIDE}`).pluck(),
     level: db.prepare<[], number>('SELECT feature_level FROM state').pluck(),
     changedHosts: db
       .prepare<[version: number], string>("SELECT name FROM registry WHERE kind = 'host' AND version > ?")
       .pluck(),
     older: db
-      .prepare<{ path: string; from: string; to: string; version: number }, 0 | 1>(
-        `SELECT EXISTS (SELECT 1 FROM data WHERE path = :path AND version < :version)
-           OR EXISTS (SELECT 1 FROM data WHERE path >= :from AND path < :to AND version < :version)`,
+      .prepare<[path: string, version: number, from: string, to: string, version: number], 0 | 1>(
+        `SELECT EXISTS (SELECT 1 FROM data WHERE path = ? AND version < ?)
+           OR EXISTS (SELECT 1 FROM data WHERE path >= ? AND path < ? AND version < ?)`,
       )
       .pluck(),
   };

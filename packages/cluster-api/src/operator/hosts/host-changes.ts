@@ -1,7 +1,7 @@
-import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../differences.ts';
-import { type Grant, grantDifferences, grantDocument, isEmpty, isSame, NO_GRANT, nextOf } from '../grant.ts';
+import { fromStored, type Grant, grantDifferences, grantDocument, isEmpty, isSame, NO_GRANT, nextOf } from '../grant.ts';
 import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
 import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host.ts';
@@ -82,7 +82,7 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   const parts = {
     ...settings,
     ...((isNew || hasNewAddresses) && { addresses }),
-    ...(whole && grantDocument(whole)),
+    ...(whole && !(isNew && isSame(whole, fromStored(unruledGrant(name)))) && grantDocument(whole)),
     ...(next.length > 0 && {
       next: Object.fromEntries(next.map(([one, grant]) => [one, grantDocument(grant)])),
     }),

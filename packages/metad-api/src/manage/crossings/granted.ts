@@ -45,9 +45,10 @@ function grantedIn(change: AccessChange): Granted[] {
 }
 
 function newlyReached({ host, before, after }: Granted): string[] {
-  const old = new Set(before === null ? [] : allowedPaths(before));
+  if (before === null) return hostsReached(after, host);
+  const old = new Set(allowedPaths(before));
   // An allowing rule may have had no effect so far.
-  const wasHidden = before?.rules?.some(({ mode }) => mode === 0) ? hiddenHosts(before, after, host) : [];
+  const wasHidden = before.rules?.some(({ mode }) => mode === 0) ? hiddenHosts(before, after, host) : [];
   const paths = allowedPaths(after).filter((path) => !old.has(path));
   return [...hostsReached(after, host, paths), ...wasHidden];
 }

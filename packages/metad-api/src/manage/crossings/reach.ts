@@ -34,11 +34,10 @@ export function patternOf(rule: string): string {
 
 /** The hosts, except `own`, of whose data these paths of a grant show something. `ANY` stands for all. */
 export function hostsReached(grant: Grant, own: string | null, paths = allowedPaths(grant)): string[] {
-  const names = new Set(paths.flatMap((path) => hostAt(path) ?? []));
-  if (own !== null) names.delete(own);
-  if (names.size === 0) return [];
+  const names = paths.map(hostAt).filter((name): name is string => name !== null && name !== own);
+  if (names.length === 0) return [];
   const access = accessOf(grant);
-  return [...names].filter((name) => showsHost(access, name));
+  return [...new Set(names)].filter((name) => showsHost(access, name));
 }
 
 export function showsHost(access: Access, name: string): boolean {

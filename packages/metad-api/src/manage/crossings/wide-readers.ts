@@ -84,6 +84,7 @@ export class WideReaders {
 
   #index(view: StateView, name: string): void {
     this.#forget(name);
+    if (view.effects().isNarrowAddress(name)) return;
     const host = view.registry().binding(name)?.host ?? null;
     const hosts = hostsReached(grantOf(view, name), host);
     if (hosts.length === 0) return;
