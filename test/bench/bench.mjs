@@ -72,7 +72,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
-  apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts
+  apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts, compared with release 0.4.0
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
   delivery    with 100,000 hosts: cached reads with and without the request log, and metadctl readers;
               metadctl rollout with 10,000 waiting hosts on three voters and a learner

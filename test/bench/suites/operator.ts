@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { type ChildProcess, execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,9 +17,10 @@ const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
 /** Quick requests are repeated this often in each pass. */
 const REPEATS = 20;
 
-interface Fleet {
+export interface Fleet {
   readonly hosts: number;
   readonly endpoint: string;
+  readonly pid: number;
   readonly metadata: number;
   readonly client: MetadManageClient;
   readonly stop: () => Promise<void>;
@@ -172,9 +173,18 @@ async function measureGuest(fleet: Fleet): Promise<void> {
   );
 }
 
-export async function startFleet(dir: string, hosts: number): Promise<Fleet> {
+/** `script` starts the node of an earlier release. */
+export async function startFleet(dir: string, hosts: number, script?: string): Promise<Fleet> {
   const [metadata = 0, manage, cluster] = await reservePorts(3);
-  const node = { id: 1, metadata, manage, cluster, dir, child: null };
+  const node = {
+    id: 1,
+    metadata,
+    manage,
+    cluster,
+    dir,
+    child: null as ChildProcess | null,
+    options: { script },
+  };
   startNode(node, ['--initial_cluster', `1=127.0.0.1:${cluster}`]);
   await untilReady(node);
   const endpoint = `http://127.0.0.1:${manage}`;
@@ -189,7 +199,7 @@ export async function startFleet(dir: string, hosts: number): Promise<Fleet> {
     client.close();
     return end(node.child, 'SIGTERM');
   };
-  return { hosts, endpoint, metadata, client, stop };
+  return { hosts, endpoint, metadata, pid: node.child?.pid ?? 0, client, stop };
 }
 
 function registrationOf(host: number) {
