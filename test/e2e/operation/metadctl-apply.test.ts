@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileS
 import { dirname, join } from 'node:path';
 import type { MetadManageClient } from '@metad/metad-api/client';
 import fc from 'fast-check';
-import { beforeAll, beforeEach, expect, test } from 'vitest';
+import { beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import type { ManageSession } from '../../../packages/cluster-api/src/metadctl/command/manage-command.ts';
 import { unknownMembers } from '../../../packages/cluster-api/src/metadctl/definition/settings.ts';
@@ -287,6 +287,14 @@ test('a large plan writes restrictions first, then whole hosts, and can be run a
   expect([hosts.length - 1, data.length]).toEqual([499, 499]);
   await run(`apply ${folder} --yes`);
   expect((await run(`apply ${folder}`)).output).toBe('Nothing to change.\n');
+});
+
+test('a part that is sent early has no effect before the part before it', async () => {
+  const rows = Array.from({ length: 1001 }, (_, at) => `h${at},10.0.${at >> 8}.${at & 255},z\n`).join('');
+  const hook = vi.fn(async (writes: number) => writes === 0 && Promise.reject(new Error('cut')));
+  await expect(applyWith(fileOf('hosts.csv', `name,address,zone\n${rows}`), hook)).rejects.toThrow(/^cut/);
+  expect(hook).toHaveBeenCalledTimes(2);
+  expect(await state()).toMatchObject({ hosts: [], data: [] });
 });
 
 test('new exceptions from a range come before the range and the data', async () => {
