@@ -68,9 +68,12 @@ test('a registration gets the refusals, warnings and response of the full way', 
     expect([written.status, warnings]).toEqual([expected.status, expected.headers.get(WARNING_HEADER)]);
     seen.warned += Number(warnings !== null);
     seen.refused += Number(!written.ok);
-    if (written.ok) {
+    // Without changes, a write ends at the version of the one before, which may have stated more.
+    const { addresses, mapping, rules } = value;
+    const repeat = () => quick.manage('PUT', put.put, { addresses, mapping, rules }, AS_JSON);
+    for (const response of written.ok ? [written, await repeat()] : []) {
       const read = await quick.manage('GET', put.put, undefined, AS_JSON);
-      expect([await written.text(), written.headers.get('etag')]).toEqual([
+      expect([await response.text(), response.headers.get('etag')]).toEqual([
         await read.text(),
         read.headers.get('etag'),
       ]);

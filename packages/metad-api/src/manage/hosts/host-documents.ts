@@ -1,4 +1,4 @@
-import type { StateView } from '@metad/kv-store';
+import type { StateView, Version } from '@metad/kv-store';
 import {
   firstGrantOf,
   type Grant,
@@ -112,11 +112,18 @@ export class HostReader {
   }
 }
 
-/** A host without boot files that a registration has just added. */
-export function newHostDocument(put: PutHost, host: HostRecord): Document {
-  return hostDocument(put.name, host, {
+/**
+ * A new host whose grant a write has just stated. The other parts are read: a write that changes nothing may have ended at the
+ * version of another one that gave more. Null if the host has boot files, which need a review.
+ */
+export function newHostDocument(view: StateView, put: PutHost, written: Version): Document | null {
+  if (put.mapping === undefined || put.rules === undefined) return null;
+  const [{ name }, registry] = [put, view.registry()];
+  const host = view.effects().registeredBy(name, written);
+  if (host === null || registry.files(name).length > 0) return null;
+  return hostDocument(name, host, {
     instanceId: host.instanceId,
-    session: put.session ?? undefined,
+    session: registry.session(name),
     first: firstGrantOf(put),
     differs: new Map(),
     files: [],

@@ -154,7 +154,7 @@ async function withHost(
   return { ...written, contentType, body, length, headers: { ...shown.headers, ...written.headers } };
 }
 
-/** A host that is as its registration has left it needs only its record. Null for others, and if it has boot files. */
+/** Null unless the host can be shown without reading its mapping and rules back. */
 function showNewHost(
   c: PortContext,
   operations: readonly ContentCommand[],
@@ -162,10 +162,10 @@ function showNewHost(
   { feed }: ManageParts,
 ): Answer | null {
   const [put] = hostsToRegister(operations) ?? [];
-  if (put === undefined || put.files?.length) return null;
+  if (put === undefined) return null;
   return feed.read((view, version) => {
-    const host = view.effects().registeredBy(put.name, written);
-    return host && hostAnswer(newHostDocument(put, host), c.get('form'), version);
+    const host = newHostDocument(view, put, written);
+    return host === null ? null : hostAnswer(host, c.get('form'), version);
   });
 }
 
