@@ -11,7 +11,7 @@ export { type KeySet, readKeySet, type SettingsReader } from './apply/key-set.ts
 export { PASS_SETTING, readPass, readUses, USES_SETTING } from './apply/learner-passes.ts';
 export { firstGrantOf, hostsToRegister } from './apply/new-hosts.ts';
 export { ERASED } from './apply/prior-values.ts';
-export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
+export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/registry-view.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
 export {
   CORRECTED_TIME_LEVEL,
@@ -31,6 +31,6 @@ export { WireError, WireReader } from './commands/wire-reader.ts';
 export { createDirectory } from './files/durable-file.ts';
 export { VERSION_STEP } from './restore.ts';
 export type { ClientKind } from './state/grant-texts.ts';
-export type { Preview } from './state/preview.ts';
+export type { Preview, PreviewOptions } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';
 export type { StateCopy } from './state-copy.ts';

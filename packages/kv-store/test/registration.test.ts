@@ -127,14 +127,15 @@ test.for([3, 4])('at level %i, a registration has the rows, preview and access o
       const commands = new CommandApplier(db, limits);
       expect(tryOut(db, commands, quick)).toBe(tryOut(db, commands, full));
 
-      const [{ onlyRegisters, ...planned }, tried] = [state.previewHere(quick), state.previewHere(full)];
+      const [planned, tried] = [state.previewHere(quick), state.previewHere(full)];
       const [one, other] = [planned, tried].map((preview) => ({
         ...preview,
         changes: isTight ? inAnyOrder(preview.changes) : preview.changes,
         access: inAnyOrder(preview.access),
       }));
       expect(one).toEqual(other);
-      seen.planned += Number(onlyRegisters === true);
+      const brief = state.previewHere(quick, { isBrief: true });
+      seen.planned += Number(brief.changes.length < planned.changes.length);
       seen.refused += Number(tried.result.type !== 'applied');
 
       applyCommands(state, quick);
@@ -163,7 +164,8 @@ test.for([
   const [quick, full] = [operations, [...operations, ...FULL_WAY]].map((one) =>
     state.previewHere(writeOf(one)),
   );
+  expect(state.previewHere(writeOf(operations), { isBrief: true }).changes).toEqual([]);
   state.close();
   expect(full?.isTruncated).toBe(true);
-  expect(JSON.stringify(quick) === JSON.stringify({ ...full, onlyRegisters: true })).toBe(true);
+  expect(JSON.stringify(quick) === JSON.stringify(full)).toBe(true);
 });

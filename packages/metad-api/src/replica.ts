@@ -1,5 +1,5 @@
 import type { AppliedBatch, Obstacle, StateSource, Version, WriteCommand } from '@metad/kv-store';
-import type { HostConflict, Preview } from '@metad/kv-store/internal';
+import type { HostConflict, Preview, PreviewOptions } from '@metad/kv-store/internal';
 import type { Problem } from './http/problem.ts';
 
 /**
@@ -12,7 +12,7 @@ export interface Replica {
   /** Replicates one write. Works on any node. After the outcome `applied`, `state` includes the write. */
   propose(write: WriteCommand): Promise<ProposeOutcome>;
   /** Applies a write to this node's state, and rolls it back. Default: there are no previews. */
-  preview?(write: WriteCommand): Promise<PreviewOutcome>;
+  preview?(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome>;
   /** Resolves when `state` includes everything that any node had committed before the call. */
   readBarrier(): Promise<BarrierOutcome>;
   /** The version that a read now sees at least. It may be ahead of the changes delivered to subscribers. */

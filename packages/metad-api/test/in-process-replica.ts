@@ -14,6 +14,7 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '@metad/kv-store';
+import type { PreviewOptions } from '@metad/kv-store/internal';
 import { type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import type {
   BarrierOutcome,
@@ -70,8 +71,11 @@ export class InProcessReplica implements Replica {
     return Promise.resolve(outcomeOf(result));
   }
 
-  preview(write: WriteCommand): Promise<PreviewOutcome> {
-    return Promise.resolve({ type: 'previewed', ...this.#machine.previewHere({ ...write, time: this.now }) });
+  preview(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome> {
+    return Promise.resolve({
+      type: 'previewed',
+      ...this.#machine.previewHere({ ...write, time: this.now }, options),
+    });
   }
 
   /** Applies several commands as one batch, as a group commit does. */

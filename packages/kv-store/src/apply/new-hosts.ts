@@ -1,9 +1,8 @@
 import type { Operations } from '../commands/command.ts';
 import { unruledGrant } from '../commands/host-model.ts';
-import { isAtOrBelow } from '../commands/path.ts';
 import type { Grant, PutHost } from '../commands/registry.ts';
 import { sorted, withParts } from './leases.ts';
-import { SEED_KEY } from './registry-view.ts';
+import { mapsSeed } from './registry-view.ts';
 
 // A registration is a write that adds hosts, and changes no other mapping, rule or record. Its operations say all that it
 // does to access, so nothing needs to be read back. Any other write takes the full way, with the same outcome.
@@ -27,10 +26,7 @@ export function hostsToRegister(operations: Operations): readonly PutHost[] | nu
 /** Not if it takes addresses, if their empty grant needs a mark, or if the data may decide its instance id. */
 function isSelfContained({ creates, takesOver, mapping, rules }: PutHost): boolean {
   if (!creates || takesOver || (mapping?.length === 0 && rules == null)) return false;
-  return (
-    mapping === undefined ||
-    (mapping.length <= MAX_KEYS && !mapping.some(([key]) => isAtOrBelow(key, SEED_KEY)))
-  );
+  return mapping === undefined || (mapping.length <= MAX_KEYS && !mapsSeed(mapping));
 }
 
 /** The grant of each address of a new host, as its rows would give it. */

@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import { canonicalPath } from '../commands/path.ts';
+import { canonicalPath, isAtOrBelow } from '../commands/path.ts';
 import {
   type Binding,
   type Grant,
@@ -153,8 +153,13 @@ export class RegistryView {
   }
 }
 
-export const SEED_KEY = '/cloud-init';
+const SEED_KEY = '/cloud-init';
 const INSTANCE_ID = '/meta-data/instance-id';
+
+/** Whether `seededInstanceId` could find anything for a client with this mapping. */
+export function mapsSeed(mapping: Grant['mapping']): boolean {
+  return mapping.some(([key]) => isAtOrBelow(key, SEED_KEY));
+}
 
 function prepareStatements(db: Database.Database) {
   return {

@@ -68,7 +68,7 @@ function outcomeOf(command: TreeCommand): Outcome {
 const MAX_COMPARED = 16;
 
 /** Keeps the last value of each path. */
-function eachOnce(leaves: readonly Leaf[]): readonly Leaf[] {
+export function eachOnce(leaves: readonly Leaf[]): readonly Leaf[] {
   const isFirst = (leaf: Leaf, at: number) => leaves.findIndex((other) => other[0] === leaf[0]) === at;
   if (leaves.length <= MAX_COMPARED && leaves.every(isFirst)) return leaves;
   const last = new Map(leaves);

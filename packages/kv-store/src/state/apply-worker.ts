@@ -9,7 +9,7 @@ const { file, job, limits }: ApplyInput = workerData;
 const result = runJob(() => {
   const state = StateMachine.openInWorker(file, limits);
   try {
-    return 'entry' in job ? state.apply([job.entry]) : state.previewHere(job.write);
+    return 'entry' in job ? state.apply([job.entry]) : state.previewHere(job.write, job.options);
   } finally {
     state.close();
   }

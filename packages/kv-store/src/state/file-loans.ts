@@ -3,9 +3,10 @@ import type { Entry } from '@metad/raft-core';
 import type { StateLimits } from '../apply/command-applier.ts';
 import type { WriteCommand } from '../commands/command.ts';
 import { runInWorker } from '../files/worker.ts';
+import type { PreviewOptions } from './preview.ts';
 
 /** An entry to apply, or a write to preview. */
-type Job = { readonly entry: Entry } | { readonly write: WriteCommand };
+type Job = { readonly entry: Entry } | { readonly write: WriteCommand; readonly options: PreviewOptions };
 
 /** Input of the apply worker. */
 export interface ApplyInput {

@@ -1,6 +1,7 @@
 import type { Registration } from '../apply/command-applier.ts';
 import { holdsNewNames } from '../apply/kept-values.ts';
 import { encodeRules } from '../apply/rule-table.ts';
+import { eachOnce } from '../commands/combine-commands.ts';
 import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow } from '../commands/path.ts';
 import { dataPathOf, isRecordKind } from '../commands/registry.ts';
@@ -35,16 +36,15 @@ export function planPreview(
       const branch = dataPathOf(host);
       if (!empty.delete(host) || !leaves.every(([path]) => isAtOrBelow(path, branch))) return null;
     }
-    for (const [path, value] of new Map(leaves)) found[tree].push(added(tree, path, value));
+    for (const [path, value] of eachOnce(leaves)) found[tree].push(added(tree, path, value));
   }
   for (const { kind, name, value } of records)
     if (isRecordKind(kind)) found[kind === 'file' ? kind : 'records'].push(added(kind, name, value));
-  const changes = Object.values(found).flat();
+  const changes = found.rules.concat(found.records, found.mapping, found.file, found.data);
   const names = changes.map(({ path }) => path);
   return holdsNewNames(undoBytes ?? 0, names) ? { changes, access } : null;
 }
 
-/** In the order of a preview. */
 type Lists = Record<'rules' | 'records' | 'mapping' | 'file' | 'data', PreviewedChange[]>;
 
 function added(kind: ChangeKind, path: string, after: string | null): PreviewedChange {

@@ -24,10 +24,13 @@ export interface Preview {
   /** Whether there are more changes than these. */
   readonly isTruncated: boolean;
   readonly access: readonly AccessChange[];
-  /** Set if the write only adds hosts and their data. It then changes nothing but what its operations say. */
-  readonly onlyRegisters?: true;
   /** All settings of sessions afterwards, if any of them changes. An address takes its mode along, and no history shows that. */
   readonly sessionSettings?: readonly Setting[];
+}
+
+export interface PreviewOptions {
+  /** Allows no `changes` for a write that only adds hosts and their data. It changes just what its operations say. */
+  readonly isBrief?: boolean;
 }
 
 /** A row with its stored texts. Null: there is no such row. */
@@ -52,7 +55,7 @@ export class Previewer {
     this.#view = new StateView(db, () => db.inTransaction);
   }
 
-  run(commands: CommandApplier, write: WriteCommand, before: Position): Preview {
+  run(commands: CommandApplier, write: WriteCommand, before: Position, { isBrief }: PreviewOptions): Preview {
     const reset = commands.mark();
     this.#db.exec('BEGIN IMMEDIATE');
     try {
@@ -61,7 +64,7 @@ export class Previewer {
       if (planned !== null) {
         const result = { type: 'applied', version: versionOf(before.version + 1) } as const;
         const { access, changes } = planned;
-        return { version: before.version, result, ...firstOf(changes), access, onlyRegisters: true };
+        return { version: before.version, result, ...firstOf(isBrief ? [] : changes), access };
       }
       const stamp = this.#view.setting(SESSION_STAMP_SETTING);
       const { result } = commands.apply({ ...write, idempotencyKey: '' }, before);

@@ -38,7 +38,7 @@ import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../fil
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { readCommand } from './entry-command.ts';
 import { FileLoans } from './file-loans.ts';
-import { type Preview, Previewer } from './preview.ts';
+import { type Preview, Previewer, type PreviewOptions } from './preview.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
 
 export interface AppliedEntries {
@@ -253,21 +253,21 @@ export class StateMachine {
    * wait. Rejects if the state is closed first, or with a StoreError, which has no lasting effect.
    * @internal
    */
-  async preview(write: WriteCommand): Promise<Preview> {
+  async preview(write: WriteCommand, options: PreviewOptions = {}): Promise<Preview> {
     while (this.#loans.isLent) await this.#loans.ended();
     this.#loans.throwIfClosed();
     const isLarge = this.#error.run(() => this.#commands.isLarge(write));
-    return isLarge ? await this.#loans.lend<Preview>({ write }) : this.previewHere(write);
+    return isLarge ? await this.#loans.lend<Preview>({ write, options }) : this.previewHere(write, options);
   }
 
   /**
    * `preview` that blocks this thread.
    * @internal
    */
-  previewHere(write: WriteCommand): Preview {
+  previewHere(write: WriteCommand, options: PreviewOptions = {}): Preview {
     return namingFile(this.#file, () => {
       this.#previewer ??= new Previewer(this.#db);
-      return this.#previewer.run(this.#commands, write, this.#position);
+      return this.#previewer.run(this.#commands, write, this.#position, options);
     });
   }
 

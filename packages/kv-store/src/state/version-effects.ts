@@ -320,7 +320,10 @@ function prepareStatements(db: Database.Database) {
         `SELECT name FROM ${addressesWith('name > ? AND name <= ?')} WHERE ${MAY_BE_WIDE}`,
       )
       .pluck(),
-    narrow: db.prepare<[name: string], 1>(`SELECT 1 FROM ${addressesWith('name = ?')} WHERE NOT ${MAY_BE_WIDE}`).pluck(),
+    // Without the plus, SQLite compiles the statement again for each run.
+    narrow: db
+      .prepare<[name: string], 1>(`SELECT 1 FROM ${addressesWith('name = +?')} WHERE NOT ${MAY_BE_WIDE}`)
+      .pluck(),
     level: db.prepare<[], number>('SELECT feature_level FROM state').pluck(),
     changedHosts: db
       .prepare<[version: number], string>("SELECT name FROM registry WHERE kind = 'host' AND version > ?")

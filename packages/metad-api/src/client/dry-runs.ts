@@ -65,7 +65,7 @@ export interface SessionChange {
 export interface PreviewOptions extends CallOptions {
   /** Also finds whom the write reaches or refuses. The node goes through all hosts for that, and may ask all members. */
   readonly reach?: boolean | undefined;
-  /** Lets the node leave out the changes of a write that only adds the hosts and data that it names. */
+  /** Without `reach`: the node may leave out the changes of a write that only adds hosts and their data. */
   readonly brief?: boolean | undefined;
 }
 

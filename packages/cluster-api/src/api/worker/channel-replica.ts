@@ -10,6 +10,7 @@ import {
   version,
   type WriteCommand,
 } from '@metad/kv-store';
+import type { PreviewOptions } from '@metad/kv-store/internal';
 import type {
   BarrierOutcome,
   PreviewOutcome,
@@ -171,11 +172,16 @@ export class ChannelReplica implements Replica {
     });
   }
 
-  preview(write: WriteCommand): Promise<PreviewOutcome> {
+  preview(write: WriteCommand, options: PreviewOptions = {}): Promise<PreviewOutcome> {
     const bytes = encodeCommand(write);
     if (bytes.byteLength > this.#maxEntryBytes) return this.#refuseSize(bytes);
     // The bytes may be a view of a larger buffer, and postMessage would copy all of that.
-    return this.#ask(this.#previews, (id) => ({ type: 'preview', id, command: new Uint8Array(bytes) }));
+    return this.#ask(this.#previews, (id) => ({
+      type: 'preview',
+      id,
+      command: new Uint8Array(bytes),
+      options,
+    }));
   }
 
   #refuseSize({ byteLength }: Uint8Array): Promise<Extract<ProposeOutcome, { type: 'refused' }>> {

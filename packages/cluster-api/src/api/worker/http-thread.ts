@@ -205,7 +205,7 @@ export class HttpThread {
         return;
       case 'preview':
         void this.#service.previews
-          .run(message.command)
+          .run(message.command, message.options)
           .then((outcome) => this.#outbox.post({ type: 'previewed', id: message.id, outcome }));
         return;
       case 'ping':

@@ -1,3 +1,4 @@
+import type { PreviewOptions } from '@metad/kv-store/internal';
 import type { BarrierOutcome, PreviewOutcome, ProposeOutcome, ReplicaStatus, Result } from '@metad/metad-api';
 import type { TokenOrder } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../base/config/node-config.ts';
@@ -40,7 +41,12 @@ export type ToConsensus =
       /** Milliseconds since 1970. */
       readonly postedAt: number;
     }
-  | { readonly type: 'preview'; readonly id: number; readonly command: Uint8Array }
+  | {
+      readonly type: 'preview';
+      readonly id: number;
+      readonly command: Uint8Array;
+      readonly options: PreviewOptions;
+    }
   | { readonly type: 'barrier'; readonly id: number }
   | { readonly type: 'metrics'; readonly id: number }
   | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask }

@@ -66,10 +66,10 @@ export class HostPlanner {
         steps.push(stepOf(PHASE.removal, planChange({ before: this.#alone(address), clients: [] })));
       }
     for (const [name, host] of hosts) {
-      const step = this.#planHost(name, host);
+      const step = this.#isSettled(name, host) ? null : this.#planHost(name, host);
       this.#warnOfMerge(name, host);
       this.#warnOfOtherMachine(name, host);
-      if (step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
+      if (step !== null && step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
     }
     for (const address of addresses.keys()) {
       const step = this.#planAddress(address);
@@ -145,6 +145,19 @@ export class HostPlanner {
     const grant = withParts(firstGrant(before), this.#definition.addresses.get(address));
     const phase = isEmpty(firstGrant(before)) && !forbids(grant) ? PHASE.addition : PHASE.access;
     return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
+  }
+
+  /** Whether the files state only the addresses of a host, and it has them. Most rows of a table are like that. */
+  #isSettled(name: string, { addresses, network: _, ...others }: HostDefinition): boolean {
+    const record = this.#present.hosts.get(name);
+    return (
+      addresses !== undefined &&
+      addresses.length > 0 &&
+      addresses.join() === record?.addresses.join() &&
+      Object.values(others).every((part) => part === undefined) &&
+      !addresses.some((address) => this.#definition.addresses.has(address)) &&
+      !this.#isInPruned(record.networks)
+    );
   }
 
   #planHost(name: string, wanted: HostDefinition): Step {

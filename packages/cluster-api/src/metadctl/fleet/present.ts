@@ -126,9 +126,12 @@ export function rootsOf(paths: () => Iterable<string>): string[] {
 /** Groups the paths by their first names. Returns null if there are too many groups. */
 function commonBranches(paths: Iterable<string>, depth: number): string[] | null {
   const groups = new Map<string, string>();
+  let common: string | undefined;
   for (const path of paths) {
+    // Most paths follow another one of their branch.
+    if (common !== undefined && isAtOrBelow(path, common)) continue;
     const group = path.split('/', depth + 1).join('/');
-    let common = groups.get(group) ?? path;
+    common = groups.get(group) ?? path;
     while (!isAtOrBelow(path, common)) common = parentOf(common) ?? ROOT;
     if (groups.set(group, common).size > MAX_ROOTS) return null;
   }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isFull, type Store } from '@metad/kv-store';
+import type { PreviewOptions } from '@metad/kv-store/internal';
 import type { PreviewOutcome } from '@metad/metad-api';
 import { reasonOf } from '../../base/process/reason.ts';
 import type { LeaderCalls } from './leader-calls.ts';
@@ -25,7 +26,7 @@ export class Previews {
     this.#calls = calls;
   }
 
-  async run(command: Uint8Array): Promise<PreviewOutcome> {
+  async run(command: Uint8Array, options: PreviewOptions = {}): Promise<PreviewOutcome> {
     if (this.#open >= MAX_OPEN || (this.#open > 0 && this.#openBytes + command.byteLength > MAX_OPEN_BYTES))
       return {
         type: 'refused',
@@ -35,7 +36,7 @@ export class Previews {
     this.#open += 1;
     this.#openBytes += command.byteLength;
     const started = this.#last.then(() => performance.now());
-    const outcome = started.then(() => this.#try(command)).catch(refusalFor);
+    const outcome = started.then(() => this.#try(command, options)).catch(refusalFor);
     this.#last = Promise.all([started, outcome]).then(([at]) =>
       rest(Math.min(performance.now() - at, this.#open > 1 ? REST_MS.max : REST_MS.alone)),
     );
@@ -47,10 +48,10 @@ export class Previews {
     }
   }
 
-  async #try(command: Uint8Array): Promise<PreviewOutcome> {
+  async #try(command: Uint8Array, options: PreviewOptions): Promise<PreviewOutcome> {
     const write = await this.#calls.admit(command);
     if (write.type !== 'write') return { type: 'refused', ...problemOf({ type: 'refused', error: write }) };
-    return { type: 'previewed', ...(await this.#store.state.preview(write)) };
+    return { type: 'previewed', ...(await this.#store.state.preview(write, options)) };
   }
 }
 

@@ -3,6 +3,7 @@ import {
   firstGrantOf,
   type Grant,
   type HostRecord,
+  mapsSeed,
   type PutHost,
   type SessionMode,
 } from '@metad/kv-store/internal';
@@ -72,10 +73,12 @@ export class HostReader {
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
     let first = host.parked;
+    let mayHaveSeed = false;
     const differs = new Map<string, Document>();
     for (const address of host.addresses) {
       const grant = yield* this.#grant(address);
       if (grant.type === 'problem') return grant;
+      mayHaveSeed ||= mapsSeed(grant.value.mapping);
       if (first === null) first = grant.value;
       else if (JSON.stringify(first) !== JSON.stringify(grant.value))
         differs.set(address, record(grantDocument(grant.value)));
@@ -84,7 +87,7 @@ export class HostReader {
     for (const [, grant] of host.next ?? []) yield* this.#count(grant);
     const session = registry.session(name);
     const { files, warnings } = boot ?? { files: registry.files(name), warnings: [] };
-    const instanceId = registry.instanceIdOf(host);
+    const instanceId = mayHaveSeed ? registry.instanceIdOf(host) : host.instanceId;
     return ok(hostDocument(name, host, { instanceId, session, first, differs, files, warnings }));
   }
 

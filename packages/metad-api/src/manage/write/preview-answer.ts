@@ -25,7 +25,9 @@ export const PREVIEW_QUERY = queryOf(
     brief: z
       .enum(['true', 'false'], 'expected "true" or "false"')
       .optional()
-      .describe('Leave out the changes of a write that only adds the hosts and data that it names'),
+      .describe(
+        'Without `reach`: the node may leave out the changes of a write that only adds hosts and their data',
+      ),
   }),
 );
 

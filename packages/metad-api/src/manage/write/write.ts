@@ -194,17 +194,18 @@ async function preview(
   { command, plan, request, review, mayReadRules }: Ready,
   parts: ManageParts,
 ): Promise<Result> {
-  const outcome = (await parts.replica.preview?.(command)) ?? NO_PREVIEWS;
+  // A forecast needs the changes.
+  const isBrief = request.search?.get('brief') === 'true' && request.search.get('reach') !== 'true';
+  const outcome = (await parts.replica.preview?.(command, { isBrief })) ?? NO_PREVIEWS;
   if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
   const { result, version } = outcome;
   if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
   const tried = { preview: outcome, operations: command.operations };
   const forecast = mayReadRules ? await forecastIfAsked(request, tried, parts) : ok(null);
   if (forecast.type === 'problem') return forecast.problem;
-  const isBrief = outcome.onlyRegisters && request.search?.get('brief') === 'true';
   const { document } = await inTurns(
     previewDocument(
-      isBrief ? { ...outcome, changes: [], isTruncated: false } : outcome,
+      outcome,
       { ...(await review(outcome.access)), forecast: forecast.value },
       request.identity,
     ),
