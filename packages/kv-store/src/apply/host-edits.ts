@@ -153,6 +153,8 @@ export class HostEdits {
       if (kind === 'address') clients.push(name);
       else if (kind === 'host') this.#reindex(name, null, value);
     }
+    // As `finish` does. So the rows are the same even in a state with a stray mark.
+    for (const client of clients) this.records.mark('unnamed', client, false);
     this.records.flush(recording, new Set());
     return { clients, networks: [] };
   }

@@ -63,7 +63,7 @@ export class RecordEdits {
     edit.value = value;
   }
 
-  /** Adds or removes a row without a value. Only `flush` may follow, and a row that was added must not be removed. */
+  /** Adds or removes a row without a value. An added row may be missing until `flush`, so don't remove it before. */
   mark(kind: IndexKind, name: string, isPresent: boolean): void {
     if (isPresent) this.#added.add(kind, name, 0, 0, '');
     else this.#remove.run(kind, name);

@@ -1,7 +1,16 @@
 import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../differences.ts';
-import { fromStored, type Grant, grantDifferences, grantDocument, isEmpty, isSame, NO_GRANT, nextOf } from '../grant.ts';
+import {
+  fromStored,
+  type Grant,
+  grantDifferences,
+  grantDocument,
+  isEmpty,
+  isSame,
+  NO_GRANT,
+  nextOf,
+} from '../grant.ts';
 import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
 import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host.ts';
