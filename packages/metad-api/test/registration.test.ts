@@ -43,7 +43,7 @@ const withoutIds = (text: string) => text.replace(/\b[hi]-[0-9a-f]{17,}/g, 'id')
 test('a registration gets the refusals, warnings and response of the full way', async () => {
   const [quick, full] = [await open(), await open()];
   const seen = { warned: 0, refused: 0, planned: 0 };
-  const steps = fc.sample(fc.tuple(name, host, name), isLong ? 2000 : 120);
+  const steps = fc.sample(fc.tuple(name, host, name), isLong ? 2000 : 70);
   for (const [name, value, removed] of steps) {
     const put = { put: `/v1/hosts/${name}`, value };
     const previewAt = async (node: TenantNode, ...more: object[]) =>

@@ -1,4 +1,4 @@
-import { isAtOrBelow } from '@metad/kv-store/internal/path';
+import { isAtOrBelow, markHandled } from '@metad/kv-store';
 import type { Warned, WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../operator/differences.ts';
 import { unplanned } from '../../operator/previews.ts';
@@ -44,8 +44,7 @@ export async function previewPlan(
       show(i, parts.length);
       // The node reads the next part while it tries this one.
       const [asking, next] = [early ?? trial.ask(part), parts[i + 1]];
-      early = next && trial.ask(next);
-      early?.catch(() => undefined);
+      early = next && markHandled(trial.ask(next));
       const { preview, warnings } = await trial.run(part, asking, { isFirst: i === 0 });
       forecast = joinForecasts(forecast, preview ?? {});
       for (const warning of withoutFilledTargets(preview ?? { warnings }, definition)) reported.add(warning);
