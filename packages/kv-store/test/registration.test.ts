@@ -6,7 +6,7 @@ import { isLong } from '../../../test/effort.ts';
 import { CommandApplier, STATE_LIMITS } from '../src/apply/command-applier.ts';
 import { decodePosition, type PositionRow, READ_POSITION } from '../src/apply/position.ts';
 import { type ContentCommand, type Leaf, type WriteCommand, writeOf } from '../src/commands/command.ts';
-import { CLIENT_MODE_SETTING } from '../src/commands/registry.ts';
+import { CLIENT_MODE_SETTING, type PutHost } from '../src/commands/registry.ts';
 import { StateMachine } from '../src/state/state-machine.ts';
 import { StateView } from '../src/state/state-view.ts';
 import { applyCommands, temporaryDirectory } from './fixtures.ts';
@@ -168,4 +168,33 @@ test.for([
   state.close();
   expect(full?.isTruncated).toBe(true);
   expect(JSON.stringify(quick) === JSON.stringify(full)).toBe(true);
+});
+
+test.for<Partial<PutHost>>([
+  { addresses: ['10.0.0.1'], takesOver: true },
+  { addresses: ['10.0.0.2'], mapping: [['/cloud-init', '/seed']] },
+  { addresses: ['10.0.0.2'], mapping: [] },
+])('a new host with %j has the rows of the full way', (parts) => {
+  const file = join(temporaryDirectory(), 'state.db');
+  const state = StateMachine.open(file);
+  const put: PutHost = {
+    type: 'putHost',
+    name: 'a',
+    creates: true,
+    takesOver: false,
+    addresses: ['10.0.0.1'],
+  };
+  applyCommands(
+    state,
+    { type: 'setFeatureLevel', level: 4 },
+    put,
+    merge('data', '/seed/meta-data/instance-id', 'i'),
+  );
+  const db = new Database(file);
+  const [quick, full] = [[], FULL_WAY].map((more) =>
+    tryOut(db, new CommandApplier(db, STATE_LIMITS), writeOf([{ ...put, name: 'b', ...parts }, ...more])),
+  );
+  db.close();
+  state.close();
+  expect(quick).toBe(full);
 });
