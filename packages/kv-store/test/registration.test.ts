@@ -174,7 +174,7 @@ test.for<Partial<PutHost>>([
   { addresses: ['10.0.0.1'], takesOver: true },
   { addresses: ['10.0.0.2'], mapping: [['/cloud-init', '/seed']] },
   { addresses: ['10.0.0.2'], mapping: [] },
-])('a new host with %j has the rows of the full way', (parts) => {
+])('a new host with %j has the rows and the preview of the full way', (parts) => {
   const file = join(temporaryDirectory(), 'state.db');
   const state = StateMachine.open(file);
   const put: PutHost = {
@@ -191,10 +191,11 @@ test.for<Partial<PutHost>>([
     merge('data', '/seed/meta-data/instance-id', 'i'),
   );
   const db = new Database(file);
-  const [quick, full] = [[], FULL_WAY].map((more) =>
-    tryOut(db, new CommandApplier(db, STATE_LIMITS), writeOf([{ ...put, name: 'b', ...parts }, ...more])),
-  );
+  const [quick, full] = [[], FULL_WAY].map((more) => {
+    const write = writeOf([{ ...put, name: 'b', ...parts }, ...more]);
+    return [tryOut(db, new CommandApplier(db, STATE_LIMITS), write), state.previewHere(write)];
+  });
   db.close();
   state.close();
-  expect(quick).toBe(full);
+  expect(quick).toEqual(full);
 });
