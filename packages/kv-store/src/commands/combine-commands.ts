@@ -21,6 +21,8 @@ export interface Outcome {
 export function combineCommands(commands: readonly TreeCommand[]): Outcome {
   const [only] = commands;
   if (commands.length === 1 && only !== undefined) return outcomeOf(only);
+  if (commands.every((command) => command.type === 'merge'))
+    return { cleared: [], removed: [], leaves: eachOnce(commands.flatMap(({ leaves }) => leaves)) };
   const cleared = new Map<string, number>();
   const removed = new Set<string>();
   const leaves = new Map<string, { readonly value: string; readonly setBy: number }>();
@@ -66,7 +68,7 @@ function outcomeOf(command: TreeCommand): Outcome {
 const MAX_COMPARED = 16;
 
 /** Keeps the last value of each path. */
-function eachOnce(leaves: readonly Leaf[]): readonly Leaf[] {
+export function eachOnce(leaves: readonly Leaf[]): readonly Leaf[] {
   const isFirst = (leaf: Leaf, at: number) => leaves.findIndex((other) => other[0] === leaf[0]) === at;
   if (leaves.length <= MAX_COMPARED && leaves.every(isFirst)) return leaves;
   const last = new Map(leaves);

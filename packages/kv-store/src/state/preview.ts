@@ -10,7 +10,8 @@ import {
   type WriteResult,
 } from '../commands/command.ts';
 import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../commands/registry.ts';
-import type { Version } from '../commands/version.ts';
+import { type Version, version as versionOf } from '../commands/version.ts';
+import { planPreview } from './planned-preview.ts';
 import { StateView } from './state-view.ts';
 import type { AccessChange } from './version-effects.ts';
 
@@ -27,6 +28,11 @@ export interface Preview {
   readonly sessionSettings?: readonly Setting[];
 }
 
+export interface PreviewOptions {
+  /** Allows no `changes` for a write that only adds hosts and their data. It changes just what its operations say. */
+  readonly isBrief?: boolean;
+}
+
 /** A row with its stored texts. Null: there is no such row. */
 export interface PreviewedChange {
   readonly kind: ChangeKind;
@@ -39,7 +45,7 @@ const MAX_CHANGES = 10_000;
 /** The list ends with the change that makes it longer than this. */
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 
-/** Applies writes on the writer's connection, reads what they did, and rolls them back. */
+/** Applies writes on the writer's connection, reads what they did, and rolls them back. A registration is only planned. */
 export class Previewer {
   readonly #db: Database.Database;
   readonly #view: StateView;
@@ -49,10 +55,17 @@ export class Previewer {
     this.#view = new StateView(db, () => db.inTransaction);
   }
 
-  run(commands: CommandApplier, write: WriteCommand, before: Position): Preview {
+  run(commands: CommandApplier, write: WriteCommand, before: Position, { isBrief }: PreviewOptions): Preview {
     const reset = commands.mark();
     this.#db.exec('BEGIN IMMEDIATE');
     try {
+      const registration = commands.planRegistration({ ...write, idempotencyKey: '' }, before);
+      const planned = registration && planPreview(registration, write.undoBytes, this.#view.effects());
+      if (planned !== null) {
+        const result = { type: 'applied', version: versionOf(before.version + 1) } as const;
+        const { access, changes } = planned;
+        return { version: before.version, result, ...firstOf(isBrief ? [] : changes), access };
+      }
       const stamp = this.#view.setting(SESSION_STAMP_SETTING);
       const { result } = commands.apply({ ...write, idempotencyKey: '' }, before);
       const { version } = result;
@@ -93,6 +106,17 @@ export class Previewer {
     const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
     return { changes, isTruncated: !isWhole || priors.length > MAX_CHANGES };
   }
+}
+
+/** Cuts a list where `#changesOf` would. */
+function firstOf(all: readonly PreviewedChange[]): Pick<Preview, 'changes' | 'isTruncated'> {
+  let characters = 0;
+  const last = all.findIndex(({ after }) => {
+    characters += after?.length ?? 0;
+    return characters > MAX_CHARACTERS;
+  });
+  const changes = all.slice(0, last < 0 ? MAX_CHANGES : Math.min(last + 1, MAX_CHANGES));
+  return { changes, isTruncated: last >= 0 || changes.length < all.length };
 }
 
 /** If the list is cut, it has the changes of access, which a sender can foresee least. */

@@ -3,13 +3,21 @@ import { ClientRows } from '../apply/client-rows.ts';
 import { type AccessPrior, EarlierAccess } from '../apply/earlier-access.ts';
 import { IS_UNDOABLE } from '../apply/kept-values.ts';
 import { asideTables } from '../apply/large-edits.ts';
+import { firstGrantOf, hostsToRegister } from '../apply/new-hosts.ts';
 import { decodeValues, type PriorValue } from '../apply/prior-values.ts';
 import { RegistryView } from '../apply/registry-view.ts';
-import type { ChangeKind } from '../commands/command.ts';
+import { type ChangeKind, isUndo, type Operations } from '../commands/command.ts';
 import { LEASES_LEVEL } from '../commands/feature-level.ts';
 import { type HostGrants, hostClaimedBy, hostNamedBy } from '../commands/host-model.ts';
 import { rangeBelow, segmentsOf } from '../commands/path.ts';
-import { clientAt, dataPathOf, type Grant, type HostRecord, networkNameOf } from '../commands/registry.ts';
+import {
+  clientAt,
+  dataPathOf,
+  type Grant,
+  type HostRecord,
+  networkNameOf,
+  type PutHost,
+} from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
 /** Everything that decides what the machines of a host see, and who they are. */
@@ -76,6 +84,11 @@ export class VersionEffects {
     return { names: last === null ? [] : this.#statements.wide.all(after, last), last };
   }
 
+  /** Whether this is the address of a host that `wideAddresses` would leave out. */
+  isNarrowAddress(client: string): boolean {
+    return this.#statements.narrow.get(client) !== undefined;
+  }
+
   /** The old values in the history; null if it has only names, or nothing. */
   listed(version: Version): readonly PriorValue[] | null {
     const text = this.#statements.changes.get(version);
@@ -115,6 +128,41 @@ export class VersionEffects {
       return isClaim ? [[host, { id: '', networks: [networkNameOf(client)], tenant: '' }]] : [];
     });
     return { hosts, last };
+  }
+
+  /**
+   * Like `accessChanges` for a write with these operations that has ended at `version`. A registration needs no old values
+   * for that, and no look at the rows that it has added.
+   */
+  *accessChangesBy(operations: Operations, version: Version): Generator<AccessChange | undefined> {
+    const found = hostsToRegister(operations);
+    const hosts = found !== null && this.#hasOldValues(version) ? found : null;
+    const changes: AccessChange[] = [];
+    for (const put of hosts ?? []) {
+      const record = this.registeredBy(put.name, version);
+      if (record === null) break;
+      changes.push(this.accessOfNew(put, record));
+      yield;
+    }
+    if (changes.length === hosts?.length) yield* changes;
+    else yield* this.accessChanges(version, isUndo(operations) ? operations[0].version : null);
+  }
+
+  /** The record of a host that this version has added, and that is unchanged since; else null. */
+  registeredBy(name: string, version: Version): HostRecord | null {
+    const row = this.#registry.row('host', name);
+    const record: HostRecord | null = row?.touched === version ? JSON.parse(row.value) : null;
+    return record?.born === version && record.isRegistered ? record : null;
+  }
+
+  /** What a registration changes for one of its hosts. */
+  accessOfNew(put: PutHost, record: HostRecord): Extract<AccessChange, { type: 'host' }> {
+    const { name, session = null } = put;
+    const { id, born, tenant, networks, parked } = record;
+    const grant = firstGrantOf(put);
+    const addresses = record.addresses.map((address) => [address, grant] as const);
+    const after = { id, tenant, networks, session, addresses, parked, next: [] };
+    return { type: 'host', name, before: null, after, hasOlderData: this.#hasOlderData(name, born) };
   }
 
   /** Yields undefined where it has worked without a result. `undone` is the version that this one undid. */
@@ -180,14 +228,20 @@ export class VersionEffects {
     }
   }
 
+  #hasOldValues(version: Version): boolean {
+    const { isListed, hasKept } = this.#statements;
+    return isListed.get(version) === 1 || hasKept.get(version) !== undefined;
+  }
+
   #hasOlderData(host: string, version: number): boolean {
     const path = dataPathOf(host);
-    return this.#statements.older.get({ path, ...rangeBelow(path), version }) === 1;
+    const { from, to } = rangeBelow(path);
+    return this.#statements.older.get(path, version, from, to, version) === 1;
   }
 }
 
 /** Empty for a path outside the branches of hosts. */
-function hostAbove(path: string): string {
+export function hostAbove(path: string): string {
   const [top, name = ''] = segmentsOf(path);
   return top === 'nodes' ? name : '';
 }
@@ -199,6 +253,18 @@ function accessOf(state: EarlierAccess, name: string): HostAccess | null {
   return { id, tenant, networks, session: state.record('session', name), ...state.grantsOf(host) };
 }
 
+/** SQL for addresses of hosts, with their rules and the branch of their `own` data. */
+function addressesWith(condition: string): string {
+  return `(SELECT name, '/nodes/' || (value ->> 'host') AS own FROM registry WHERE kind = 'address' AND ${condition})
+    LEFT JOIN rules ON rules.host = name`;
+}
+
+/** A target may be layers, or a path that is not canonical. */
+const MAY_BE_WIDE = `iif(rules.host IS NOT NULL,
+  instr(replace(rules, '"' || own || '"', ''), '"/nodes') OR instr(rules, '"/*') OR instr(rules, '"/"'),
+  EXISTS (SELECT 1 FROM mapping WHERE path >= '/' || name || '/' AND path < '/' || name || '0' AND value != own
+    AND (instr(value, 'nodes') OR instr(value, '/.') OR instr(value, '/"') OR trim(value, '/') = '')))`;
+
 function prepareStatements(db: Database.Database) {
   const kept = 'SELECT kind, name, before FROM main.kept WHERE version = ? AND kind';
   return {
@@ -208,6 +274,11 @@ function prepareStatements(db: Database.Database) {
       .pluck(),
     changes: db
       .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version = ?')
+      .pluck(),
+    isListed: db
+      .prepare<[version: number], 0 | 1 | null>(
+        "SELECT json_array_length(changes, '$[0]') > 2 FROM history WHERE version = ?",
+      )
       .pluck(),
     hasKept: db.prepare<[version: number], 1>('SELECT 1 FROM undo WHERE version = ? AND expired = 0'),
     keptAccess: db
@@ -244,26 +315,23 @@ function prepareStatements(db: Database.Database) {
         "SELECT max(name) FROM (SELECT name FROM registry WHERE kind = 'address' AND name > ? ORDER BY name LIMIT ?)",
       )
       .pluck(),
-    // A target may be layers, or a path that is not canonical.
     wide: db
       .prepare<[after: string, last: string], string>(
-        `SELECT name FROM (
-           SELECT name, '/nodes/' || (value ->> 'host') AS own FROM registry WHERE kind = 'address' AND name > ? AND name <= ?
-         ) LEFT JOIN rules ON rules.host = name
-         WHERE iif(rules.host IS NOT NULL,
-           instr(replace(rules, '"' || own || '"', ''), '"/nodes') OR instr(rules, '"/*') OR instr(rules, '"/"'),
-           EXISTS (SELECT 1 FROM mapping WHERE path >= '/' || name || '/' AND path < '/' || name || '0' AND value != own
-             AND (instr(value, 'nodes') OR instr(value, '/.') OR instr(value, '/"') OR trim(value, '/') = '')))`,
+        `SELECT name FROM ${addressesWith('name > ? AND name <= ?')} WHERE ${MAY_BE_WIDE}`,
       )
+      .pluck(),
+    // Without the plus, SQLite compiles the statement again for each run.
+    narrow: db
+      .prepare<[name: string], 1>(`SELECT 1 FROM ${addressesWith('name = +?')} WHERE NOT ${MAY_BE_WIDE}`)
       .pluck(),
     level: db.prepare<[], number>('SELECT feature_level FROM state').pluck(),
     changedHosts: db
       .prepare<[version: number], string>("SELECT name FROM registry WHERE kind = 'host' AND version > ?")
       .pluck(),
     older: db
-      .prepare<{ path: string; from: string; to: string; version: number }, 0 | 1>(
-        `SELECT EXISTS (SELECT 1 FROM data WHERE path = :path AND version < :version)
-           OR EXISTS (SELECT 1 FROM data WHERE path >= :from AND path < :to AND version < :version)`,
+      .prepare<[path: string, version: number, from: string, to: string, version: number], 0 | 1>(
+        `SELECT EXISTS (SELECT 1 FROM data WHERE path = ? AND version < ?)
+           OR EXISTS (SELECT 1 FROM data WHERE path >= ? AND path < ? AND version < ?)`,
       )
       .pluck(),
   };

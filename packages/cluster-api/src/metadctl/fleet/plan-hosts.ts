@@ -22,9 +22,6 @@ export interface HostOptions {
   readonly takesOver: boolean;
 }
 
-/** A step, with the name of the host that it creates. */
-export type HostStep = Step & { readonly creates?: string };
-
 /** Plans hosts, and the addresses without one. */
 export class HostPlanner {
   /** Complete after `plan`. */
@@ -55,9 +52,9 @@ export class HostPlanner {
     if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.failed);
   }
 
-  plan(): HostStep[] {
+  plan(): Step[] {
     const { hosts, addresses } = this.#definition;
-    const steps: HostStep[] = [];
+    const steps: Step[] = [];
     for (const host of this.#present.hosts.values())
       if (this.#isPruned(host)) {
         this.#definition.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
@@ -69,10 +66,10 @@ export class HostPlanner {
         steps.push(stepOf(PHASE.removal, planChange({ before: this.#alone(address), clients: [] })));
       }
     for (const [name, host] of hosts) {
-      const step = this.#planHost(name, host);
+      const step = this.#isSettled(name, host) ? null : this.#planHost(name, host);
       this.#warnOfMerge(name, host);
       this.#warnOfOtherMachine(name, host);
-      if (step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
+      if (step !== null && step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
     }
     for (const address of addresses.keys()) {
       const step = this.#planAddress(address);
@@ -150,7 +147,20 @@ export class HostPlanner {
     return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
   }
 
-  #planHost(name: string, wanted: HostDefinition): HostStep {
+  /** Whether the files state only the addresses of a host, and it has them. Most rows of a table are like that. */
+  #isSettled(name: string, { addresses, network: _, ...others }: HostDefinition): boolean {
+    const record = this.#present.hosts.get(name);
+    return (
+      addresses !== undefined &&
+      addresses.length > 0 &&
+      addresses.join() === record?.addresses.join() &&
+      Object.values(others).every((part) => part === undefined) &&
+      !addresses.some((address) => this.#definition.addresses.has(address)) &&
+      !this.#isInPruned(record.networks)
+    );
+  }
+
+  #planHost(name: string, wanted: HostDefinition): Step {
     const record = this.#present.hosts.get(name) ?? null;
     const before: Host = record
       ? hostOf(record, 0)

@@ -1,7 +1,16 @@
-import { networkNameOf } from '@metad/kv-store/internal/host-model';
+import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
 import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type Difference, recordDifferences } from '../differences.ts';
-import { type Grant, grantDifferences, grantDocument, isEmpty, isSame, NO_GRANT, nextOf } from '../grant.ts';
+import {
+  fromStored,
+  type Grant,
+  grantDifferences,
+  grantDocument,
+  isEmpty,
+  isSame,
+  NO_GRANT,
+  nextOf,
+} from '../grant.ts';
 import type { BatchPlan } from '../previews.ts';
 import { targetOf } from '../values.ts';
 import { type Client, differs, firstGrant, type Host, waitingNetworks } from './host.ts';
@@ -82,7 +91,7 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   const parts = {
     ...settings,
     ...((isNew || hasNewAddresses) && { addresses }),
-    ...(whole && grantDocument(whole)),
+    ...(whole && !(isNew && isSame(whole, fromStored(unruledGrant(name)))) && grantDocument(whole)),
     ...(next.length > 0 && {
       next: Object.fromEntries(next.map(([one, grant]) => [one, grantDocument(grant)])),
     }),
@@ -210,6 +219,7 @@ function settingDifferences({ before, settings = {} }: HostChange): Difference[]
   const given = Object.entries({ ...plain, ...identityMembers(identity) }).filter(
     ([, value]) => value !== undefined,
   );
+  if (given.length === 0) return [];
   const present = new Map(Object.entries({ ...before.record, ...identityMembers(before.record?.identity) }));
   const name = `host ${before.name}`;
   const from = Object.fromEntries(given.map(([member]) => [member, present.get(member)]));

@@ -1,5 +1,12 @@
-import type { StateView } from '@metad/kv-store';
-import type { Grant } from '@metad/kv-store/internal';
+import type { StateView, Version } from '@metad/kv-store';
+import {
+  firstGrantOf,
+  type Grant,
+  type HostRecord,
+  mapsSeed,
+  type PutHost,
+  type SessionMode,
+} from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
@@ -65,12 +72,13 @@ export class HostReader {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
-    const { id, tenant, identity, addresses, networks } = host;
     let first = host.parked;
+    let mayHaveSeed = false;
     const differs = new Map<string, Document>();
-    for (const address of addresses) {
+    for (const address of host.addresses) {
       const grant = yield* this.#grant(address);
       if (grant.type === 'problem') return grant;
+      mayHaveSeed ||= mapsSeed(grant.value.mapping);
       if (first === null) first = grant.value;
       else if (JSON.stringify(first) !== JSON.stringify(grant.value))
         differs.set(address, record(grantDocument(grant.value)));
@@ -79,23 +87,8 @@ export class HostReader {
     for (const [, grant] of host.next ?? []) yield* this.#count(grant);
     const session = registry.session(name);
     const { files, warnings } = boot ?? { files: registry.files(name), warnings: [] };
-    return ok(
-      record({
-        name,
-        id,
-        instanceId: registry.instanceIdOf(host),
-        ...(tenant !== '' && { tenant }),
-        ...(session && { session }),
-        ...(identity && { identity: identityDocument(identity) }),
-        addresses,
-        networks,
-        ...grantDocument(first ?? NO_GRANT),
-        ...nextDocument(host, differs.size === 0 ? first : null),
-        files: files.map((file) => file.name),
-        ...(warnings.length > 0 && { warnings }),
-        differs,
-      }),
-    );
+    const instanceId = mayHaveSeed ? registry.instanceIdOf(host) : host.instanceId;
+    return ok(hostDocument(name, host, { instanceId, session, first, differs, files, warnings }));
   }
 
   *client(address: string): Steps<Checked<Document>> {
@@ -120,4 +113,56 @@ export class HostReader {
     this.#characters += length;
     if (this.#meter.isFullWith(3 * LOOK_LEAVES, length)) yield;
   }
+}
+
+/**
+ * A new host whose grant a write has just stated. The other parts are read: a write that changes nothing may have ended at the
+ * version of another one that gave more. Null if the host has boot files, which need a review.
+ */
+export function newHostDocument(view: StateView, put: PutHost, written: Version): Document | null {
+  if (put.mapping === undefined || put.rules === undefined) return null;
+  const [{ name }, registry] = [put, view.registry()];
+  const host = view.effects().registeredBy(name, written);
+  if (host === null || registry.files(name).length > 0) return null;
+  return hostDocument(name, host, {
+    instanceId: host.instanceId,
+    session: registry.session(name),
+    first: firstGrantOf(put),
+    differs: new Map(),
+    files: [],
+    warnings: [],
+  });
+}
+
+/** What a host has outside its record. */
+interface HostRows {
+  readonly instanceId: string;
+  readonly session: SessionMode | undefined;
+  readonly first: Grant | null;
+  readonly differs: Map<string, Document>;
+  readonly files: readonly { readonly name: string }[];
+  readonly warnings: readonly string[];
+}
+
+function hostDocument(
+  name: string,
+  host: HostRecord,
+  { instanceId, session, first, differs, files, warnings }: HostRows,
+): Document {
+  const { id, tenant, identity, addresses, networks } = host;
+  return record({
+    name,
+    id,
+    instanceId,
+    ...(tenant !== '' && { tenant }),
+    ...(session && { session }),
+    ...(identity && { identity: identityDocument(identity) }),
+    addresses,
+    networks,
+    ...grantDocument(first ?? NO_GRANT),
+    ...nextDocument(host, differs.size === 0 ? first : null),
+    files: files.map((file) => file.name),
+    ...(warnings.length > 0 && { warnings }),
+    differs,
+  });
 }

@@ -22,6 +22,12 @@ export const PREVIEW_QUERY = queryOf(
       .describe(
         'Find whom the write reaches, who would be refused, and what changed mappings and rules show',
       ),
+    brief: z
+      .enum(['true', 'false'], 'expected "true" or "false"')
+      .optional()
+      .describe(
+        'Without `reach`: the node may leave out the changes of a write that only adds hosts and their data',
+      ),
   }),
 );
 
