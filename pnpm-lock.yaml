@@ -91,7 +91,7 @@ catalogs:
       specifier: 4.6.7
       version: 4.6.7
 
-packageExtensionsChecksum: sha256-dxdYyqYEn0WlyMsVQp1hnR528W2V0PaX+3BcmNfqO+8=
+packageExtensionsChecksum: sha256-rXGkYCfNnBFzmVWsJV3oHix1a8lBgIMnDmuKsKxuPE8=
 
 importers:
 
@@ -122,8 +122,8 @@ importers:
         specifier: 'catalog:'
         version: 4.11.0
       playwright-core:
-        specifier: 1.66.1
-        version: 1.66.1
+        specifier: 1.64.1
+        version: 1.64.1
       rolldown:
         specifier: 1.5.0
         version: 1.5.0
@@ -1046,8 +1046,8 @@ packages:
     resolution: {integrity: sha512-bk1ZMTwG/Vymx+zPoa28MhNzucFvXJWp3csrSuxuHPSMeUettaCoQ5Jvg07mtC4JGNpcfTwz41oVCnNgBK9+vA==}
     hasBin: true
 
-  playwright-core@1.66.1:
-    resolution: {integrity: sha512-lP5efAl+gYWinAxY57w9Nmrx84KG5xTxwNkMp+wygEFVXHLLjSIoVqRqW0DgJlLcTdr4qOKjyiyMb3tLHxJBAg==}
+  playwright-core@1.64.1:
+    resolution: {integrity: sha512-BC4s8y6SEVA6Q1rSxZTto8hI1KUI3xXlHGZgvGqP4IqPdI/a6FX9H29IDNz7vKo9l21b6LfYosScPL6M3xxyDQ==}
     engines: {node: '>=20'}
     hasBin: true
 
@@ -1825,7 +1825,7 @@ snapshots:
       sonic-boom: 4.2.1
       thread-stream: 4.2.1
 
-  playwright-core@1.66.1: {}
+  playwright-core@1.64.1: {}
 
   postcss@8.5.35:
     dependencies:

@@ -26,7 +26,8 @@ packageExtensions:
       "@types/node": "catalog:"
       axe-core: 4.14.1
       fast-check: "catalog:"
-      playwright-core: 1.66.1
+      # From 1.65 on, it sends Firefox a command that ESR 153 lacks.
+      playwright-core: 1.64.1
       rolldown: 1.5.0
       typescript: 7.0.2
       vite: "catalog:"

@@ -41,7 +41,7 @@ const TABLES = {
   tree: ['as the tree grows', 'restart of one node', 'a new learner', "the leader's writes", 'comparison'],
   operator: ["an operator's commands", 'host show NAME', 'during find', 'comparison'],
   ...(CHROMIUM !== undefined && {
-    console: ['the console with', 'find a host by address', 'open the overview'],
+    console: ['the console with', 'find a host by address', 'open the first page', "a guest's read"],
   }),
   delivery: ['cached reads of', 'readers of', 'rollout with', 'comparison'],
   large: ['one write of', 'alone', 'beside 28 values of 1 MB'],

@@ -4,14 +4,18 @@ import type { Browser } from 'playwright-core';
 import { skipFor } from '../skips.ts';
 
 /** The browser on the PATH, or undefined. Nothing is downloaded. */
-export const CHROMIUM = (process.env.PATH ?? '')
-  .split(delimiter)
-  .map((folder) => join(folder, 'chromium'))
-  .find(existsSync);
+export function findProgram(name: string): string | undefined {
+  return (process.env.PATH ?? '')
+    .split(delimiter)
+    .map((folder) => join(folder, name))
+    .find(existsSync);
+}
+
+export const CHROMIUM = findProgram('chromium');
 
 export const NEEDS_CHROMIUM = skipFor(CHROMIUM === undefined ? 'chromium is missing' : null);
 
-const LAUNCH_LIMIT_MS = 150_000;
+export const LAUNCH_LIMIT_MS = 150_000;
 
 /** Without these, the browser would contact other hosts. */
 const QUIET = [

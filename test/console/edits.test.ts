@@ -1,16 +1,21 @@
 import type { AccessRule } from '@metad/metad-api/client';
+import { Access } from '@metad/metad-api/internal/access';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { changedKeys, keysText } from '../../packages/cluster-api/src/console/changes/keys.ts';
 import { mergeText } from '../../packages/cluster-api/src/console/changes/merge-text.ts';
+import { ratesOf, withGaps } from '../../packages/cluster-api/src/console/cluster/samples.ts';
 import {
   mergeValues,
   operationsOf,
   sourceOf,
   valuesIn,
 } from '../../packages/cluster-api/src/console/data/content.ts';
+import { grantLike } from '../../packages/cluster-api/src/console/hosts/likeness.ts';
 import { mergeRules } from '../../packages/cluster-api/src/console/hosts/rule-effect.ts';
 import { applyEdit, normalized } from '../../packages/cluster-api/src/console/parts/raw-text.ts';
+import { withDerivedRules } from '../../packages/cluster-api/src/operator/derived-rules.ts';
+import { csvLine } from '../../packages/cluster-api/src/operator/formulas.ts';
 
 const values = (byPath: Record<string, string>) => new Map(Object.entries(byPath));
 
@@ -169,4 +174,56 @@ test('only the changed lines of a mapping become keys', () => {
     ['/role', ['/site', '/db']],
   ]);
   expect(changedKeys(mapping, 'role=/web\nrole=/db').fault).toMatch(/^role has two lines/);
+});
+
+test('a host like another may read its own data as that one may, and nothing else that is forbidden to that one', () => {
+  const paths = [
+    '/',
+    '/nodes',
+    '/nodes/*',
+    '/nodes/*/key',
+    '/nodes/old',
+    '/nodes/old/key',
+    '/roles',
+    '/roles/key',
+    '/*/old',
+  ];
+  const rule = fc.record({
+    path: fc.constantFrom(...paths),
+    mode: fc.constantFrom<AccessRule['mode']>(0, 1),
+  });
+  const holds = fc.property(fc.uniqueArray(rule, { selector: ({ path }) => path }), (own) => {
+    const rules = withDerivedRules(own);
+    const like = grantLike(
+      { mapping: new Map([['/node', '/nodes/old']]), rules },
+      { model: 'old', name: 'new' },
+    );
+    const [old, next] = [Access.ofRules(rules), Access.ofRules(like.rules ?? [])];
+    expect(like.mapping.get('/node')).toBe('/nodes/new');
+    for (const path of ['/roles/key', '/roles/port', '/nodes/other/key'])
+      expect(next.allows(path), path).toBe(old.allows(path));
+    for (const leaf of ['key', 'port']) {
+      const isAllowed = old.allows(`/nodes/old/${leaf}`);
+      if (!isAllowed) expect(next.allows(`/nodes/old/${leaf}`), leaf).toBe(false);
+      if (!own.some(({ path }) => path === '/*/old'))
+        expect(next.allows(`/nodes/new/${leaf}`), leaf).toBe(isAllowed);
+    }
+  });
+  fc.assert(holds, { numRuns: 500 });
+});
+
+test('no cell of an export begins a formula, whichever sign a spreadsheet splits at', () => {
+  const cell = fc.string({ unit: fc.constantFrom(...'=+-@＝ \t\r\n;"a'), maxLength: 8 });
+  const holds = fc.property(fc.array(cell, { minLength: 1 }), (cells) => {
+    expect(csvLine(cells)).not.toMatch(/(?:^|[;\t\r\n,])["\s]*[=+\-@＝]/);
+  });
+  fc.assert(holds, { numRuns: 500 });
+});
+
+test('a chart has no line across a time without samples', () => {
+  const samples = withGaps(
+    [0, 2, 60, 62].map((seconds) => ({ seconds, reads: seconds * 5, writes: 0, waits: 1 })),
+  );
+  expect(ratesOf(samples, 'reads')).toEqual([null, 5, null, null, 5]);
+  expect(samples.map(({ waits }) => waits)).toEqual([1, 1, null, 1, 1]);
 });

@@ -5,6 +5,7 @@ import { changeFlows } from './flows/changes.ts';
 import { clusterFlows } from './flows/cluster.ts';
 import { dataFlows } from './flows/data.ts';
 import { fleetFlows } from './flows/fleet.ts';
+import { guestFlows } from './flows/guests.ts';
 import { historyFlows } from './flows/history.ts';
 import { hostFlows } from './flows/hosts.ts';
 import { networkFlows } from './flows/networks.ts';
@@ -17,6 +18,7 @@ describe('the console', NEEDS_CHROMIUM, () => {
   const stage = useStage();
   accessFlows(stage);
   clusterFlows(stage);
+  guestFlows(stage);
   fleetFlows(stage);
   hostFlows(stage);
   ruleFlows(stage);

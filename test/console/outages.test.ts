@@ -30,6 +30,8 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await tab.field('Value').fill('boutique');
     proxy.fault = 'cut';
     await tab.sees('This node does not answer');
+    const other = `http://127.0.0.1:${cluster.node(2).ports.manage}/console/#/data/clusters/shop/name`;
+    expect(await tab.link('Node 2').getAttribute('href')).toBe(other);
     expect(await tab.field('Value').inputValue()).toBe('boutique');
     proxy.fault = null;
     await tab.button('Review changes').click();
@@ -65,7 +67,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await cluster.start(9);
     await waitUntil(() => cluster.client([9]).hosts.page(), 'the feature level');
     const direct = await stage.openTab(`http://127.0.0.1:${ports.manage}`);
-    await direct.go('');
+    await direct.go('#/cluster');
     await direct.sees('To repair it, set manage_token_file.');
     await direct.go('#/hosts');
     await direct.sees('There are no hosts yet');

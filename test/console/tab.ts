@@ -5,6 +5,8 @@ import { expect } from 'vitest';
 
 const LIMIT_MS = 60_000;
 export const PATIENT = { timeout: LIMIT_MS, interval: 25 };
+/** Of a destructive button. */
+export const RED = 'rgb(201, 42, 42)';
 const WIDE = { width: 1280, height: 800 };
 const NARROW = { width: 360, height: 800 };
 const AXE = fileURLToPath(import.meta.resolve('axe-core/axe.min.js'));
@@ -125,6 +127,17 @@ export class Tab {
     const outcome = async () =>
       (await button.count()) === 0 ? 'closed' : await this.page.getByRole('alert').allInnerTexts();
     await expect.poll(outcome, PATIENT).toBe('closed');
+  }
+
+  /** The colour of a button while the mouse is elsewhere, and whether it shows without scrolling. */
+  async lookOf(name: string): Promise<{ colour: string; isInView: boolean }> {
+    await this.page.mouse.move(0, 0);
+    const box = await this.button(name).boundingBox();
+    const look = `(() => {
+      const top = document.elementFromPoint(${(box?.x ?? 0) + 5}, ${(box?.y ?? 0) + (box?.height ?? 0) - 2});
+      return { colour: top && getComputedStyle(top).backgroundColor, isInView: top?.textContent === ${JSON.stringify(name)} };
+    })()`;
+    return this.page.evaluate(look);
   }
 
   /** Expects that axe-core finds nothing in the light and the dark theme, and that a narrow window needs no scrolling sideways. */

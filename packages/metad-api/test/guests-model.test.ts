@@ -2,10 +2,11 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
 import type { GuestCounts } from '../src/client/guests.ts';
+import type { FleetStates, RosterPage } from '../src/client/roster.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import { PROXY, viaProxy } from './tenant-node.ts';
 
-// The counts of /v1/guests against what model guests really got, at three nodes and under random settings.
+// The counts of /v1/guests, and the states of hosts, against what model guests really got, at three nodes and under random settings.
 
 const RUNS = isLong ? { numRuns: 300 } : { numRuns: 15, seed: 55 };
 const NETWORKS = ['red', 'blue'];
@@ -80,6 +81,14 @@ class World {
     guests.set(`${network}-${host}`, { network, wasServed, isServed, askedAt: node.clock.now() });
   }
 
+  /** The names of the hosts whose last read, lately, had this outcome. */
+  hostsThat(isServed: boolean): string[] {
+    return [...this.guests]
+      .filter(([, guest]) => guest.isServed === isServed && this.node.clock.now() - guest.askedAt < 600_000)
+      .map(([name]) => name)
+      .sort();
+  }
+
   expected(network: string) {
     const recent = [...this.guests.values()].filter(
       (guest) =>
@@ -108,6 +117,11 @@ test('the guests that count as served and as refused are those that were', async
         expect(found).toMatchObject(world.expected(network));
         verdicts.add(found.lockedOut);
       }
+      const [served, refused] = [world.hostsThat(true), world.hostsThat(false)];
+      const { total } = await world.node.get<FleetStates>('/v1/states');
+      expect(total).toMatchObject({ served: served.length, refused: refused.length });
+      const { hosts } = await world.node.get<RosterPage>('/v1/roster?state=refused');
+      expect(hosts.map(({ name }) => name)).toEqual(refused);
     }
   });
   await fc.assert(agrees, RUNS);

@@ -15,6 +15,7 @@ export function accessFlows(stage: Stage): void {
     await tab.button('Sign out').waitFor();
     await tab.page.reload();
     await tab.shows(tab.page.getByRole('navigation').getByRole('link'), [
+      'Guests',
       'Cluster',
       'Hosts',
       'Networks',
@@ -37,6 +38,7 @@ export function accessFlows(stage: Stage): void {
     await scoped.rows('Values').first().waitFor();
     await scoped.shows(scoped.region('Selected path').getByRole('button'), ['Content', 'History']);
     await scoped.button('History').click();
+    await scoped.page.locator('.history summary').first().click();
     await scoped.sees('/roles/db/max_connections');
     expect(await scoped.page.getByRole('button', { name: /^Undo/ }).count()).toBe(0);
 
@@ -89,7 +91,8 @@ export function accessFlows(stage: Stage): void {
       .locator('button, a')
       .filter({ hasText: /^(Add|Edit|Remove|Reset|Make|New|Delete|Undo|Invite|Revoke)\b/ });
     for (const [fragment, last] of [
-      ['#/hosts', reader.rows('Unknown addresses')],
+      ['#/guests', reader.rows('Unknown addresses')],
+      ['#/hosts', reader.rows('Hosts')],
       ['#/hosts/web-1', reader.region('History').getByRole('listitem')],
       ['#/networks', reader.rows('All ranges')],
       ['#/data/roles/web', reader.rows('Values')],
@@ -139,6 +142,7 @@ export function accessFlows(stage: Stage): void {
     await tab.sees('hunter-2');
     await tab.field('Mask values').check();
     await tab.page.reload();
+    await tab.region('History').locator('summary').first().click();
     for (const region of ['Values and reasons', 'user-data', 'History'])
       await tab.region(region).getByRole('button', { name: 'Show the value' }).first().waitFor();
     expect(await tab.page.content()).not.toContain('hunter');

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
 import type { Stage } from '../stage.ts';
+import { PATIENT, RED } from '../tab.ts';
 
 /** Changes of the data: their exact text, their conflicts and their reach. */
 export function changeFlows(stage: Stage): void {
@@ -21,6 +22,12 @@ export function changeFlows(stage: Stage): void {
       '+ /roles/db/version 1.10',
       '- /roles/db/secret db-password',
     ]);
+    await tab.shows(tab.region('Size of the change').locator('strong'), [
+      'Adds 1 value',
+      'Changes 1 value',
+      'Removes 1 value',
+    ]);
+    await expect.poll(() => tab.lookOf('Save'), PATIENT).toEqual({ colour: RED, isInView: true });
     proxy.beforeWrite = () => client.data.merge('/roles/db/max_connections', '800');
     await tab.button('Save').click();
     await tab.button('Apply my changes on top').waitFor();

@@ -46,10 +46,11 @@ export function fleetFlows(stage: Stage): void {
         value: { addresses: [address] },
       })),
     });
-    await tab.go('#/hosts');
+    await tab.go('#/guests');
     const names = tab.rows('Hosts').locator('th');
-    await tab.link('@teal 2').click();
+    await tab.link('2 hosts in teal').click();
     await tab.shows(names, ['more-teal', 'of-teal']);
+    await tab.link('Clear').click();
     for (const [query, found] of Object.entries({
       '10.20.0.5': ['prod-shop-0', 'of-lime', 'of-teal', 'a-neighbour'],
       shop: ['prod-shop-0'],
@@ -70,7 +71,7 @@ export function fleetFlows(stage: Stage): void {
     await client.hosts.put('seen-1', { addresses: ['10.22.0.1'], instanceId: 'i-22', data: { a: '1' } });
     await cluster.metadata(2, '/<b>self', '10.22.0.2');
     await tab.go('#/hosts?q=seen-');
-    const cells = tab.rows('Hosts').locator('td:nth-last-child(-n + 2)');
+    const cells = tab.rows('Hosts').locator('.asked, .reported');
     await tab.shows(cells, ['never', 'not yet']);
     const headers = { 'X-Forwarded-For': '10.22.0.1' };
     const report = {
@@ -82,7 +83,7 @@ export function fleetFlows(stage: Stage): void {
     await waitUntil(async () => (await send({ ...report, headers })).status === 200, 'the report');
     await tab.shows(cells, [expect.stringMatching(/^\d+s ago$/), expect.stringMatching(/^\d+s ago$/)]);
 
-    await tab.go('#/hosts');
+    await tab.go('#/guests');
     const stranger = tab.rows('Unknown addresses').filter({ hasText: '10.22.0.2' });
     await stranger.getByText('/<b>self').waitFor();
     await tab.expectAccessible();
@@ -113,6 +114,7 @@ export function fleetFlows(stage: Stage): void {
     await client.batch({ do: many });
     await tab.go('#/hosts?q=vm-');
     await tab.button('Next').click();
+    await expect.poll(() => tab.page.evaluate('document.querySelector("main").scrollTop')).toBeLessThan(100);
     await tab.link('vm-150').click();
     await tab.field('Path that it reads').fill('/nodes/vm-150/missing');
     await tab.button('Explain').click();

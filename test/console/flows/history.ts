@@ -16,12 +16,36 @@ export function historyFlows(stage: Stage): void {
     await tab.field('Path').fill('/logged');
     await tab.button('Filter').click();
     await tab.shows(versions, [`Version ${first.version}`]);
+    await tab.page.getByText('nightly added /logged/a').click();
+    await tab.button('Show whole lines…').waitFor();
     expect((await tab.page.locator('.history').innerText()).length).toBeLessThan(500);
     await tab.button('Show whole lines…').click();
     await tab.sees('long end');
     expect(await tab.page.getByText('No newline').count()).toBe(0);
     await tab.link('/logged/a').click();
     await tab.region('Stored value').waitFor();
+  });
+
+  test('tells the life of a host in sentences, with the text of a boot file folded below', async () => {
+    const { client, tab } = stage;
+    const by = { author: 'alice' };
+    const files = (port: number) => ({ cloudInit: { 'user-data': `#cloud-config\nport: ${port}\n` } });
+    await client.hosts.put('told', { addresses: ['10.42.0.1'], ...files(1) }, by);
+    await client.hosts.patch('told', files(2), by);
+    await client.hosts.patch('told', { rules: [] }, by);
+    await client.hosts.patch('told', { addresses: ['10.42.0.2'] }, by);
+    await client.hosts.delete('told', by);
+    await tab.go('#/history');
+    await tab.shows(tab.page.locator('.history > :nth-child(-n + 5) summary'), [
+      'alice removed told',
+      'alice changed told (addresses)',
+      'alice changed the rules of 10.42.0.1',
+      'alice changed user-data of told',
+      'alice added told',
+    ]);
+    expect(await tab.page.locator('.differences').count()).toBe(0);
+    await tab.page.getByText('alice changed user-data of told').click();
+    await tab.shows(tab.page.locator('.lines div'), ['#cloud-config', '- port: 1', '+ port: 2']);
   });
 
   test('deletes a branch, and brings it back from the history', async () => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Stage, TOKEN } from '../stage.ts';
+import { RED } from '../tab.ts';
 
 /** The life of a host. */
 export function hostFlows(stage: Stage): void {
@@ -28,6 +29,45 @@ export function hostFlows(stage: Stage): void {
       value: '16',
     });
     expect(await client.hosts.get('web-3')).toMatchObject({ value: { files: ['user-data'] } });
+  });
+
+  test('makes a host like another, which is then refused what its sibling is', async () => {
+    const { client, cluster, tab } = stage;
+    await client.hosts.patch('web-1', { tenant: 'acme' });
+    await tab.go('#/hosts/web-1');
+    await tab.link('Add one like this').click();
+    await tab.field('Name').fill('web-9');
+    await tab.field('Addresses').fill('10.0.0.19');
+    await tab.field('More keys in /self').fill('typo=/rolse\ndb=/roles/d');
+    await tab.button('/roles/db').click();
+    await tab.sees(/^No data at \/rolse$/);
+    await tab.field('Forbidden paths').fill('/roles/db/se');
+    await tab.button('/roles/db/secret').waitFor();
+    await tab.expectAccessible();
+    await tab.page.keyboard.press('Tab');
+    await tab.page.keyboard.press('Enter');
+    await tab.button('Review changes').click();
+    await tab.dialog.getByText('Adds 1 host').waitFor();
+    expect((await tab.lookOf('Add the host')).colour).not.toBe(RED);
+    await tab.submit('Add the host');
+    await tab.shows(tab.region('Mapping').locator('dd').filter({ hasText: 'no data' }), [
+      '/nodes/web-9 no data',
+      '/rolse no data',
+    ]);
+    const { version, ...host } = await client.hosts.get('web-9');
+    expect(host).toMatchObject({ value: { tenant: 'acme', files: [] } });
+    expect(host).not.toHaveProperty('value.identity');
+    const paths = [
+      '/self/config/port',
+      '/self/db/port',
+      '/self/config/secret',
+      '/self/db/secret',
+      '/nodes/web-1',
+    ];
+    const answers = await Promise.all(
+      paths.map((path) => cluster.metadata(2, `${path}?min_version=${version}`, '10.0.0.19')),
+    );
+    expect(answers.map(({ status }) => status)).toEqual([200, 200, 404, 404, 404]);
   });
 
   test('cuts no pasted user-data, and asks before it discards a form', async () => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { waitUntil } from '../../harness/wait-until.ts';
 import type { Stage } from '../stage.ts';
+import { RED } from '../tab.ts';
 
 /** Networks and ranges. */
 export function networkFlows(stage: Stage): void {
@@ -51,7 +52,10 @@ export function networkFlows(stage: Stage): void {
     await tab.dialog
       .getByText(/1 guest that asked .* would be refused: a session token is required/i)
       .waitFor();
-    await tab.dialog.getByText('This reaches 1 host.').waitFor();
+    await tab.shows(tab.region('Size of the change'), [
+      'Changes 1 network This reaches 1 host. 1 guest would be refused.',
+    ]);
+    expect(await tab.lookOf('Save')).toEqual({ colour: RED, isInView: true });
     await tab.button('Cancel').click();
   });
 

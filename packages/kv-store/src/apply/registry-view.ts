@@ -77,6 +77,23 @@ export class RegistryView {
     return this.#statements.hostsWith.all({ text, prefix, from, last });
   }
 
+  /**
+   * The hosts after `after`, up to `last`. It leaves out most of those that lack the tenant, or that have a lower-case text neither in
+   * their name nor in their record.
+   */
+  hostRecords(
+    { after, last }: { readonly after: string; readonly last: string },
+    { text = '', tenant }: { readonly text?: string | undefined; readonly tenant?: string | undefined } = {},
+  ): [name: string, host: HostRecord][] {
+    const [escaped, quoted] = [
+      JSON.stringify(text).slice(1, -1),
+      tenant === undefined ? '' : JSON.stringify(tenant),
+    ];
+    return this.#statements.hostRecords
+      .all({ after, last, text, escaped, quoted })
+      .map(([name, value]) => [name, JSON.parse(value)]);
+  }
+
   /** The names of the hosts with this id, with this instance id, or in this network. */
   hostsBy(
     index: 'id' | 'instance' | 'member',
@@ -183,6 +200,16 @@ function prepareStatements(db: Database.Database) {
          ORDER BY name`,
       )
       .pluck(),
+    hostRecords: db
+      .prepare<
+        Record<'after' | 'last' | 'text' | 'escaped' | 'quoted', string>,
+        [name: string, value: string]
+      >(
+        `SELECT name, value FROM registry WHERE kind = 'host' AND name > +:after AND name <= +:last AND instr(value, :quoted)
+           AND (instr(lower(name), :text) OR instr(lower(value), :escaped))
+         ORDER BY name`,
+      )
+      .raw(),
     files: db
       .prepare<[from: string, to: string], [name: string, version: Version]>(
         "SELECT name, version FROM registry WHERE kind = 'file' AND name >= ? AND name < ? ORDER BY name",

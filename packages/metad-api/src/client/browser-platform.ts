@@ -46,17 +46,20 @@ async function exchange(
   }
 }
 
+/** Without a pipe: Firefox logs an error for each one that is aborted. */
 async function collect({ body }: Response, maxBytes: number): Promise<Uint8Array> {
   if (body === null) return new Uint8Array();
-  let bytes = 0;
-  const limit = new TransformStream<Uint8Array, Uint8Array>({
-    transform(chunk, next) {
-      bytes += chunk.length;
-      if (bytes > maxBytes) throw new Error(`the answer is larger than maxResponseBytes (${maxBytes})`);
-      next.enqueue(chunk);
-    },
-  });
-  return new Uint8Array(await new Response(body.pipeThrough(limit)).arrayBuffer());
+  const reader = body.getReader();
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  for (let bytes = 0; ; ) {
+    const { done, value } = await reader.read();
+    if (done) return new Uint8Array(await new Blob(chunks).arrayBuffer());
+    chunks.push(value);
+    bytes += value.length;
+    if (bytes <= maxBytes) continue;
+    await reader.cancel();
+    throw new Error(`the answer is larger than maxResponseBytes (${maxBytes})`);
+  }
 }
 
 export function toBase64(bytes: Uint8Array): string {

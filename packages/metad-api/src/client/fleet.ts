@@ -4,7 +4,9 @@ import { isList, isRecord } from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
 import { type GuestCounts, isGuestCounts } from './guests.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
+import { isHost } from './managed-hosts.ts';
 import { MetadError } from './metad-error.ts';
+import type { FleetStates, RosterOptions, RosterPage } from './roster.ts';
 
 export interface FleetCounts {
   readonly hosts: number;
@@ -67,6 +69,36 @@ export class Fleet {
     return expectDocument(document, isGuestCounts, 'the counts of guests');
   }
 
+  /** Counts the hosts of each network by their state. The counts may be some seconds old. Up to release 0.4.0 it gives `notFound`. */
+  async states(options: ManageReadOptions = {}): Promise<FleetStates> {
+    return expectDocument(await this.#read('states', {}, options), isStates, 'the states of a fleet');
+  }
+
+  /** A page of hosts with their standings, filtered and sorted. Up to release 0.4.0 it gives `notFound`. */
+  async roster({
+    search,
+    network,
+    tenant,
+    state,
+    sort,
+    descending,
+    cursor,
+    pageSize,
+    ...options
+  }: RosterOptions = {}): Promise<RosterPage> {
+    const query = {
+      search,
+      network,
+      tenant,
+      state,
+      sort,
+      order: descending ? 'desc' : undefined,
+      cursor,
+      limit: pageSize,
+    };
+    return expectDocument(await this.#read('roster', query, options), isRosterPage, 'a page of the roster');
+  }
+
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {
     const target = targetOf('/v1', route, { ...query, consistency: options.consistency });
     const { document, version } = await this.#calls.read(target, options);
@@ -81,4 +113,17 @@ function isCounts(found: unknown): found is FleetCounts {
 
 function isActivity(found: unknown): found is FleetActivity {
   return isRecord(found) && isList(found.hosts, isRecord) && isList(found.silent, isRecord);
+}
+
+function isStates(found: unknown): found is FleetStates {
+  return (
+    isRecord(found) &&
+    isRecord(found.total) &&
+    isList(found.networks, isRecord) &&
+    isList(found.silent, isRecord)
+  );
+}
+
+function isRosterPage(found: unknown): found is RosterPage {
+  return isRecord(found) && isList(found.hosts, isHost) && isList(found.silent, isRecord);
 }

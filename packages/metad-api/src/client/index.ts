@@ -127,4 +127,15 @@ export type {
 export { MetadClient, type MetadClientOptions, type ReadOptions } from './metad-client.ts';
 export { MetadError, type MetadErrorKind } from './metad-error.ts';
 export type { ProblemDetails, Remedy, Warned } from './problem-details.ts';
+export type {
+  FleetStates,
+  HostStanding,
+  HostState,
+  RosterHost,
+  RosterOptions,
+  RosterPage,
+  RosterSort,
+  StateCounts,
+  StateFilter,
+} from './roster.ts';
 export type { ClaimOptions, WatchFailure, WatchOptions } from './watch.ts';

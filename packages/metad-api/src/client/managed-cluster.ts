@@ -73,6 +73,8 @@ export interface ClusterStatus {
   readonly strays?: readonly { readonly id: number; readonly host: string }[] | null;
   /** The members that joined by an invitation. */
   readonly invited?: ById<InvitedLearner> | null;
+  /** Where the node serves the web console. Nodes up to release 0.4.0 don't report it. */
+  readonly console_url?: string | null;
   /** The invited learners that this node has refused in the last seconds, up to 32. Nodes up to release 0.4.0 don't report it. */
   readonly refused_learners?: readonly RefusedLearner[] | null;
   /** The things that expire soon or have expired, up to 20 of each kind. Nodes up to release 0.4.0 don't report it. */

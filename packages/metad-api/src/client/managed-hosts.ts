@@ -160,13 +160,17 @@ export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, Host
     return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
 
-  /** Reads a boot file as it was stored. */
+  /**
+   * Reads a boot file as it was stored. With a `sha256` from the history, it reads that content, which is not found once the history
+   * has dropped it, or at a node up to release 0.4.0.
+   */
   async file(
     name: string,
     file: BootFile,
-    { consistency, ...options }: ManageReadOptions = {},
+    { consistency, sha256, ...options }: ManageReadOptions & { readonly sha256?: string | undefined } = {},
   ): Promise<RecordState<Uint8Array>> {
-    const target = this.target(name, { consistency }, `files/${segmentOf(file)}`);
+    const content = sha256 === undefined ? '' : `/${segmentOf(sha256)}`;
+    const target = this.target(name, { consistency }, `files/${segmentOf(file)}${content}`);
     const { document, version } = await this.calls.read(target, { ...options, isBinary: true });
     if (document === null) return { found: false, version };
     return {
@@ -198,7 +202,7 @@ function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): object {
   );
 }
 
-function isHost(host: unknown): host is ManagedHost {
+export function isHost(host: unknown): host is ManagedHost {
   return (
     isGrant(host) &&
     [host.name, host.id, host.instanceId].every(isString) &&

@@ -27,6 +27,7 @@ import { readerRoutes } from './routes/reader-routes.ts';
 import { reportRoutes } from './routes/report-routes.ts';
 import { requestRoute } from './routes/request-route.ts';
 import { rolloutRoute } from './routes/rollout-route.ts';
+import { rosterRoutes } from './routes/roster-routes.ts';
 import { ruleRoutes } from './routes/rule-routes.ts';
 import { searchRoutes } from './routes/search-routes.ts';
 import { sessionRoutes } from './routes/session-routes.ts';
@@ -89,6 +90,7 @@ export function createManageApp(options: {
   rangeRoutes(app, parts);
   hostRoutes(app, parts);
   fleetRoutes(app, parts);
+  rosterRoutes(app, parts);
   reportRoutes(app, parts);
   batchRoute(app, kinds, parts);
   clientRoutes(app, parts);

@@ -21,10 +21,16 @@ const PATIENCE_MS = 10_000;
 const MAX_LISTED_NETWORKS = 1000;
 
 /** What all members know of one address. Times are those of this node's clock. */
-interface Guest {
+export interface Guest {
   servedAt: number;
   refusedAt: number;
   cause: RefusalCause | null;
+  /** Whether some member has a failure as its last claim for a path. Another may have a later claim. */
+  mayHaveFailed: boolean;
+}
+
+export interface Guests extends Pick<GuestCounts, 'silent'> {
+  readonly guests: ReadonlyMap<string, Readonly<Guest>>;
 }
 
 /** The ages in an answer count from some moment between these. */
@@ -40,31 +46,36 @@ interface Interval {
 export class Census {
   readonly #members: Members;
   readonly #clock: Clock;
-  #running: Promise<GuestCounts> | null = null;
+  #running: Promise<Guests> | null = null;
 
   constructor(members: Members, clock: Clock) {
     this.#members = members;
     this.#clock = clock;
   }
 
-  /** Calls that overlap share one count. */
-  take(): Promise<GuestCounts> {
+  async count(): Promise<GuestCounts> {
+    const { guests, silent } = await this.take();
+    const networks = await stepwise(countByNetwork(guests, this.#clock.now()));
+    return {
+      networks: networks.slice(0, MAX_LISTED_NETWORKS),
+      truncated: networks.length > MAX_LISTED_NETWORKS,
+      silent,
+    };
+  }
+
+  /** Calls that overlap share one survey. */
+  take(): Promise<Guests> {
     this.#running ??= this.#take().finally(() => {
       this.#running = null;
     });
     return this.#running;
   }
 
-  async #take(): Promise<GuestCounts> {
+  async #take(): Promise<Guests> {
     const guests = new Map<string, Guest>();
     const ids = memberIds(this.#members);
     const reasons = await Promise.all(ids.map((node) => this.#askPages(node, guests)));
-    const networks = await stepwise(countByNetwork(guests, this.#clock.now()));
-    return {
-      networks: networks.slice(0, MAX_LISTED_NETWORKS),
-      truncated: networks.length > MAX_LISTED_NETWORKS,
-      silent: ids.flatMap((node, at) => (reasons[at] ? { node, reason: reasons[at] } : [])),
-    };
+    return { guests, silent: ids.flatMap((node, at) => (reasons[at] ? { node, reason: reasons[at] } : [])) };
   }
 
   /** Returns why the node has not answered, or null. */
@@ -89,9 +100,19 @@ export class Census {
 }
 
 /** In doubt a guest was served after its refusal: it may go to the next node within a millisecond. */
-function merge(guests: Map<string, Guest>, [client, servedAge, refusal]: SurveyedGuest, at: Interval): void {
-  const guest = guests.get(client) ?? { servedAt: -Infinity, refusedAt: -Infinity, cause: null };
+function merge(
+  guests: Map<string, Guest>,
+  [client, servedAge, refusal, hasFailed]: SurveyedGuest,
+  at: Interval,
+): void {
+  const guest = guests.get(client) ?? {
+    servedAt: -Infinity,
+    refusedAt: -Infinity,
+    cause: null,
+    mayHaveFailed: false,
+  };
   guests.set(client, guest);
+  if (hasFailed) guest.mayHaveFailed = true;
   // Ages are rounded.
   const refusedAt = refusal === null ? Infinity : at.askedAt - refusal[1] - 1;
   // On one node the order is certain.

@@ -226,6 +226,13 @@ export class ClientRecord implements Standing {
     return last;
   }
 
+  /** Whether its last claim for some path is a failure. */
+  get hasFailed(): boolean {
+    for (let entry = this.newest; entry !== null; entry = entry.next)
+      if (entry.claims !== null && 'failed' in entry.claims.latest) return true;
+    return false;
+  }
+
   /** Notes that a request is not kept. */
   forget({ method, path, version, time }: Pick<PathEntry, 'method' | 'path' | 'version' | 'time'>): void {
     if (method === 'GET') this.#noteForgotten({ version, time, isOnlyBoot: isSourcePath(path) });

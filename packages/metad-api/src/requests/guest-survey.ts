@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { REFUSAL_CAUSES } from '../client/guests.ts';
 import { StepMeter, type Steps } from '../steps.ts';
 import { parsed } from './parsed.ts';
-import { NEVER, type Refusal } from './refusal.ts';
+import { NEVER, type Standing } from './refusal.ts';
 import type { RequestLog } from './request-log.ts';
 import type { Standings } from './standings.ts';
 
@@ -25,6 +25,7 @@ const GUEST = z.tuple([
   z.string().max(128), // client
   COUNT.nullable(), // ms since it was served
   z.tuple([z.enum(REFUSAL_CAUSES), COUNT]).nullable(), // a lasting refusal after that, with its age in ms
+  z.literal(true).optional(), // its last claim for some path is a failure
 ]);
 export type SurveyedGuest = z.output<typeof GUEST>;
 
@@ -49,15 +50,17 @@ export function readGuestPage(text: string): GuestPage | null {
 export function* listGuests(from: number, log: RequestLog, standings: Standings): Steps<GuestPage> {
   const meter = new StepMeter();
   const guests: SurveyedGuest[] = [];
-  const add = (client: string, servedAt: number, refusal: Refusal | null, now: number): void => {
+  const add = (client: string, { servedAt, refusal }: Standing, hasFailed: boolean, now: number): void => {
     const refusedAt = refusal?.lastingAt(now) ?? NEVER;
     const isRefused = refusal !== null && refusedAt !== NEVER && refusedAt >= servedAt;
-    if (isRefused || servedAt !== NEVER)
-      guests.push([
-        client,
-        servedAt === NEVER ? null : now - servedAt,
-        isRefused ? [refusal.cause, now - refusedAt] : null,
-      ]);
+    if (!isRefused && servedAt === NEVER) return;
+    const guest: SurveyedGuest = [
+      client,
+      servedAt === NEVER ? null : now - servedAt,
+      isRefused ? [refusal.cause, now - refusedAt] : null,
+    ];
+    if (hasFailed) guest.push(true);
+    guests.push(guest);
   };
   for (const { client, serial, placings } of from < UNREGISTERED_FROM ? log.records() : []) {
     if (serial < from) {
@@ -67,14 +70,15 @@ export function* listGuests(from: number, log: RequestLog, standings: Standings)
     if (guests.length === PAGE_GUESTS) return { guests, next: serial };
     const record = log.find(client);
     const now = log.now();
-    if (record?.place.type === 'registered') add(client, record.lastServed(now), record.refusal, now);
+    if (record?.place.type === 'registered')
+      add(client, { servedAt: record.lastServed(now), refusal: record.refusal }, record.hasFailed, now);
     if (meter.isFullWith(record?.placings === placings ? GUEST_LEAVES : PLACING_LEAVES, 0)) yield;
   }
   for (const { client, serial, until, servedAt, refusal } of standings.unregistered()) {
     const cursor = UNREGISTERED_FROM + serial;
     const isWanted = cursor >= from && until > log.now();
     if (isWanted && guests.length === PAGE_GUESTS) return { guests, next: cursor };
-    if (isWanted) add(client, servedAt, refusal, log.now());
+    if (isWanted) add(client, { servedAt, refusal }, false, log.now());
     if (meter.isFullWith(isWanted ? GUEST_LEAVES : SKIPPED_LEAVES, 0)) yield;
   }
   return { guests, next: null };

@@ -5,7 +5,7 @@ import { stepwise } from '../steps.ts';
 import type { ClientProfiles } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
-import { Census } from './census.ts';
+import { Census, type Guests } from './census.ts';
 import { Gathering, type Members } from './gathering.ts';
 import { listGuests, readGuestQuestion } from './guest-survey.ts';
 import { type AccessEntry, Recorder } from './recorder.ts';
@@ -79,6 +79,11 @@ export class Observations {
 
   /** Asks all members. */
   countGuests(): Promise<GuestCounts> {
+    return this.#census.count();
+  }
+
+  /** Asks all members when they last served and refused each address. */
+  surveyGuests(): Promise<Guests> {
     return this.#census.take();
   }
 

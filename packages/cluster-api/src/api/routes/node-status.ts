@@ -1,7 +1,8 @@
 import { storedCredentials } from '@metad/metad-api';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
+import { formatAddress, hostNameIn, isWildcard } from '../../base/config/address.ts';
 import { findExposures } from '../../base/config/exposures.ts';
-import { staleAfterMs } from '../../base/config/node-config.ts';
+import { type NodeConfig, staleAfterMs } from '../../base/config/node-config.ts';
 import { PACKAGE_VERSION } from '../../base/process/program.ts';
 import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
 import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
@@ -64,10 +65,24 @@ export function statusOf(parts: StatusParts): NodeStatus {
     cleared_version: log.clearedVersion,
     rewrite: parts.snapshots.rewrites.progress,
     release: PACKAGE_VERSION,
+    console_url: consoleUrlOf(parts.currentConfig()),
     ...healthOf(membership, parts),
     heartbeat,
     replication,
   };
+}
+
+/** A port on all interfaces has the name by which the other members know this node. */
+function consoleUrlOf({
+  console: isServed = true,
+  listenManage,
+  advertiseCluster,
+  tls,
+}: NodeConfig): string | null {
+  const host = isWildcard(listenManage) ? hostNameIn(advertiseCluster ?? '') : listenManage.host;
+  if (!isServed || !host || listenManage.port === 0) return null;
+  const scheme = tls.ports.manage.mode === 'off' ? 'http' : 'https';
+  return `${scheme}://${formatAddress({ host, port: listenManage.port })}/console/`;
 }
 
 /** Only the leader knows the heartbeats and the replication. A quarantined node has no role, whatever `status` says. */

@@ -99,6 +99,7 @@ const TYPED = {
   exposures: z
     .array(z.object({ fault: z.string(), remedy: z.string() }))
     .describe('Ports that can be used without a token or without TLS'),
+  console_url: z.string().nullable().describe('Where this node serves the web console, if it does'),
   strays: z
     .array(z.object({ id: COUNT, host: z.string() }))
     .describe('Nodes of other clusters that have taken this node for a member in the last seconds'),

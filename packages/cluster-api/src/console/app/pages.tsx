@@ -1,6 +1,7 @@
 import type { CredentialScopes } from '@metad/metad-api/client';
 import { ClusterPage } from '../cluster/cluster-page.tsx';
 import { DataPage } from '../data/data-page.tsx';
+import { GuestsPage } from '../fleet/guests-page.tsx';
 import { HostsPage } from '../fleet/hosts-page.tsx';
 import { HistoryPage, VersionPage } from '../history/history-page.tsx';
 import { AddHostPage } from '../hosts/add-host.tsx';
@@ -9,7 +10,7 @@ import { NetworksPage } from '../networks/networks-page.tsx';
 import type { IconName } from '../parts/icon.tsx';
 import { PageHead } from '../parts/layout.tsx';
 import { Empty, Forbidden } from '../parts/notice.tsx';
-import { LINKS, type Route } from '../state/route.ts';
+import { LINKS, type Route, routeOf } from '../state/route.ts';
 import { has, maySeeData, maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 
@@ -17,18 +18,25 @@ interface Section {
   readonly title: string;
   readonly icon: IconName;
   readonly link: string;
-  /** The first is the section's own page. */
-  readonly routes: readonly [Route, ...Route['type'][]];
+  readonly routes: readonly Route['type'][];
   readonly isOffered: (scopes: CredentialScopes) => boolean;
   readonly needs: string;
 }
 
 export const SECTIONS: readonly Section[] = [
   {
+    title: 'Guests',
+    icon: 'guests',
+    link: LINKS.guests,
+    routes: ['guests'],
+    isOffered: maySeeHosts,
+    needs: 'the scope rules, or read for all paths',
+  },
+  {
     title: 'Cluster',
     icon: 'cluster',
     link: LINKS.cluster,
-    routes: [{ type: 'cluster' }],
+    routes: ['cluster'],
     isOffered: (scopes) => has(scopes, 'metrics'),
     needs: 'the scope metrics',
   },
@@ -36,7 +44,7 @@ export const SECTIONS: readonly Section[] = [
     title: 'Hosts',
     icon: 'hosts',
     link: LINKS.hosts(),
-    routes: [{ type: 'hosts', query: '', cursors: [] }, 'host', 'client', 'addHost'],
+    routes: ['hosts', 'host', 'client', 'addHost'],
     isOffered: maySeeHosts,
     needs: 'the scope rules, or read for all paths',
   },
@@ -44,7 +52,7 @@ export const SECTIONS: readonly Section[] = [
     title: 'Networks',
     icon: 'networks',
     link: LINKS.networks,
-    routes: [{ type: 'networks' }],
+    routes: ['networks'],
     isOffered: maySeeHosts,
     needs: 'the scope rules, or read for all paths',
   },
@@ -52,7 +60,7 @@ export const SECTIONS: readonly Section[] = [
     title: 'Data',
     icon: 'branch',
     link: LINKS.data('/'),
-    routes: [{ type: 'data', path: '/' }],
+    routes: ['data'],
     isOffered: maySeeData,
     needs: 'the scope read',
   },
@@ -60,7 +68,7 @@ export const SECTIONS: readonly Section[] = [
     title: 'History',
     icon: 'history',
     link: LINKS.history(),
-    routes: [{ type: 'history', filter: { kind: 'all', name: '', author: '' } }, 'version'],
+    routes: ['history', 'version'],
     isOffered: (scopes) => maySeeData(scopes) || maySeeHosts(scopes),
     needs: 'the scope read or rules',
   },
@@ -69,7 +77,7 @@ export const SECTIONS: readonly Section[] = [
 /** The console starts with the first section that the token may see. */
 export function sectionOf({ type }: Route, scopes: CredentialScopes): Section | undefined {
   if (type === 'start') return SECTIONS.find(({ isOffered }) => isOffered(scopes));
-  return SECTIONS.find(({ routes: [own, ...others] }) => own.type === type || others.includes(type));
+  return SECTIONS.find(({ routes }) => routes.includes(type));
 }
 
 export function Page({ route: given }: { readonly route: Route }) {
@@ -89,18 +97,26 @@ export function Page({ route: given }: { readonly route: Route }) {
         <Forbidden needs={section.needs} />
       </>
     );
-  const route = given.type === 'start' ? section?.routes[0] : given;
-  switch (route?.type) {
+  const route = given.type === 'start' && section ? routeOf(section.link) : given;
+  switch (route.type) {
+    case 'guests':
+      return <GuestsPage />;
     case 'cluster':
       return <ClusterPage />;
     case 'hosts':
-      return <HostsPage query={route.query} cursors={route.cursors} />;
+      return <HostsPage filter={route.filter} cursors={route.cursors} />;
     case 'host':
       return <HostPage key={route.name} name={route.name} path={route.path} />;
     case 'client':
       return <ClientPage key={route.address} address={route.address} path={route.path} />;
     case 'addHost':
-      return <AddHostPage key={route.address} address={route.address} />;
+      return (
+        <AddHostPage
+          key={LINKS.addHost(route.address, route.like)}
+          address={route.address}
+          like={route.like}
+        />
+      );
     case 'networks':
       return <NetworksPage />;
     case 'data':

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { printable } from '../../operator/text.ts';
+import { OtherConsoles } from '../cluster/other-consoles.tsx';
 import { Check, Switch } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { asSentence, messageOf, Notice } from '../parts/notice.tsx';
@@ -8,7 +9,7 @@ import { Secret } from '../parts/secret.tsx';
 import { shortened } from '../parts/text.tsx';
 import { setMasking, useMasking } from '../state/mask.ts';
 import { LINKS, useRoute } from '../state/route.ts';
-import { maySeeHosts } from '../state/scopes.ts';
+import { has, maySeeHosts } from '../state/scopes.ts';
 import { type Contact, useSession } from '../state/session.ts';
 import { applyTheme, storedTheme, THEMES } from '../state/theme.ts';
 import { useToast } from '../state/toast.ts';
@@ -31,7 +32,10 @@ export function Shell({ onSignOut }: { readonly onSignOut: () => void }) {
     addEventListener('keydown', focusSearch);
     return () => removeEventListener('keydown', focusSearch);
   }, []);
-  useEffect(() => main.current?.scrollTo(0, 0), [route.type]);
+  useEffect(() => {
+    // On a phone, the window scrolls.
+    for (const scroller of [main.current, window]) scroller?.scrollTo(0, 0);
+  }, [route.type]);
   const current = sectionOf(route, scopes);
   return (
     <div class="shell">
@@ -58,6 +62,7 @@ export function Shell({ onSignOut }: { readonly onSignOut: () => void }) {
       </header>
       <main ref={main} tabIndex={-1}>
         <ContactNotice contact={contact} />
+        {has(scopes, 'metrics') && <OtherConsoles isShown={contact !== 'live'} />}
         <Contained key={current?.title}>
           <Page route={route} />
         </Contained>

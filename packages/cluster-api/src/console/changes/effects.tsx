@@ -3,12 +3,14 @@ import { amountOf, MORE_EFFECTS, subjectOf } from '../../operator/reach.ts';
 import { Text } from '../parts/text.tsx';
 
 const MAX_LISTED = 50;
+const MAX_UNFOLDED = 2;
 
 /** The values that a write would show or hide, for each host, address and range whose mapping or rules it changes. */
 export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'effectsTruncated'> | null }) {
-  return (
+  const { effects = [], effectsTruncated } = of ?? {};
+  const all = (
     <>
-      {of?.effects?.map((effect) => (
+      {effects.map((effect) => (
         <section key={subjectOf(effect)} class="effects" aria-label={subjectOf(effect)}>
           <p class="muted">
             Present values that <Text of={subjectOf(effect)} /> may read:
@@ -16,8 +18,15 @@ export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'e
           <GainsAndLosses gains={effect.gains} losses={effect.losses} />
         </section>
       ))}
-      {of?.effectsTruncated && <p class="muted">{MORE_EFFECTS}</p>}
+      {effectsTruncated && <p class="muted">{MORE_EFFECTS}</p>}
     </>
+  );
+  if (effects.length <= MAX_UNFOLDED) return all;
+  return (
+    <details>
+      <summary>What each gains and loses</summary>
+      <div class="stack">{all}</div>
+    </details>
   );
 }
 

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { isReviewKey, submitting } from '../parts/controls.tsx';
+import { onReviewKey, submitting } from '../parts/controls.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
 import { mayDiscard } from '../state/drafts.ts';
 
@@ -31,7 +31,7 @@ export function FormCard({
         class="card"
         aria-label={title}
         onSubmit={submitting(() => setReviewing(true))}
-        onKeyDown={(event) => isReviewKey(event) && isComplete && event.currentTarget.requestSubmit()}
+        onKeyDown={onReviewKey(() => isComplete && form.current?.requestSubmit())}
       >
         <header>
           <h2>{title}</h2>

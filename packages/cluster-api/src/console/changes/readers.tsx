@@ -1,6 +1,6 @@
 import type { Batch, BatchOperation, BatchPatch, Reader } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { describeReach } from '../../operator/reach.ts';
+import type { Difference } from '../../operator/differences.ts';
 import { Pages } from '../parts/controls.tsx';
 import { Table } from '../parts/layout.tsx';
 import { Empty, Loaded, messageOf, Warnings } from '../parts/notice.tsx';
@@ -9,6 +9,7 @@ import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { warningsIn } from '../state/wording.ts';
+import { Size } from './size.tsx';
 
 const PAGE_READERS = 50;
 const MAX_NAMED = 8;
@@ -79,12 +80,14 @@ function ReaderRow({ reader }: { readonly reader: Reader }) {
   );
 }
 
-/** Says, before a write, whom it reaches and what the cluster warns of. With `path`, it also names the present readers. */
+/** Says, before a write, how large it is, whom it reaches and what the cluster warns of. With `path`, it also names the present readers. */
 export function Reach({
   batch,
+  differences = [],
   path,
 }: {
   readonly batch: Batch<BatchOperation | BatchPatch>;
+  readonly differences?: readonly Difference[];
   readonly path?: string;
 }) {
   const { client, scopes } = useSession();
@@ -111,11 +114,7 @@ export function Reach({
   const named = [...new Map(readers?.items.map((one) => [one.host ?? one.address ?? one.range, one]))];
   return (
     <>
-      <Warnings of={warningsIn(preview)} />
-      <div class="reach" role="status">
-        <strong>
-          {preview?.reach ? describeReach(preview.reach) : 'Your token may not see whom this reaches.'}
-        </strong>
+      <Size preview={preview} differences={differences}>
         {named.length > 0 && (
           <p>
             Present readers of <Text of={path ?? ''} />:{' '}
@@ -128,7 +127,8 @@ export function Reach({
             {readers?.cursor ? ' and more.' : '.'}
           </p>
         )}
-      </div>
+      </Size>
+      <Warnings of={warningsIn(preview)} />
     </>
   );
 }

@@ -8,7 +8,6 @@ import type {
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type BatchPlan, unplanned } from '../../operator/previews.ts';
-import { describeReach } from '../../operator/reach.ts';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
 import { Failure, Loaded, Warnings } from '../parts/notice.tsx';
@@ -17,6 +16,7 @@ import { ONCE, useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
 import { Effects } from './effects.tsx';
+import { Size } from './size.tsx';
 
 /** A write that a batch can't contain. */
 interface SinglePlan extends Omit<BatchPlan, 'batch'> {
@@ -76,19 +76,31 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
     </button>
   );
   return (
-    <Dialog title={title} onClose={onClose} actions={action}>
+    <Dialog
+      title={title}
+      onClose={onClose}
+      actions={action}
+      choices={
+        <>
+          {children}
+          <Failure error={write.error} />
+        </>
+      }
+    >
       <Loaded read={read}>
         {({ differences, warnings, preview }) => (
           <>
+            {differences.length === 0 ? (
+              <p>Nothing changes.</p>
+            ) : (
+              <Size preview={preview} differences={differences} />
+            )}
             <Warnings of={warnings} />
-            {differences.length === 0 ? <p>Nothing changes.</p> : <Differences of={differences} first={20} />}
             <Effects of={preview} />
-            {preview?.reach && differences.length > 0 && <p class="muted">{describeReach(preview.reach)}</p>}
+            <Differences of={differences} first={20} />
           </>
         )}
       </Loaded>
-      {children}
-      <Failure error={write.error} />
     </Dialog>
   );
 }

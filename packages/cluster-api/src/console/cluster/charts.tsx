@@ -3,7 +3,7 @@ import uPlot from 'uplot';
 import { type Session, useSession } from '../state/session.ts';
 import { onThemeChange } from '../state/theme.ts';
 import { useRead } from '../state/use-read.ts';
-import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf } from './samples.ts';
+import { MAX_SAMPLES, ratesOf, SAMPLE_MS, type Sample, sampleOf, withGaps } from './samples.ts';
 
 const HEIGHT = 104;
 const SHORT = new Intl.NumberFormat('en', { notation: 'compact' });
@@ -20,7 +20,7 @@ export function Charts({ node }: { readonly node: number }) {
       const sample = sampleOf(await client.cluster.metrics({ signal }), Date.now() / 1000);
       const all = [...(collected.get(session) ?? []), sample].slice(-MAX_SAMPLES);
       collected.set(session, all);
-      return all;
+      return withGaps(all);
     },
     { everyMs: SAMPLE_MS },
   );

@@ -5,7 +5,6 @@ import {
   hasCaughtUp,
   isInvited,
   type Member,
-  viewOf,
 } from '../../operator/cluster-view.ts';
 import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../operator/invited.ts';
 import { formatBytes, printable } from '../../operator/text.ts';
@@ -13,27 +12,19 @@ import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
 import { count, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
-import { useRead } from '../state/use-read.ts';
 import { Charts } from './charts.tsx';
 import { Health } from './health.tsx';
 import { Invitations } from './invitations.tsx';
 import { MemberCommands } from './member-commands.tsx';
 import { Topology, toneOf } from './topology.tsx';
+import { useClusterView } from './use-cluster-view.ts';
 
-/** Each time, the node asks all members. */
 const REFRESH_MS = 2000;
 const INVITATION_LEVEL = 4;
 
 export function ClusterPage() {
-  const { client, contact } = useSession();
-  const read = useRead(
-    'members',
-    async ({ signal }) => {
-      const { asked, others } = await client.cluster.members({ signal });
-      return viewOf(asked, others);
-    },
-    { everyMs: REFRESH_MS },
-  );
+  const { contact } = useSession();
+  const read = useClusterView(REFRESH_MS);
   const asked = read.value?.asked;
   // The session notices a dead node long before this read gives up.
   const isOld = read.error !== undefined || contact === 'lost';
@@ -80,7 +71,7 @@ function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld:
       ) : (
         <>
           <Summary view={view} />
-          <div class="columns">
+          <div class="columns cluster">
             <div class="stack">
               <Card title="Nodes and links">
                 <Topology view={view} />

@@ -5,10 +5,10 @@ export const SAMPLE_MS = 2000;
 /** The counters of one node at a moment. */
 export interface Sample {
   readonly seconds: number;
-  readonly reads: number;
+  readonly reads: number | null;
   /** Each write makes one version, whichever node received it. */
-  readonly writes: number;
-  readonly waits: number;
+  readonly writes: number | null;
+  readonly waits: number | null;
 }
 
 export function sampleOf(metrics: string, seconds: number): Sample {
@@ -25,12 +25,25 @@ export function sampleOf(metrics: string, seconds: number): Sample {
   };
 }
 
-/** The growth per second before each sample. Null for the first, and where a restart has reset the counter. */
+/** Samples that are further apart have a gap between them, as after a visit to another page. */
+const MAX_APART_SECONDS = (3 * SAMPLE_MS) / 1000;
+
+/** Puts a sample without values into each gap, so that no line is drawn across it. */
+export function withGaps(samples: readonly Sample[]): Sample[] {
+  return samples.flatMap((sample, i) => {
+    const { seconds: before } = samples[i - 1] ?? sample;
+    if (sample.seconds - before <= MAX_APART_SECONDS) return sample;
+    return [{ seconds: (before + sample.seconds) / 2, reads: null, writes: null, waits: null }, sample];
+  });
+}
+
+/** The growth per second before each sample. Null for the first, around a gap, and where a restart has reset the counter. */
 export function ratesOf(samples: readonly Sample[], counter: 'reads' | 'writes'): (number | null)[] {
   return samples.map((sample, i) => {
     const before = samples[i - 1];
-    if (before === undefined || sample[counter] < before[counter] || sample.seconds <= before.seconds)
+    const [from = null, to] = [before?.[counter], sample[counter]];
+    if (before === undefined || from === null || to === null || to < from || sample.seconds <= before.seconds)
       return null;
-    return (sample[counter] - before[counter]) / (sample.seconds - before.seconds);
+    return (to - from) / (sample.seconds - before.seconds);
   });
 }

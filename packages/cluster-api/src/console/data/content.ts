@@ -71,8 +71,11 @@ export interface Source {
   readonly text: string;
 }
 
+/** The root, and the data of hosts. */
+const USUAL_BRANCH = /^\/(?:nodes(?:\/[^/]+)?)?$/;
+
 export function sourceOf(path: string, values: Values): Source {
-  if (values.size === 0) return { format: path === ROOT ? 'YAML' : 'Value', text: '' };
+  if (values.size === 0) return { format: USUAL_BRANCH.test(path) ? 'YAML' : 'Value', text: '' };
   const tree = treeOf(path, values);
   return typeof tree === 'string'
     ? { format: 'Value', text: tree }

@@ -213,6 +213,7 @@ function DeleteDialog({
   return (
     <Dialog
       title={`Delete ${shortened(path)}?`}
+      choices={<Failure error={write.error} />}
       onClose={onClose}
       actions={
         <button type="button" class="danger" disabled={write.isBusy || !batch} onClick={() => void remove()}>
@@ -220,6 +221,7 @@ function DeleteDialog({
         </button>
       }
     >
+      {batch && <Reach batch={batch} differences={removed} path={path} />}
       {!isComplete && (
         <Notice
           tone="warn"
@@ -228,8 +230,6 @@ function DeleteDialog({
       )}
       <Differences of={removed} first={12} />
       <UncoveredValues read={uncovered} />
-      {batch && <Reach batch={batch} path={path} />}
-      <Failure error={write.error} />
     </Dialog>
   );
 }

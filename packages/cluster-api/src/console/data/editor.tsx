@@ -2,7 +2,7 @@ import type { BatchCondition } from '@metad/metad-api/client';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { differencesOf, type Values } from '../../operator/values.ts';
 import { Reach } from '../changes/readers.tsx';
-import { isReviewKey, Switch } from '../parts/controls.tsx';
+import { onReviewKey, Switch } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { TextArea } from '../parts/fields.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
@@ -26,6 +26,8 @@ import {
   valuesIn,
 } from './content.ts';
 import { UncoveredValues, useUncovered, withUncovered } from './removal.tsx';
+
+const YAML_START = /^[\w.-]+:\s/;
 
 export interface Draft extends Source {
   /** The content that the user has edited. */
@@ -148,8 +150,15 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
               rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
               value={text}
               onInput={(next) => onChange({ ...draft, text: next })}
-              onKeyDown={(event) => isReviewKey(event) && setReview(parse())}
+              onKeyDown={onReviewKey(() => setReview(parse()))}
             />
+            {base.values.size === 0 && format === 'Value' && YAML_START.test(text) && (
+              <Notice tone="warn" title="This looks like YAML, and would be stored as one value">
+                <button type="button" onClick={() => onChange({ ...draft, format: 'YAML' })}>
+                  Store a value for each key
+                </button>
+              </Notice>
+            )}
             {excess !== null && <Notice tone="bad" title={`${excess} Use metadctl put.`} />}
             {invalid !== null && (
               <Notice tone="bad" title="This is not valid YAML">
@@ -162,6 +171,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             <h3 ref={heading} tabIndex={-1}>
               {mine.length === 0 ? 'Nothing changes' : count(mine.length, 'change')}
             </h3>
+            {batch && <Reach batch={batch} differences={mine} path={path} />}
             {overridden.length > 0 && (
               <Notice tone="warn" title="You both changed the same lines, and yours replace theirs">
                 <p>Check the differences of {shortened(overridden.join(', '))}.</p>
@@ -169,12 +179,11 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             )}
             <Differences of={mine} />
             <UncoveredValues read={uncovered} />
-            {batch && <Reach batch={batch} path={path} />}
           </>
         )}
         {!(isOvertaken && isKind(write.error, 'preconditionFailed')) && <Failure error={write.error} />}
       </div>
-      <footer class="actions">
+      <footer class="actions in-view">
         <span class="muted grow">
           {write.isBusy && 'Saving…'}
           {review === null &&

@@ -1,77 +1,97 @@
 import {
-  type ManagedHost,
   MetadError,
   type MetadManageClient,
-  type UnnamedClient,
+  type RosterHost,
+  type RosterOptions,
+  type RosterPage,
 } from '@metad/metad-api/client';
+import type { HostFilter } from '../state/route.ts';
 import { isKind } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
 
 export const PAGE_HOSTS = 50;
 
 const ADDRESS = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f.]*:[\da-f.]*:[\da-f:.]*)$/i;
+const NOTHING: RosterPage = { hosts: [], cursor: null, surveyed: null, silent: [] };
 
-export interface Found {
-  readonly hosts: readonly ManagedHost[];
-  readonly cursor: string | null;
-  /** Set if the query is an address, and the found hosts have it at most as a part of a longer one. */
+export interface Found extends RosterPage {
+  /** Set if the query is an address, and no host has exactly that one. */
   readonly address: string | null;
-  /** The first addresses that have a mapping or rules, and no host. Only for the first page without a query. */
-  readonly clients: readonly UnnamedClient[];
   /** False below feature level 3. */
   readonly hasHosts: boolean;
 }
 
-/** Finds hosts by `TEXT`, `@NETWORK` or `TEXT@NETWORK`. The host with exactly this name or address comes first. */
+/** The query is `TEXT`, `@NETWORK` or `TEXT@NETWORK`. */
+export function rosterOptions({
+  query,
+  network,
+  tenant,
+  state,
+  sort,
+  descending,
+}: HostFilter): RosterOptions {
+  const [, text = '', typed = ''] = /^([^@]*)@?(.*)$/s.exec(query.trim()) ?? [];
+  return {
+    search: text || undefined,
+    network: typed.toLowerCase() || network || undefined,
+    tenant: tenant || undefined,
+    state: state || undefined,
+    sort,
+    descending,
+  };
+}
+
+/** In the order by name, the host with exactly this name or address comes first. */
 export async function findHosts(
   client: MetadManageClient,
-  query: string,
+  filter: HostFilter,
   options: ReadOptions & { readonly cursor: string | null },
 ): Promise<Found> {
-  const [, text = '', network = ''] = /^([^@]*)@?(.*)$/s.exec(query.trim()) ?? [];
-  const filter = { ...options, network: network.toLowerCase() || undefined };
-  const address = ADDRESS.test(text) ? [text, filter.network].filter(Boolean).join('@') : null;
+  const wanted = rosterOptions(filter);
+  const { search: text = '', network } = wanted;
+  const address = ADDRESS.test(text) ? [text, network].filter(Boolean).join('@') : null;
   const isFirstPage = options.cursor === null;
   try {
-    const [matching, exact, unnamed] = await Promise.all([
-      pageOrNothing(client, { ...filter, search: text || undefined, pageSize: PAGE_HOSTS }),
+    const [page, exact] = await Promise.all([
+      orNothing(client.fleet.roster({ ...options, ...wanted, pageSize: PAGE_HOSTS })),
       isFirstPage && text !== ''
-        ? pageOrNothing(client, {
-            ...filter,
-            ...(address === null ? { prefix: text } : { address }),
-            pageSize: 1,
-          })
+        ? orNothing(
+            client.hosts.page({
+              ...options,
+              network,
+              ...(address === null ? { prefix: text } : { address }),
+              pageSize: 1,
+            }),
+          )
         : null,
-      isFirstPage && query === '' ? client.clients.page({ ...options, pageSize: PAGE_HOSTS }) : null,
     ]);
-    const first = exact?.items.filter(({ name }) => address !== null || name === text) ?? [];
-    const elsewhere = matching.items.filter(({ addresses }) =>
-      addresses.some((one) => one.startsWith(`${address}@`)),
-    );
-    const owners = address === null ? [] : [...first, ...elsewhere];
-    const hosts = new Map([...first, ...owners, ...matching.items].map((host) => [host.name, host]));
+    const { hosts, ...rest } = page ?? NOTHING;
+    const named = exact?.items.find(({ name }) => address !== null || name === text);
+    const elsewhere = hosts.filter(({ addresses }) => addresses.some((one) => one.startsWith(`${address}@`)));
+    const isUnowned = isFirstPage && named === undefined && elsewhere.length === 0;
+    const found = { ...rest, address: isUnowned ? address : null, hasHosts: true };
+    if (filter.sort !== 'name' || filter.descending) return { ...found, hosts };
+    // It may be on a later page. Then it is not known whether it has the wanted state.
+    const isWanted = named && filter.state === '' && (wanted.tenant ?? named.tenant) === named.tenant;
+    const first: RosterHost[] = isWanted
+      ? [{ ...named, standing: null }]
+      : hosts.filter(({ name }) => name === named?.name);
     return {
-      hosts: [...hosts.values()],
-      cursor: matching.cursor,
-      address: isFirstPage && owners.length === 0 ? address : null,
-      clients: unnamed?.items ?? [],
-      hasHosts: true,
+      ...found,
+      hosts: [...new Map([...first, ...elsewhere, ...hosts].map((host) => [host.name, host])).values()],
     };
   } catch (error) {
     if (!(error instanceof MetadError && error.status === 409)) throw error;
-    return { hosts: [], cursor: null, address, clients: [], hasHosts: false };
+    return { ...NOTHING, address, hasHosts: false };
   }
 }
 
 /** The node refuses half-typed addresses and impossible networks. No host has them. */
-async function pageOrNothing(
-  client: MetadManageClient,
-  filter: Parameters<MetadManageClient['hosts']['page']>[0],
-) {
+async function orNothing<Page>(page: Promise<Page>): Promise<Page | null> {
   try {
-    return await client.hosts.page(filter);
+    return await page;
   } catch (error) {
-    if (isKind(error, 'invalid') && error.status === 400) return { items: [], cursor: null };
+    if (isKind(error, 'invalid') && error.status === 400) return null;
     throw error;
   }
 }

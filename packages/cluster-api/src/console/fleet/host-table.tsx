@@ -1,18 +1,31 @@
-import type { FleetActivity, Grant, HostActivity, ManagedHost } from '@metad/metad-api/client';
+import type {
+  FleetActivity,
+  Grant,
+  HostActivity,
+  HostStanding,
+  RosterHost,
+  RosterSort,
+} from '@metad/metad-api/client';
 import { grantOf } from '../../operator/grant.ts';
 import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
-import { Badge, Table } from '../parts/layout.tsx';
-import { Silence } from '../parts/notice.tsx';
+import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
+import { Empty } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
-import { LINKS } from '../state/route.ts';
+import { type HostFilter, LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { explainStanding, STATES } from './states.ts';
 
 const MAX_LISTED = 3;
-const HEADS = ['Name', 'Addresses', 'Networks', 'Keys in /self', 'Boot files', 'Last asked', 'Reported'];
 
-/** The rows don't wait for their last two cells, which a silent member can delay. */
-export function HostTable({ hosts }: { readonly hosts: readonly ManagedHost[] }) {
+/** The rows don't wait for their activity, which a silent member can delay. */
+export function HostTable({
+  hosts,
+  filter,
+}: {
+  readonly hosts: readonly RosterHost[];
+  readonly filter: HostFilter;
+}) {
   const { client } = useSession();
   const ids = hosts.map(({ id }) => id);
   const read = useRead(ids.join(), (options) => client.fleet.activity(ids, options), {
@@ -20,27 +33,46 @@ export function HostTable({ hosts }: { readonly hosts: readonly ManagedHost[] })
     keepsLast: true,
   });
   const activity = read.error === undefined ? read.value : undefined;
+  const by = (sort: RosterSort, text: string): SortingHead => {
+    const isChosen = filter.sort === sort;
+    const link = LINKS.hosts({ ...filter, sort, descending: isChosen && !filter.descending });
+    return { text, link, order: isChosen ? (filter.descending ? 'descending' : 'ascending') : undefined };
+  };
+  const heads = [
+    by('name', 'Name'),
+    by('state', 'State'),
+    by('asked', 'Last asked'),
+    by('address', 'Addresses'),
+    by('tenant', 'Tenant'),
+    'Keys in /self',
+    'Boot files',
+    'Reported',
+  ];
   return (
-    <>
-      <Silence of={activity?.silent ?? []} />
-      <Table label="Hosts" heads={HEADS}>
+    <div class="host-list">
+      <Table label="Hosts" heads={heads}>
         {hosts.map((host) => (
-          <HostRow key={host.name} host={host} activity={activity} />
+          <HostRow key={host.name} host={host} activity={activity} filter={filter} />
         ))}
       </Table>
-    </>
+    </div>
   );
 }
 
 function HostRow({
   host,
   activity,
+  filter,
 }: {
-  readonly host: ManagedHost;
+  readonly host: RosterHost;
   readonly activity: FleetActivity | undefined;
+  readonly filter: HostFilter;
 }) {
-  const { id, name, addresses, networks, files, differs } = host;
+  const { id, name, addresses, tenant, instanceId, files, differs, standing } = host;
   const own = activity?.hosts.find((one) => one.id === id);
+  const text = filter.query.trim().toLowerCase();
+  const isFoundById =
+    text !== '' && !name.toLowerCase().includes(text) && instanceId.toLowerCase().includes(text);
   return (
     <tr>
       <th scope="row">
@@ -48,15 +80,62 @@ function HostRow({
           <bdi>{shortened(name)}</bdi>
         </a>
       </th>
-      <td>{addresses.length === 0 ? <span class="muted">none</span> : <Text of={some(addresses)} />}</td>
-      <td>{some(networks)}</td>
+      <td class="state">{standing ? <State of={standing} /> : <span class="muted">–</span>}</td>
+      <td class="when asked">{own && <Asked of={own} isComplete={activity?.complete ?? false} />}</td>
+      <td>
+        {addresses.length === 0 ? <span class="muted">none</span> : <Text of={some(addresses)} />}
+        {isFoundById && (
+          <div class="muted">
+            <Text of={instanceId} />
+          </div>
+        )}
+      </td>
+      <td>
+        {tenant !== undefined && (
+          <a href={LINKS.hosts({ ...filter, tenant })}>
+            <Text of={tenant} />
+          </a>
+        )}
+      </td>
       <td>
         <Keys of={host} /> {Object.keys(differs).length > 0 && <Badge tone="warn">addresses differ</Badge>}
       </td>
       <td>{files.join(', ') || <span class="muted">–</span>}</td>
-      <td class="when asked">{own && <Asked of={own} isComplete={activity?.complete ?? false} />}</td>
-      <td class="when">{own && <Reported of={own} />}</td>
+      <td class="when reported">{own && <Reported of={own} />}</td>
     </tr>
+  );
+}
+
+function State({ of }: { readonly of: HostStanding }) {
+  const reason = explainStanding(of);
+  return (
+    <>
+      <Badge tone={STATES[of.state].tone}>{of.state}</Badge>{' '}
+      {of.failure && <Badge tone={STATES.failed.tone}>failed</Badge>}
+      {reason !== '' && (
+        <small>
+          <bdi>{shortened(reason)}</bdi>
+        </small>
+      )}
+    </>
+  );
+}
+
+export function NoHosts({ isEarlier }: { readonly isEarlier: boolean }) {
+  return isEarlier ? (
+    <Empty icon="hosts" title="Hosts need feature level 3">
+      <p>
+        Upgrade all nodes. Until then, search the hosts for a whole address to see what its mapping and rules
+        give it.
+      </p>
+    </Empty>
+  ) : (
+    <Empty icon="hosts" title="There are no hosts yet">
+      <p>
+        A host is a machine with its addresses. With the scope rules, add one on the page Hosts or with{' '}
+        <code>metadctl host add</code>.
+      </p>
+    </Empty>
   );
 }
 

@@ -1,41 +1,50 @@
-import type { UnnamedClient } from '@metad/metad-api/client';
-import { Pages, SearchBox } from '../parts/controls.tsx';
+import { HistoryList } from '../history/history-list.tsx';
+import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
+import { Pages } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { findExcess } from '../parts/limits.ts';
-import { Empty, Loaded, Notice } from '../parts/notice.tsx';
-import { count, shortened, Text } from '../parts/text.tsx';
-import { LINKS, navigate } from '../state/route.ts';
+import { Empty, Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';
+import { Ago, count, shortened, Text } from '../parts/text.tsx';
+import { type HostFilter, LINKS, navigate } from '../state/route.ts';
 import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { HostFilters } from './host-filters.tsx';
 import { type Found, findHosts, PAGE_HOSTS } from './host-search.ts';
-import { HostTable, Keys } from './host-table.tsx';
-import { NetworkCounts, Strangers } from './overview.tsx';
+import { HostTable, Keys, NoHosts } from './host-table.tsx';
+import { NETWORK_CAUSES } from './states.ts';
 
 /** The node's limit. */
 const MAX_QUERY_CHARACTERS = 1024;
 
 /** `cursors` has the cursor of each page after the first. They are in the link, so that Back returns to the same page. */
 export function HostsPage({
-  query,
+  filter,
   cursors,
 }: {
-  readonly query: string;
+  readonly filter: HostFilter;
   readonly cursors: readonly string[];
 }) {
   const { client, scopes } = useSession();
-  const { value: counts } = useRead('counts', (options) => client.fleet.counts(options));
-  const excess = findExcess(query, MAX_QUERY_CHARACTERS);
+  const excess = findExcess(filter.query, MAX_QUERY_CHARACTERS);
   const cursor = cursors.at(-1) ?? null;
   const read = useRead(
-    JSON.stringify([query, cursor]),
-    (options) => findHosts(client, query, { ...options, cursor }),
-    { keepsLast: true, isCostly: query !== '' },
+    JSON.stringify([filter, cursor]),
+    (options) => findHosts(client, filter, { ...options, cursor }),
+    { keepsLast: true, isCostly: true, everyMs: REQUESTS_REFRESH_MS },
+  );
+  const isFiltered = [filter.query, filter.network, filter.tenant, filter.state].some(Boolean);
+  const mayBeNetwork = read.value?.hosts.some(
+    ({ standing }) => standing?.cause && NETWORK_CAUSES.includes(standing.cause),
   );
   const openFirst = async () => {
     const found = read.isOutdated
-      ? await findHosts(client, query, { consistency: 'local', cursor, signal: new AbortController().signal })
+      ? await findHosts(client, filter, {
+          consistency: 'local',
+          cursor,
+          signal: new AbortController().signal,
+        })
       : read.value;
     const [first] = found?.hosts ?? [];
     if (found?.address) navigate(LINKS.client(found.address));
@@ -54,49 +63,54 @@ export function HostsPage({
             </a>
           )
         }
-      />
-      {counts !== undefined && counts.hosts > 0 && <NetworkCounts counts={counts} query={query} />}
-      <Strangers />
+      >
+        {read.value?.surveyed && (
+          <span class="muted">
+            with their states of <Ago iso={read.value.surveyed} />
+          </span>
+        )}
+      </PageHead>
+      {filter.network !== '' && filter.state === 'refused' && mayBeNetwork && (
+        <LastChange network={filter.network} />
+      )}
       <div class="card" aria-busy={read.isOutdated}>
-        <div class="toolbar">
-          <SearchBox
-            label="Search hosts"
-            placeholder="Any part of a name or an address, or @network"
-            value={query}
-            onInput={(text) => navigate(LINKS.hosts(text), { replace: true })}
-            // The list shows a failure of the same read.
-            onEnter={() => void openFirst().catch(console.warn)}
-          />
-        </div>
+        {/* The list shows a failure of the same read. */}
+        <HostFilters filter={filter} onEnter={() => void openFirst().catch(console.warn)} />
+        {read.value && <Failure error={read.error} />}
+        <Silence of={read.value?.silent ?? []} />
         {excess === null ? (
-          <Loaded read={read}>{(found) => <Results found={found} isSearch={query !== ''} />}</Loaded>
+          <Loaded read={read}>
+            {(found) => <Results found={found} filter={filter} isFiltered={isFiltered} />}
+          </Loaded>
         ) : (
           <Notice tone="bad" title={excess} />
         )}
         <Pages
           cursors={cursors}
           next={read.value?.cursor ?? null}
-          onChange={(next) => read.isOutdated || navigate(LINKS.hosts(query, next))}
+          onChange={(next) => read.isOutdated || navigate(LINKS.hosts(filter, next))}
         />
       </div>
-      <Clients clients={read.value?.clients ?? []} />
+      {!isFiltered && cursor === null && <Clients />}
     </>
   );
 }
 
 function Results({
   found: { hosts, address, hasHosts },
-  isSearch,
+  filter,
+  isFiltered,
 }: {
   readonly found: Found;
-  readonly isSearch: boolean;
+  readonly filter: HostFilter;
+  readonly isFiltered: boolean;
 }) {
   const explain = address !== null && <a href={LINKS.client(address)}>see what {shortened(address)} sees</a>;
   if (hosts.length > 0)
     return (
       <>
         {explain && <p class="padded">These hosts have longer addresses. You can also {explain}.</p>}
-        <HostTable hosts={hosts} />
+        <HostTable hosts={hosts} filter={filter} />
       </>
     );
   if (address !== null)
@@ -105,31 +119,32 @@ function Results({
         <p>A range or a mapping may still serve it: {explain}.</p>
       </Empty>
     );
-  if (!hasHosts)
-    return (
-      <Empty icon="hosts" title="Hosts need feature level 3">
-        <p>Upgrade all nodes. Until then, type a whole address to see what its mapping and rules give it.</p>
-      </Empty>
-    );
-  return isSearch ? (
+  if (!hasHosts || !isFiltered) return <NoHosts isEarlier={!hasHosts} />;
+  return (
     <Empty icon="search" title="No host matches">
-      <p>
-        Type any part of a name or an address. To search one network, add its whole name: <code>web@red</code>
-        .
-      </p>
-    </Empty>
-  ) : (
-    <Empty icon="hosts" title="There are no hosts yet">
-      <p>
-        A host is a machine with its addresses. Add one with a token that has the scope rules, here or with{' '}
-        <code>metadctl host add</code>.
-      </p>
+      <p>Type any part of a name, an address or an instance id, or clear a filter.</p>
     </Empty>
   );
 }
 
-/** A cluster that was upgraded from release 0.2.0 has only these. */
-function Clients({ clients }: { readonly clients: readonly UnnamedClient[] }) {
+/** The likeliest cause of a lock-out, with the way back. */
+function LastChange({ network }: { readonly network: string }) {
+  const filter = { kind: 'network', name: network, author: '' } as const;
+  return (
+    <Card
+      title={`Last change of the network ${shortened(network)}`}
+      actions={<a href={LINKS.history(filter)}>Open in History</a>}
+    >
+      <HistoryList filter={filter} limit={1} hasPages={false} />
+    </Card>
+  );
+}
+
+/** The first addresses that have a mapping or rules, and no host. A cluster that was upgraded from release 0.2.0 has only these. */
+function Clients() {
+  const { client } = useSession();
+  const read = useRead('clients', (options) => client.clients.page({ ...options, pageSize: PAGE_HOSTS }));
+  const clients = read.value?.items ?? [];
   if (clients.length === 0) return null;
   return (
     <Card title="Addresses without a host">

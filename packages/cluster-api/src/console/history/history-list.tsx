@@ -1,29 +1,31 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { branchesOf } from '../../operator/differences.ts';
-import { Differences } from '../parts/differences.tsx';
+import { showStartOfList } from '../parts/controls.tsx';
 import { Badge } from '../parts/layout.tsx';
 import { Empty, Forbidden, Loaded } from '../parts/notice.tsx';
-import { count, shortened, Time } from '../parts/text.tsx';
+import { shortened, Time } from '../parts/text.tsx';
 import { type HistoryFilter, LINKS } from '../state/route.ts';
 import { maySeePartOf } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { linkedDifferences, readHistory } from './read-history.ts';
+import { readHistory } from './read-history.ts';
+import { sentenceOf } from './sentence.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 import { useMayUndo } from './use-may-undo.ts';
+import { VersionDetails } from './version-details.tsx';
 
 const PAGE_VERSIONS = 20;
-const FIRST_DIFFERENCES = { brief: 6, whole: 20 };
 
 /** The changes that match a filter, and that the token may read. */
 export function HistoryList({
   filter,
   limit = PAGE_VERSIONS,
+  hasPages = true,
 }: {
   readonly filter: HistoryFilter;
   readonly limit?: number;
+  readonly hasPages?: boolean;
 }) {
   const signedIn = useSession();
   const [starts, setStarts] = useState<readonly number[]>([]);
@@ -35,6 +37,10 @@ export function HistoryList({
     // For a filter that rarely matches, the node searches all versions.
     { keepsLast: true, isCostly: filter.kind !== 'all' || filter.author !== '' },
   );
+  const turn = (event: Event, to: readonly number[]): void => {
+    showStartOfList(event);
+    setStarts(to);
+  };
   return (
     <Loaded read={read}>
       {({ changes, next }) => (
@@ -45,19 +51,19 @@ export function HistoryList({
               <Entry key={entry.version} entry={entry} isBrief onUndo={() => setUndoing(entry)} />
             ))}
           </ol>
-          {(next !== null || before !== undefined) && (
+          {hasPages && (next !== null || before !== undefined) && (
             <footer class="row pages">
               <button
                 type="button"
                 disabled={before === undefined}
-                onClick={() => setStarts(starts.slice(0, -1))}
+                onClick={(event) => turn(event, starts.slice(0, -1))}
               >
                 Newer
               </button>
               <button
                 type="button"
                 disabled={next === null}
-                onClick={() => next !== null && next !== before && setStarts([...starts, next])}
+                onClick={(event) => next !== null && next !== before && turn(event, [...starts, next])}
               >
                 Older
               </button>
@@ -100,33 +106,30 @@ export function Entry({
   readonly isBrief: boolean;
   readonly onUndo: () => void;
 }) {
-  const { version, time, author, changed, erased = [], undo } = entry;
-  const { scopes } = useSession();
+  const { version, time, author, changed, records = [], undo } = entry;
+  const [isOpen, setOpen] = useState(!isBrief);
   const isOffered = useMayUndo(entry);
+  const sentence = <bdi>{sentenceOf(entry)}</bdi>;
   return (
     <li aria-label={`Version ${version}`}>
+      <div class="what">
+        {changed === null || changed.length + records.length === 0 ? (
+          <p class="sentence">{sentence}</p>
+        ) : (
+          <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+            <summary class="sentence">{sentence}</summary>
+            {isOpen && <VersionDetails entry={entry} isBrief={isBrief} />}
+          </details>
+        )}
+      </div>
       <div class="who">
-        <a href={LINKS.version(version)}>
-          <strong>Version {version}</strong>
-        </a>
+        <a href={LINKS.version(version)}>Version {version}</a>
         <a class="muted" href={LINKS.history({ author })} title="Show the changes of this author">
           <bdi>{shortened(author)}</bdi>
         </a>
-        <p class="muted">
+        <span class="muted">
           <Time iso={time} />
-        </p>
-      </div>
-      <div class="what">
-        {changed === null ? (
-          <p class="muted">Too many changes to list{branchesOf(entry)}.</p>
-        ) : (
-          <Differences
-            of={linkedDifferences(entry, scopes)}
-            first={FIRST_DIFFERENCES[isBrief ? 'brief' : 'whole']}
-            isBrief={isBrief}
-          />
-        )}
-        {erased.length > 0 && <p class="muted">Erased: {count(erased.length, 'old value')}.</p>}
+        </span>
       </div>
       {!undo && <Badge>can't be undone</Badge>}
       {isOffered && (

@@ -3,8 +3,8 @@ import type { HistoryEntry } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { branchesOf } from '../../operator/differences.ts';
 import { undoDifferences } from '../../operator/previews.ts';
-import { describeReach } from '../../operator/reach.ts';
 import { Effects } from '../changes/effects.tsx';
+import { Size } from '../changes/size.tsx';
 import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Dialog } from '../parts/layout.tsx';
@@ -15,6 +15,7 @@ import { useRead } from '../state/use-read.ts';
 import { useWrite } from '../state/use-write.ts';
 import { warningsIn } from '../state/wording.ts';
 import { readEntry } from './read-history.ts';
+import { sentenceOf } from './sentence.ts';
 
 const OVERRIDES = [
   ['overwrite', 'Overwrite later changes of the same paths'],
@@ -69,6 +70,20 @@ export function UndoDialog({
     <Dialog
       title={`Undo version ${version}?`}
       onClose={onClose}
+      choices={
+        <>
+          {refusal === null && <Failure error={write.error} />}
+          {isContested &&
+            OVERRIDES.map(([name, text]) => (
+              <Check
+                key={name}
+                label={text}
+                checked={overrides[name] ?? false}
+                onChange={(checked) => setOverrides({ ...overrides, [name]: checked })}
+              />
+            ))}
+        </>
+      }
       actions={
         <button
           type="button"
@@ -92,20 +107,23 @@ export function UndoDialog({
           const changes = undoDifferences(entry, preview);
           return (
             <>
+              <Size preview={preview} differences={changes ?? []} />
+              <p>
+                It reverses this: <bdi>{sentenceOf(entry)}</bdi>.
+              </p>
               {placesIn(entry) > placesIn(listed) && (
                 <Notice
                   tone="warn"
                   title="This version changed more than the list shows. All of it is undone."
                 />
               )}
+              <Warnings of={warningsIn(preview)} />
+              <Effects of={preview} />
               {changes === null ? (
                 <p>This restores too many values to list{branchesOf(entry)}.</p>
               ) : (
-                <Differences of={changes} />
+                <Differences of={changes} first={20} />
               )}
-              <Warnings of={warningsIn(preview)} />
-              <Effects of={preview} />
-              {preview?.reach && <p class="muted">{describeReach(preview.reach)}</p>}
             </>
           );
         }}
@@ -113,16 +131,6 @@ export function UndoDialog({
       {!may(scopes, 'read', ROOT) && (
         <p class="muted">The version may also have changed paths that your token can't read.</p>
       )}
-      {refusal === null && <Failure error={write.error} />}
-      {isContested &&
-        OVERRIDES.map(([name, text]) => (
-          <Check
-            key={name}
-            label={text}
-            checked={overrides[name] ?? false}
-            onChange={(checked) => setOverrides({ ...overrides, [name]: checked })}
-          />
-        ))}
     </Dialog>
   );
 }

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { grantOf } from '../../operator/grant.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { changedKeys, KEYS_HINT, keysText } from '../changes/keys.ts';
+import { KeysField } from '../changes/keys-field.tsx';
 import { Review } from '../changes/review.tsx';
 import { Check } from '../parts/controls.tsx';
 import { Field, wordsIn } from '../parts/fields.tsx';
@@ -76,12 +77,11 @@ export function HostEditor({
           onChange={(next) => onChange({ ...draft, takesOver: next })}
         />
       )}
-      <Field
+      <KeysField
         label="Keys in /self"
         hint={`${KEYS_HINT} The rules follow the paths.`}
         fault={fault}
         rows={Math.min(base.mapping.size + 2, 12)}
-        limit={MAX_LIST_CHARACTERS}
         value={draft.keys}
         onInput={(text) => onChange({ ...draft, keys: text })}
       />

@@ -1,6 +1,7 @@
 import type { HostReport, ManagedHost } from '@metad/metad-api/client';
 import type { Grant } from '../../operator/grant.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
+import { useEmptyTargets } from '../parts/paths.tsx';
 import { DataLink, shortened, Text, Time } from '../parts/text.tsx';
 
 function lines(texts: readonly string[]) {
@@ -39,11 +40,13 @@ export function Details({
 }
 
 export function Mapping({ grant: { mapping } }: { readonly grant: Grant }) {
+  const empty = useEmptyTargets([...mapping.values()].flat());
   const rows = [...mapping].map(([key, target]) => {
     const layers = [target].flat();
     const links = layers.map((path, i) => (
       <div key={i}>
-        <DataLink path={path} /> {layers.length > 1 && <span class="muted">layer {i + 1}</span>}
+        <DataLink path={path} /> {layers.length > 1 && <span class="muted">layer {i + 1}</span>}{' '}
+        {empty.includes(path) && <Badge tone="warn">no data</Badge>}
       </div>
     ));
     return [shortened(`/self${key}`), links] as const;

@@ -8,7 +8,7 @@ import { Select } from '../parts/controls.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Notice, Warnings } from '../parts/notice.tsx';
 import { LINKS } from '../state/route.ts';
-import { mayChangeHost } from '../state/scopes.ts';
+import { has, mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { BootFiles } from './boot-files.tsx';
@@ -37,7 +37,7 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   const [fileDraft, setFileDraft] = useFileDraft(name);
   const [isRemoving, setRemoving] = useState(false);
   const present = read.value?.host.found ? read.value.host.value : null;
-  const actions = present !== null && mayChangeHost(scopes, present) && (
+  const changes = present !== null && mayChangeHost(scopes, present) && (
     <>
       <button type="button" disabled={draft !== null} onClick={() => setDraft(draftOf(present))}>
         Edit host
@@ -45,6 +45,16 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
       <button type="button" class="bad" onClick={() => setRemoving(true)}>
         Remove host
       </button>
+    </>
+  );
+  const actions = (
+    <>
+      {present !== null && has(scopes, 'rules') && (
+        <a class="button" href={LINKS.addHost('', name)}>
+          Add one like this
+        </a>
+      )}
+      {changes}
     </>
   );
   // The editors stay if somebody removes the host, so that their text is not lost.

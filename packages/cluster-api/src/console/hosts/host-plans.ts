@@ -4,6 +4,7 @@ import {
   networkNameOf,
   ruledGrant,
 } from '@metad/kv-store/internal/host-model';
+import type { ManagedHost } from '@metad/metad-api/client';
 import { fromStored, type Grant, grantForNext, grantOf } from '../../operator/grant.ts';
 import { editGrant, type Key } from '../../operator/grant-edit.ts';
 import {
@@ -22,11 +23,20 @@ import { deletionOf } from '../../operator/values.ts';
 import { overrideWarnings } from '../changes/keys.ts';
 import { newNetworkWarnings } from '../changes/new-network.ts';
 import type { Planning } from '../changes/review.tsx';
+import { grantLike } from './likeness.ts';
 
 /** A host when the user began to edit it. */
 export interface HostBase {
   readonly addresses: readonly string[];
   readonly mapping: Grant['mapping'];
+}
+
+/** What a new host begins with. */
+export interface Origin {
+  /** The host whose mapping, rules and session mode it gets. Empty for none. */
+  readonly like: string;
+  readonly tenant: string;
+  readonly forbid: readonly string[];
 }
 
 /** What the user has changed. It is applied to the host as it is now, so a colleague's other changes stay. */
@@ -39,6 +49,8 @@ export interface HostEdit {
   readonly keys: readonly Key[];
   readonly takesOver: boolean;
   readonly boot?: BootChange | null;
+  /** For a new host. */
+  readonly origin?: Origin;
 }
 
 export async function readHost(name: string, { client, signal }: Planning): Promise<Host> {
@@ -54,13 +66,15 @@ export async function readExisting(name: string, planning: Planning): Promise<Ho
 
 /** Like `metadctl host add` and `host edit`. */
 export async function planHost(change: HostEdit, planning: Planning): Promise<BatchPlan> {
-  const { name, keys, boot = null } = change;
+  const { name, keys, boot = null, origin } = change;
   const isNew = change.base === null;
   const before = await (isNew ? readHost : readExisting)(name, planning);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
   const { owners, own } = await readOwners(change, planning);
-  const edit = (grant: Grant) => editGrant(grant, { path: keys });
-  const start = isNew ? fromStored(ruledGrant(name)) : undefined;
+  const model = origin?.like ? await readHost(origin.like, planning) : null;
+  if (model?.record === null) throw new Error(`There is no host ${origin?.like} to make this one like`);
+  const edit = (grant: Grant) => editGrant(grant, { path: keys, forbid: origin?.forbid ?? [] });
+  const start = isNew ? firstGrantOf(name, model?.record ?? null) : undefined;
   const gone = before.clients.filter(({ address }) => change.removed.includes(address) && !own.has(address));
   // An address that replaces one other keeps its mapping and rules.
   const [moved] = gone.length === 1 && owners.size === 1 ? gone : [];
@@ -78,13 +92,24 @@ export async function planHost(change: HostEdit, planning: Planning): Promise<Ba
   const kept = added[0] && networksAfterMove(before, added[0].address);
   const networks =
     kept && [...new Set([...kept, ...clients.map(({ address }) => networkNameOf(address))])].sort();
-  const plan = planChange({ before, clients, edit, start, owners, boot, settings: { networks } });
+  const settings = { networks, tenant: origin?.tenant || undefined, session: model?.record.session };
+  const plan = planChange({ before, clients, edit, start, owners, boot, settings });
   const warnings = [
     ...conflictWarnings(change, before, clients),
     ...(await newNetworkWarnings([...owners.keys()], planning)),
     ...(differs(clients) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
+    ...(model && differs(model.clients)
+      ? [`The addresses of ${model.name} differ. This host is like the first.`]
+      : []),
   ];
-  return { ...plan, warnings: [...warnings, ...(plan.warnings ?? [])] };
+  const batch = { ...plan.batch, if: [...(plan.batch.if ?? []), ...(model?.conditions ?? [])] };
+  return { ...plan, batch, warnings: [...warnings, ...(plan.warnings ?? [])] };
+}
+
+export function firstGrantOf(name: string, model: ManagedHost | null): Grant {
+  return model === null
+    ? fromStored(ruledGrant(name))
+    : grantLike(grantOf(model), { model: model.name, name });
 }
 
 /** The form shows the host as it was. Says where a colleague's change makes the result differ from it. */

@@ -16,6 +16,7 @@ import { Icon } from '../parts/icon.tsx';
 import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
 import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { Completing } from '../parts/paths.tsx';
 import { count, shortened, Text } from '../parts/text.tsx';
 import { mayDiscard, useDraft } from '../state/drafts.ts';
 import { mayChangeHost } from '../state/scopes.ts';
@@ -176,29 +177,30 @@ function Editor({
           </button>
         )}
       />
-      <form class="toolbar" onSubmit={submitting(() => undefined)}>
-        <input
-          type="text"
-          class="grow"
-          ref={input}
-          aria-label="Path of a new rule"
-          placeholder="/roles/web/secret"
-          value={typed}
-          onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
-          {...VERBATIM}
-        />
-        <button type="button" disabled={!isPath} onClick={() => add('allow')}>
-          Allow
-        </button>
-        <button type="button" disabled={!isPath} onClick={() => add('forbid')}>
-          Forbid
-        </button>
-      </form>
+      <Completing text={typed}>
+        <form class="toolbar" onSubmit={submitting(() => undefined)}>
+          <input
+            type="text"
+            class="grow"
+            ref={input}
+            aria-label="Path of a new rule"
+            placeholder="/roles/web/secret"
+            value={typed}
+            onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
+            {...VERBATIM}
+          />
+          <button type="button" disabled={!isPath} onClick={() => add('allow')}>
+            Allow
+          </button>
+          <button type="button" disabled={!isPath} onClick={() => add('forbid')}>
+            Forbid
+          </button>
+        </form>
+      </Completing>
       <div class="padded stack">
         {isUnchanged && (
           <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
         )}
-        {isReady && address !== undefined && <Preview address={address} before={grant} after={after} />}
         {isReady && (
           <Reach
             batch={{
@@ -211,6 +213,7 @@ function Editor({
             }}
           />
         )}
+        {isReady && address !== undefined && <Preview address={address} before={grant} after={after} />}
         {(Object.keys(host.differs).length > 0 || host.next !== undefined) && (
           <Notice
             tone="warn"
@@ -230,7 +233,7 @@ function Editor({
         )}
         {isReady && <Failure error={write.error} />}
       </div>
-      <footer class="actions">
+      <footer class="actions in-view">
         <span class="muted grow">
           {typed !== '' &&
             (isPath

@@ -4,10 +4,11 @@ import { editGrant, type Key } from '../../operator/grant-edit.ts';
 import { planRange } from '../../operator/hosts/range-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { changedKeys, KEYS_HINT, keysText, overrideWarnings } from '../changes/keys.ts';
+import { KeysField } from '../changes/keys-field.tsx';
 import { newNetworkWarnings } from '../changes/new-network.ts';
 import { type Plan, type Planning, Review } from '../changes/review.tsx';
 import { Field } from '../parts/fields.tsx';
-import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
+import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { shortened } from '../parts/text.tsx';
 
 export interface RangeDraft {
@@ -80,13 +81,12 @@ export function RangeEditor({
           onInput={(text) => onChange({ ...draft, range: text })}
         />
       )}
-      <Field
+      <KeysField
         label="Keys in /self"
         placeholder="cluster=/clusters/shop"
         hint={KEYS_HINT}
         fault={fault}
         rows={4}
-        limit={MAX_LIST_CHARACTERS}
         value={draft.keys}
         onInput={(text) => onChange({ ...draft, keys: text })}
       />

@@ -147,7 +147,7 @@ function NetworkRow({
     <tr>
       <th scope="row">{name}</th>
       <td class="short">
-        {hosts === 0 ? muted('0') : <a href={LINKS.hosts(`@${name}`)}>{count(hosts, 'host')}</a>}
+        {hosts === 0 ? muted('0') : <a href={LINKS.hosts({ network: name })}>{count(hosts, 'host')}</a>}
       </td>
       <td>{ranges === 0 ? muted('0') : ranges.toLocaleString('en')}</td>
       <td>{proxies.length === 0 ? muted('none') : <Text of={proxies.join(', ')} />}</td>

@@ -92,6 +92,13 @@ export function Check({
   );
 }
 
+/** For a button below a list that replaces the list. */
+export function showStartOfList({ currentTarget }: Event): void {
+  const card = currentTarget instanceof Element ? currentTarget.closest('.card') : null;
+  card?.scrollTo(0, 0);
+  if (card && card.getBoundingClientRect().top < 0) card.scrollIntoView();
+}
+
 /** The footer of a list in pages. `cursors` has the cursor of each page after the first, up to the shown one. */
 export function Pages({
   cursors,
@@ -103,13 +110,25 @@ export function Pages({
   readonly onChange: (cursors: readonly string[]) => void;
 }) {
   if (cursors.length === 0 && next === null) return null;
+  const turn = (event: Event, to: readonly string[]): void => {
+    showStartOfList(event);
+    onChange(to);
+  };
   return (
     <footer class="row pages">
       <span class="muted">Page {cursors.length + 1}</span>
-      <button type="button" disabled={cursors.length === 0} onClick={() => onChange(cursors.slice(0, -1))}>
+      <button
+        type="button"
+        disabled={cursors.length === 0}
+        onClick={(event) => turn(event, cursors.slice(0, -1))}
+      >
         Previous
       </button>
-      <button type="button" disabled={next === null} onClick={() => next && onChange([...cursors, next])}>
+      <button
+        type="button"
+        disabled={next === null}
+        onClick={(event) => next && turn(event, [...cursors, next])}
+      >
         Next
       </button>
     </footer>
@@ -153,6 +172,11 @@ export function submitting(action: () => unknown): (event: Event) => void {
   };
 }
 
-export function isReviewKey({ key, ctrlKey, metaKey }: KeyboardEvent): boolean {
-  return key === 'Enter' && (ctrlKey || metaKey);
+/** A handler for `onKeyDown`. It takes the key: Firefox would pass it on to the button that a new dialog has focused. */
+export function onReviewKey(action: () => unknown): (event: KeyboardEvent) => void {
+  return (event) => {
+    if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    action();
+  };
 }

@@ -5,7 +5,7 @@ import { findExcess } from './limits.ts';
 import { applyEdit, normalized } from './raw-text.ts';
 import { count } from './text.tsx';
 
-interface FieldProps extends Input {
+export interface FieldProps extends Input {
   /** In characters. */
   readonly limit: number;
   readonly hint?: ComponentChildren;

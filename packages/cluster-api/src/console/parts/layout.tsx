@@ -62,6 +62,14 @@ export function Badge({
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
+/** The head of a column by which a table can be sorted. */
+export interface SortingHead {
+  readonly text: string;
+  readonly link: string;
+  /** Set if the table is sorted by it. */
+  readonly order: 'ascending' | 'descending' | undefined;
+}
+
 /** A table that scrolls sideways in a narrow window. */
 export function Table({
   label,
@@ -69,7 +77,7 @@ export function Table({
   children,
 }: {
   readonly label: string;
-  readonly heads: readonly string[];
+  readonly heads: readonly (string | SortingHead)[];
   readonly children: ComponentChildren;
 }) {
   return (
@@ -78,11 +86,17 @@ export function Table({
       <table>
         <thead>
           <tr>
-            {heads.map((head) => (
-              <th key={head} scope="col">
-                {head}
-              </th>
-            ))}
+            {heads.map((head) =>
+              typeof head === 'string' ? (
+                <th key={head} scope="col">
+                  {head}
+                </th>
+              ) : (
+                <th key={head.text} scope="col" aria-sort={head.order}>
+                  <a href={head.link}>{head.text}</a>
+                </th>
+              ),
+            )}
           </tr>
         </thead>
         <tbody>{children}</tbody>
@@ -129,17 +143,30 @@ export function Dialog({
   title,
   actions,
   children,
+  choices,
   closing = 'Cancel',
   onClose,
-}: Titled & { readonly closing?: string; readonly onClose: () => void }) {
+}: Titled & {
+  /** They stay in view with the buttons, while the children scroll. */
+  readonly choices?: ComponentChildren;
+  readonly closing?: string;
+  readonly onClose: () => void;
+}) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useFocusReturn();
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  useLayoutEffect(() => {
+    dialog.current?.showModal();
+    dialog.current?.querySelector<HTMLElement>('.body input')?.focus();
+  }, []);
   return (
     <dialog ref={dialog} aria-labelledby={id} onClose={onClose}>
       <h2 id={id}>{title}</h2>
-      <div class="stack">{children}</div>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
+      <div class="stack body" tabIndex={0}>
+        {children}
+      </div>
+      <div class="stack choices">{choices}</div>
       <div class="actions">
         <button type="button" onClick={onClose}>
           {closing}

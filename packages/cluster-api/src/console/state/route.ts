@@ -1,4 +1,5 @@
 import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
+import type { RosterSort, StateFilter } from '@metad/metad-api/client';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 // The place is in the fragment. So links work below any path of a proxy, and names never reach its log.
@@ -12,11 +13,24 @@ export interface HistoryFilter {
   readonly author: string;
 }
 
+const HOST_SORTS: readonly RosterSort[] = ['name', 'state', 'asked', 'address', 'tenant'];
+const HOST_STATES: readonly StateFilter[] = ['served', 'refused', 'silent', 'failed'];
+
+/** An empty part lets all hosts pass. */
+export interface HostFilter {
+  readonly query: string;
+  readonly network: string;
+  readonly tenant: string;
+  readonly state: StateFilter | '';
+  readonly sort: RosterSort;
+  readonly descending: boolean;
+}
+
 export type Route =
-  | { readonly type: 'start' | 'cluster' | 'networks' | 'unknown' }
+  | { readonly type: 'start' | 'guests' | 'cluster' | 'networks' | 'unknown' }
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
-  | { readonly type: 'hosts'; readonly query: string; readonly cursors: readonly string[] }
-  | { readonly type: 'addHost'; readonly address: string }
+  | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
+  | { readonly type: 'addHost'; readonly address: string; readonly like: string }
   /** `path` is the explained one. */
   | { readonly type: 'host'; readonly name: string; readonly path: string }
   | { readonly type: 'client'; readonly address: string; readonly path: string }
@@ -37,13 +51,26 @@ function withQuery(link: string, query: Readonly<Record<string, string | undefin
 }
 
 export const LINKS = {
+  guests: '#/guests',
   cluster: '#/cluster',
   networks: '#/networks',
-  addHost: (address = '') => withQuery('#/add-host', { address }),
+  addHost: (address = '', like = '') => withQuery('#/add-host', { address, like }),
   history: ({ kind, name, author }: Partial<HistoryFilter> = {}) =>
     withQuery('#/history', { kind: kind === 'all' ? '' : kind, name, author }),
   version: (version: number) => `#/history/${version}`,
-  hosts: (q = '', cursors: readonly string[] = []) => withQuery('#/hosts', { q, after: cursors.join(' ') }),
+  hosts: (
+    { query: q, network, tenant, state, sort, descending }: Partial<HostFilter> = {},
+    cursors: readonly string[] = [],
+  ) =>
+    withQuery('#/hosts', {
+      q,
+      network,
+      tenant,
+      state,
+      sort: sort === 'name' ? '' : sort,
+      order: descending ? 'desc' : '',
+      after: cursors.join(' '),
+    }),
   host: (name: string, path = SELF) =>
     withQuery(`#/hosts/${encode(name)}`, { path: path === SELF ? '' : path }),
   client: (address: string, path = SELF) =>
@@ -51,7 +78,7 @@ export const LINKS = {
   data: (path: string) => ['#/data', ...segmentsOf(canonicalPath(path)).map(encode)].join('/'),
 };
 
-function routeOf(fragment: string): Route {
+export function routeOf(fragment: string): Route {
   const [, place = '', search = ''] = /^#?\/?([^?]*)\??(.*)$/s.exec(fragment) ?? [];
   const names = fragment.length > MAX_LINK_CHARACTERS ? null : decode(place);
   if (names === null) return { type: 'unknown' };
@@ -61,17 +88,28 @@ function routeOf(fragment: string): Route {
   const path = canonicalPath(given('path') || SELF);
   if (page === 'data') return { type: 'data', path: canonicalPath(`/${name}`) };
   if (page === 'hosts' && name === '')
-    return { type: 'hosts', query: given('q'), cursors: given('after').split(' ').filter(Boolean) };
+    return { type: 'hosts', filter: hostFilterOf(given), cursors: given('after').split(' ').filter(Boolean) };
   if (page === 'hosts') return { type: 'host', name, path };
   if (page === 'clients' && name !== '') return { type: 'client', address: name, path };
-  if (page === 'add-host') return { type: 'addHost', address: given('address') };
+  if (page === 'add-host') return { type: 'addHost', address: given('address'), like: given('like') };
   if (page === 'history' && /^[1-9]\d{0,14}$/.test(name)) return { type: 'version', version: Number(name) };
   if (page === 'history' && name === '') {
     const kind = HISTORY_KINDS.find((one) => one === given('kind')) ?? 'all';
     return { type: 'history', filter: { kind, name: given('name'), author: given('author') } };
   }
-  if (page === 'cluster' || page === 'networks') return { type: page };
+  if (page === 'guests' || page === 'cluster' || page === 'networks') return { type: page };
   return { type: page === '' ? 'start' : 'unknown' };
+}
+
+function hostFilterOf(given: (parameter: string) => string): HostFilter {
+  return {
+    query: given('q'),
+    network: given('network'),
+    tenant: given('tenant'),
+    state: HOST_STATES.find((one) => one === given('state')) ?? '',
+    sort: HOST_SORTS.find((one) => one === given('sort')) ?? 'name',
+    descending: given('order') === 'desc',
+  };
 }
 
 function decode(place: string): string[] | null {

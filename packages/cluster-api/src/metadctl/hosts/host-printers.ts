@@ -2,10 +2,11 @@ import { segmentsOf } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { stringify } from 'csv-stringify/sync';
 import { formatYaml } from '../../operator/files/format-yaml.ts';
+import { guarded } from '../../operator/formulas.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { withoutControls } from '../command/output.ts';
 import { isHostName } from '../grants/names.ts';
-import { cellText, guarded, keyOf } from '../tables/cells.ts';
+import { cellText, keyOf } from '../tables/cells.ts';
 
 /** A host with the addresses to list. */
 export interface ListedHost {

@@ -1,24 +1,13 @@
 import { addressOf, canonicalClient, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
+import { unguarded } from '../../operator/formulas.ts';
 import { parseAddress } from '../grants/names.ts';
 
-/** Spreadsheets skip leading spaces, and also take the full-width signs. */
-const FORMULA = /^[\s']*[=+\-@\uff1d\uff0b\uff0d\uff20]/;
 /** Inventories write these for a machine without an address. */
 const NO_ADDRESS = /^(?:[-–—?]+|#?n\/?a|none|null|unknown|dhcp|0\.0\.0\.0)$/i;
 /** PowerShell and Python put brackets around a list. */
 const ITEM = /[^\s,;|[\]{}']+/g;
 const WITH_LENGTH = /^([^/@]+)\/(\d{1,3}|\d{1,3}(?:\.\d{1,3}){3})(@.*)?$/;
-
-/** An apostrophe keeps a spreadsheet from taking the cell for a formula. */
-export function guarded(text: string): string {
-  return FORMULA.test(text) ? `'${text}` : text;
-}
-
-/** Reverses `guarded`. */
-export function unguarded(cell: string): string {
-  return cell.startsWith("'") && FORMULA.test(cell) ? cell.slice(1) : cell;
-}
 
 /** The value of a cell. Spaces around it are invisible in a spreadsheet, so they don't count. */
 export function cellText(cell: string): string {

@@ -17,7 +17,7 @@ import type { PortApp, PortContext, RequestVariables, Result } from '../../route
 import { respond } from '../../routes/respond.ts';
 import { needs, queryOf, response } from '../../routes/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
-import type { Steps } from '../../steps.ts';
+import { type Steps, stepwise } from '../../steps.ts';
 import {
   answerDocument,
   cursorOf,
@@ -31,11 +31,12 @@ import {
   pageSize,
   READ_QUERY,
 } from '../base/common.ts';
+import { findFile } from '../history/earlier-files.ts';
 import { CLIENT, HOST, HostReader } from '../hosts/host-documents.ts';
 import { bootPathOf } from '../hosts/host-permissions.ts';
 import { findUnchanged } from '../read/conditional-read.ts';
 
-const MAX_SEARCH_CHARACTERS = 1024;
+export const MAX_SEARCH_CHARACTERS = 1024;
 /** SQLite looks at these in about half a millisecond. */
 const HOSTS_PER_STEP = 512;
 const BYTES = 'application/octet-stream';
@@ -114,6 +115,13 @@ const FILE = createRoute({
   responses: { 200: response('The bytes', { [BYTES]: z.string().meta({ format: 'binary' }) }) },
 });
 
+const EARLIER_FILE = createRoute({
+  ...FILE,
+  path: '/v1/hosts/:name/files/:file/:sha256',
+  operationId: 'getHostFileByHash',
+  summary: 'Read the content of a boot file that has this hash, now or in the history',
+});
+
 /** The reading routes of `/v1/hosts`. */
 export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   const { feed, trees } = parts;
@@ -128,14 +136,8 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
   addRoute(app, UNNAMED, (c) => list(c, 'clients', c.req.valid('query')));
   addRoute(app, SHOW, (c) => fresh(c, async () => respond(c, await showHost(c.var, parts))));
-  addRoute(app, FILE, (c) =>
-    fresh(c, () =>
-      respond(
-        c,
-        feed.read((view) => readFile(view, c.var)),
-      ),
-    ),
-  );
+  for (const route of [FILE, EARLIER_FILE])
+    addRoute(app, route, (c) => fresh(c, async () => respond(c, await readFile(feed, c.var))));
 }
 
 /** Answers with the host that the path names. */
@@ -178,15 +180,21 @@ function* readHost(
   return { type: 'made', answer: documentAnswer(host.value, form, { version, headers }) };
 }
 
-function readFile(view: StateView, { identity, path }: RequestVariables): Result {
-  const [host = '', , name = ''] = segmentsOf(path);
+async function readFile(
+  feed: ManageParts['feed'],
+  { identity, path, findWithdrawal }: RequestVariables,
+): Promise<Result> {
+  const [host = '', , name = '', sha256] = segmentsOf(path);
   const lack = findLack(identity, { scopes: ['read'], path: bootPathOf(host) });
   if (lack !== null) return lack;
-  const bytes = view.registry().file(host, name);
+  const present = feed.read((view) => ({ bytes: view.registry().file(host, name), version: view.version() }));
+  const { bytes } = sha256 === undefined ? present : await stepwise(findFile(feed, { host, name, sha256 }));
+  const withdrawal = findWithdrawal();
+  if (withdrawal !== null) return withdrawal;
   if (bytes === undefined)
     return {
       reason: 'notFound',
-      message: `there is no boot file ${JSON.stringify(name)} of a host ${JSON.stringify(host)}`,
+      message: `there is no boot file ${JSON.stringify(name)} of a host ${JSON.stringify(host)}${sha256 === undefined ? '' : ' with this hash, now or in the history'}`,
     };
   const headers = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' };
   return {
@@ -194,7 +202,7 @@ function readFile(view: StateView, { identity, path }: RequestVariables): Result
     contentType: BYTES,
     body: [bytes],
     length: bytes.length,
-    version: view.version(),
+    version: present.version,
     headers,
   };
 }

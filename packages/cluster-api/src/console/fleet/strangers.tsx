@@ -1,40 +1,16 @@
-import type { FleetCounts, GuestRequest } from '@metad/metad-api/client';
+import type { GuestRequest } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
 import { Card, Table } from '../parts/layout.tsx';
 import { Silence } from '../parts/notice.tsx';
-import { Ago, count, shortened, Text } from '../parts/text.tsx';
+import { Ago, shortened, Text } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-const MAX_NETWORKS = 8;
 const MAX_STRANGERS = 50;
 const FIRST_STRANGERS = 3;
-
-/** The largest networks. Each leads to its hosts. */
-export function NetworkCounts({ counts, query }: { readonly counts: FleetCounts; readonly query: string }) {
-  const used = counts.networks.filter(({ hosts }) => hosts > 0).sort((a, b) => b.hosts - a.hosts);
-  const choice = (name: string, hosts: number, chosen: string) => (
-    <li key={chosen}>
-      <a class="card" href={LINKS.hosts(chosen)} aria-current={query === chosen}>
-        <span>{name}</span> <strong>{hosts.toLocaleString('en')}</strong>
-      </a>
-    </li>
-  );
-  return (
-    <ul class="counts" aria-label="Hosts by network">
-      {choice('All hosts', counts.hosts, '')}
-      {used.slice(0, MAX_NETWORKS).map(({ name, hosts }) => choice(`@${name}`, hosts, `@${name}`))}
-      {used.length > MAX_NETWORKS && (
-        <li>
-          <a href={LINKS.networks}>{count(used.length - MAX_NETWORKS, 'more network')}</a>
-        </li>
-      )}
-    </ul>
-  );
-}
 
 /** Like `metadctl requests --unknown`. It shows nothing while there are none. */
 export function Strangers() {

@@ -1,0 +1,38 @@
+import { useRef } from 'preact/hooks';
+import { useClusterView } from './use-cluster-view.ts';
+
+const REFRESH_MS = 60_000;
+const CONSOLE_URL = /^https?:\/\/[\w.:[\]-]+\/console\/$/;
+const LOOPBACK = /^\w+:\/\/(?:127\.|localhost:|\[::1\])/;
+
+/**
+ * Links to the same page at the other members. It stays mounted, because their addresses are needed when this node can no longer
+ * tell them. Invited learners are not trusted with a token.
+ */
+export function OtherConsoles({ isShown }: { readonly isShown: boolean }) {
+  const { value: view } = useClusterView(REFRESH_MS);
+  const known = useRef(new Map<number, string>());
+  const others = view?.members.filter(({ id }) => id !== view.asked.id) ?? [];
+  for (const { id, status } of others) if (status !== null) known.current.set(id, status.console_url ?? '');
+  const links = others
+    .map(({ id, address }) => ({ id, address, url: known.current.get(id) ?? '' }))
+    .filter(({ url }) => CONSOLE_URL.test(url));
+  if (!isShown || links.length === 0) return null;
+  return (
+    <nav class="card padded row" aria-label="Other consoles">
+      Other consoles:
+      {links.map(({ id, address, url }) =>
+        // Such a link would lead to the browser's own machine.
+        LOOPBACK.test(url) && !LOOPBACK.test(`http://${address}`) ? (
+          <span key={id} class="muted">
+            node {id} needs a tunnel to {url}
+          </span>
+        ) : (
+          <a key={id} class="button" href={url + location.hash} title={url} target="_blank" rel="noreferrer">
+            Node {id}
+          </a>
+        ),
+      )}
+    </nav>
+  );
+}
