@@ -45,6 +45,8 @@ catalog:
   "@tanstack/virtual-core": 3.22.2
   "@types/better-sqlite3": 9.6.0
   "@types/node": 24.19.5
+  age-encryption: 0.3.1
+  aws4fetch: 1.0.20
   better-sqlite3: 13.2.0
   commander: 15.1.0
   csv-parse: 7.0.3

@@ -11,7 +11,12 @@ export function buildDebianPackage({ tree, work, arch, out }) {
   mkdirSync(join(root, 'usr/bin'));
   for (const name of ['metad', 'metadctl'])
     symlinkSync(`../lib/metad/bin/${name}`, join(root, 'usr/bin', name));
-  put('metad.service', 'usr/lib/systemd/system/metad.service');
+  for (const unit of ['metad.service', 'metad-backup.service', 'metad-backup.timer'])
+    put(unit, `usr/lib/systemd/system/${unit}`);
+  // The timer is always on. Its service does nothing without its settings.
+  const wanted = join(root, 'usr/lib/systemd/system/timers.target.wants');
+  mkdirSync(wanted);
+  symlinkSync('../metad-backup.timer', join(wanted, 'metad-backup.timer'));
   // Not a conffile: if it changed, an upgrade over SSH would stop at a question.
   put('metad.yaml', 'usr/share/metad/metad.yaml');
   mkdirSync(join(root, 'etc/metad'), { recursive: true });

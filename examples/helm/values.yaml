@@ -67,3 +67,28 @@ learners:
   podAnnotations: {}
   podSecurityContext: {}
   securityContext: {}
+
+# A CronJob for encrypted backups in a bucket. See docs/operations/kubernetes.md.
+backups:
+  # s3://BUCKET/PREFIX. Without it there is no CronJob.
+  target: ""
+  # Public keys from age-keygen. At least one is required.
+  recipients: []
+  # The name of a Secret with ca.crt, the `token` of a backup credential, and a key for each AWS variable.
+  secret: metad-backups
+  # One backup is made in each period of this length.
+  every: 1d
+  # How many periods' backups are kept, or `all`.
+  keep: all
+  # When the job looks whether a backup is due. It must run at least once in each period.
+  schedule: "17 * * * *"
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 512Mi }
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+  podAnnotations: {}
+  podSecurityContext: {}
+  securityContext: {}

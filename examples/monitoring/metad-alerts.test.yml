@@ -343,3 +343,22 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="MetadExpiryDue", kind="invitation"}', value: 1 }
+
+  - name: backups have stopped, but not in a cluster that has none or only a node that lags
+    interval: 1m
+    input_series:
+      - { series: 'metad_backup_overdue{job="stopped", instance="a"}', values: "1x20" }
+      - { series: 'metad_backup_timestamp_seconds{job="stopped", instance="a"}', values: "5x20" }
+      - { series: 'metad_backup_overdue{job="stopped", instance="empty"}', values: "0x20" }
+      - { series: 'metad_backup_timestamp_seconds{job="stopped", instance="empty"}', values: "0x20" }
+      - { series: 'metad_backup_overdue{job="lagging", instance="a"}', values: "1x20" }
+      - { series: 'metad_backup_timestamp_seconds{job="lagging", instance="a"}', values: "5x20" }
+      - { series: 'metad_backup_overdue{job="lagging", instance="b"}', values: "0x20" }
+      - { series: 'metad_backup_timestamp_seconds{job="lagging", instance="b"}', values: "9x20" }
+      - { series: 'metad_backup_overdue{job="never", instance="a"}', values: "0x20" }
+      - { series: 'metad_backup_timestamp_seconds{job="never", instance="a"}', values: "0x20" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MetadBackupOverdue", job="stopped"}', value: 1 }

@@ -152,6 +152,16 @@ groups:
           action: metadctl check health names each, and says how to replace it.
           page: docs/operations/monitoring.md#what-expires
 
+      - alert: MetadBackupOverdue
+        # A node that is cut off lacks the last record, and an empty one has none.
+        expr: min by (job) (metad_backup_overdue and metad_backup_timestamp_seconds > 0) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backups of {{ $labels.job }} have stopped"
+          action: Read the log of the job that makes them, as with journalctl -u metad-backup.
+          page: docs/operations/off-site-backups.md#watch-it
+
       - alert: MetadClockWrong
         expr: abs(metad_clock_skew_seconds) > 1
         for: 5m

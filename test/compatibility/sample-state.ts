@@ -64,7 +64,16 @@ export async function writeSample(node: Node): Promise<string | null> {
   if ((await manage(node, 'GET', '/v1/hosts')).status !== 404) await writeHosts(node);
   if ((await manage(node, 'GET', '/v1/cluster/invitations')).status === 200)
     await write('POST', '/v1/cluster/invitations', { uses: null, expires: null });
+  if ((await manage(node, 'GET', LAST_BACKUP)).status === 200) await recordBackup(node);
   return (json(created) as { token: string }).token;
+}
+
+const LAST_BACKUP = '/v1/cluster/last-backup';
+
+async function recordBackup(node: Node): Promise<void> {
+  const { cluster } = (json(await manage(node, 'GET', LAST_BACKUP)) as { Ok: { cluster: string } }).Ok;
+  const backup = { location: 's3://backups/metad/sample', version: 1, checksum: 'a'.repeat(64), bytes: 2 };
+  await writerOf(node)('POST', LAST_BACKUP, { cluster, ...backup, encrypted: true, every_seconds: 3600 });
 }
 
 /** Each kind of record, and each command on them. */

@@ -82,7 +82,7 @@ const TEST_SETTINGS = {
 /** The environment of a program under test. That of the developer must not configure it. */
 export function testEnvironment(more: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
-    ([name]) => !/^(METAD_|METADCTL_|NODE_OPTIONS|NODE_EXTRA_CA_CERTS|VITEST)/.test(name),
+    ([name]) => !/^(METAD_|METADCTL_|AWS_|NODE_OPTIONS|NODE_EXTRA_CA_CERTS|VITEST)/.test(name),
   );
   return { ...Object.fromEntries(inherited), ...TEST_SETTINGS, ...more };
 }

@@ -1,4 +1,4 @@
-{{/* What voters and learners have in common. `metad.pod` and `metad.container` take the chart as `root`, and a `role`. */}}
+{{/* What the pods have in common. `metad.pod` and `metad.container` take the chart as `root`, and a `role`. */}}
 
 {{- define "metad.labels" -}}
 app.kubernetes.io/name: metad
@@ -58,8 +58,7 @@ args:
   - {{ printf "--%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
   {{- end }}
 {{- end }}
-{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
-securityContext: {{ include "metad.override" (list $context .role.securityContext) }}
+securityContext: {{ include "metad.securityContext" .role }}
 {{- with include "metad.preStopSeconds" .root | int }}
 # A longer drain time would not do: a draining node fails its readiness probe, and then kube-proxy sends it nothing.
 lifecycle:
@@ -85,6 +84,12 @@ livenessProbe:
   periodSeconds: 10
   timeoutSeconds: 5
   failureThreshold: 6
+{{- end }}
+
+{{/* Of a container. Takes a role. */}}
+{{- define "metad.securityContext" -}}
+{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{- include "metad.override" (list $context .securityContext) -}}
 {{- end }}
 
 {{/* A cloud's load balancer sends to a machine until several of its health checks have failed. */}}

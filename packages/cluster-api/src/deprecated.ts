@@ -15,6 +15,7 @@ import { CommandError, EXIT } from './metadctl/command/command-error.ts';
 import { ContextFile } from './metadctl/command/context-file.ts';
 import type { ProgramOptions } from './metadctl/command/manage-command.ts';
 import { formatTable } from './metadctl/command/output.ts';
+import { isDirectory, isUrl } from './metadctl/places/place.ts';
 import { formatBytes } from './operator/text.ts';
 import { readStart, sendRequest } from './peers/client-request.ts';
 
@@ -188,6 +189,8 @@ async function takeSnapshot(port: Port, print: Print): Promise<void> {
 
 function takeBackup(port: Port, print: Print, command: Command): Promise<void> {
   const { force = false, local = false } = command.opts<{ force?: true; local?: true }>();
+  if (isUrl(command.processedArgs[0]) || isDirectory(command.processedArgs[0]))
+    throw new CommandError('a folder or a bucket needs the manage port; name it with --endpoints');
   const path = `/backup?consistency=${local ? 'local' : 'linearizable'}`;
   const source = { backup: () => ask(port, { path, headersTimeoutMs: COPY_TIMEOUT_MS }) };
   return backUp(source, {

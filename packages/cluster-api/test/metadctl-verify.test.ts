@@ -47,7 +47,7 @@ function backup(name: string, writes: number, sql = ''): string {
 
 async function lines(...files: readonly string[]): Promise<string> {
   const printed: string[] = [];
-  await verify(files, {
+  await verify(files, {}, {
     print: (text) => printed.push(text),
     interruption: () => new AbortController().signal,
   });

@@ -13,6 +13,7 @@ export { ERASED } from './apply/prior-values.ts';
 export type { RecordPage, RecordRow, RegistryView } from './apply/registry-view.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
 export {
+  BACKUPS_LEVEL,
   CORRECTED_TIME_LEVEL,
   ERASES_HIDDEN_LEVEL,
   HOSTS_LEVEL,

@@ -143,6 +143,15 @@ test.for([
   expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
 });
 
+test('the record of a backup keeps its bytes, and needs level 5', () => {
+  const write = writeOf([{ type: 'recordBackup', value: 'v' }]);
+  const bytes = Buffer.from(encodeCommand(write));
+  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([7, '94a0a090919231a176']);
+  expect(decodeCommand(bytes)).toEqual(write);
+  expect([4, 5].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
+  expect(() => decodeCommand(Buffer.concat([Buffer.of(5), bytes.subarray(1)]))).toThrow('a newer command');
+});
+
 test('the grant for a next address keeps its bytes', () => {
   const operations = [{ type: 'setNextGrant', name: 'a', network: 'r', grant }] as const;
   const next = { ...hostsWrite, author: '', idempotencyKey: '', preconditions: [], operations };

@@ -47,7 +47,7 @@ test('an invitation needs feature level 4', async () => {
   );
   await cluster.stop(1);
   await cluster.start(1, ...FLAGS);
-  await waitUntil(async () => (await manage().cluster.status()).feature_level === 4, 'feature level 4');
+  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 4, 'feature level 4');
   expect(await manage().cluster.invitations()).toEqual([]);
 });
 

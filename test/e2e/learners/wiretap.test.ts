@@ -26,7 +26,7 @@ afterAll(() => wiretap.close());
 beforeAll(async () => {
   cluster.useToken(TOKEN);
   await wiretap.form(cluster, () => ['--cluster_token', TOKEN, '--manage_token', TOKEN]);
-  await waitUntil(async () => (await manage().cluster.status()).feature_level === 4, 'feature level 4');
+  await waitUntil(async () => (await manage().cluster.status()).feature_level >= 4, 'feature level 4');
   await manage().hosts.put('web', { addresses: [GUEST], data: { password: 'before-the-join' } });
   ({ invitation } = await manage().cluster.invite());
   await cluster.addInvited(LEARNER, invitation);

@@ -134,12 +134,39 @@ async function followRollouts(): Promise<void> {
   expect(await countsAt(1, missed)).toMatchObject({ delivered: 0, behind: 1, unknown: 1 });
 }
 
+/** Node 1 is new, and node 2 is old. Both give backups, which the cluster can't record yet. */
+async function backUpEarly(folder: string, release: Release): Promise<void> {
+  const backUp = (id: number, ...flags: string[]) => metadctlOk('backup', folder, ...flags, ...cluster.endpoints(id));
+  expect(await backUp(1)).toContain('unrecorded: recording a backup needs feature level 5');
+  // That release has no backups on its manage port.
+  if (release === '0.1.0') return;
+  expect(await backUp(2)).toContain('unrecorded: the node runs an earlier release');
+  expect(await backUp(2, '--every', '366d')).toMatch(/^skipped/);
+}
+
+/** A backup from before the upgrade becomes a cluster, which rises to the level and records its own. */
+async function backUpLate(folder: string): Promise<void> {
+  const restored = new Cluster();
+  try {
+    const { dataDir, addr } = await restored.add(1);
+    await metadctlOk('restore', folder, '--data_dir', dataDir, '--advertise_cluster', addr);
+    await restored.form(1);
+    expect(await restored.read(1, 'old/b/c')).toBe('2');
+    for (const one of [restored, cluster])
+      expect(await metadctlOk('backup', folder, ...one.endpoints(1))).toContain('recorded it in the cluster');
+  } finally {
+    await restored.close();
+  }
+  for (const id of [2, 3])
+    await waitUntil(async () => (await cluster.client([id]).cluster.lastBackup()).last_backup, 'the record');
+}
+
 test.for(releases)(
   'a cluster of release %s is upgraded, and can go back until the last node',
   ROLLING,
   async (release) => {
     const old = buildRelease(release);
-    const { level } = RELEASES[release];
+    const level: number = RELEASES[release].level;
     const small = ['--snapshot_log_entries', '200', '--snapshot_keep_entries', '20'];
     for (const id of [1, 2, 3]) {
       // A busy machine needs more than the default time for the large writes.
@@ -179,6 +206,8 @@ test.for(releases)(
       status.split('\n').filter((line) => /^\d/.test(line) && line.includes(` ${release} `)),
     ).toHaveLength(2);
     await checkMemberStatuses();
+    const folder = cluster.scratch('backups');
+    await backUpEarly(folder, release);
     const { silent } = await cluster.client([1]).audience.requests();
     if (level >= SURVEYS_LEVEL) await followRollouts();
     else {
@@ -214,6 +243,7 @@ test.for(releases)(
     await replace(3, METAD);
     await highestLevel();
     await served();
+    await backUpLate(folder);
     await stream.stop();
     const { content } = await agreedState(cluster);
     expect(findLoss(stream.writes, content)).toEqual([]);

@@ -24,6 +24,7 @@ import {
 } from './cluster-view.ts';
 import { findExpiryFaults } from './expiries.ts';
 import { findInvitedFaults, findRefusedFaults } from './invited.ts';
+import { findBackupFaults } from './last-backup.ts';
 import { formatBytes } from './text.ts';
 
 export interface Finding extends Partial<Fault> {
@@ -181,6 +182,7 @@ export function warningsOf(view: ClusterView, ofGuests: readonly Fault[] = []): 
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
     ...findExpiryFaults(view).map((fault) => warningOf('expiry', fault)),
+    ...findBackupFaults(view).map((fault) => warningOf('backups', fault)),
   ];
 }
 

@@ -15,6 +15,7 @@ import {
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
 import { isIssuerCommand } from '../commands/issuer.ts';
 import {
+  BACKUP_SETTING,
   ERASED_SETTING,
   type HostConflict,
   isRegistryCommand,
@@ -248,11 +249,12 @@ export class CommandApplier {
       const moment = { time, voters: voters(before.membership.membership) };
       return this.#setSettings(settingsAfter(this.#settings.keySet(), only, moment), write, { time, before });
     }
-    if (only.type !== 'erase') {
-      this.#records.reports.apply(only, time);
-      return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
-    }
-    return this.#erase(only.path, write, { time, before });
+    if (only.type === 'erase') return this.#erase(only.path, write, { time, before });
+    if (only.type === 'recordBackup') {
+      const record = JSON.stringify({ time, value: only.value });
+      this.#settings.apply([{ type: 'setSettings', settings: [[BACKUP_SETTING, record]] }]);
+    } else this.#records.reports.apply(only, time);
+    return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
   }
 
   #erase(

@@ -88,6 +88,7 @@ export class HostPlan {
       case 'addReport':
       case 'deleteReport':
       case 'erase':
+      case 'recordBackup':
       case 'setIssuer':
       case 'addKey':
       case 'retireKeys':

@@ -14,6 +14,7 @@ import {
   type WriteCommand,
 } from './command.ts';
 import {
+  BACKUPS_LEVEL,
   FIRST_FEATURE_LEVEL,
   HOSTS_LEVEL,
   LAST_FEATURE_LEVEL,
@@ -33,7 +34,13 @@ import {
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { isRegistryCommand, standsAlone } from './registry.ts';
-import { needsFourthLevel, needsHostsLevel, readRegistryCommand, registryFields } from './registry-codec.ts';
+import {
+  needsFifthLevel,
+  needsFourthLevel,
+  needsHostsLevel,
+  readRegistryCommand,
+  registryFields,
+} from './registry-codec.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
@@ -51,6 +58,8 @@ export const COMMAND_FORMAT = 3;
 export const HOSTS_FORMAT = 4;
 /** The same for the commands of feature level 4. */
 export const FOURTH_LEVEL_FORMAT = 5;
+/** The same for feature level 5. The number between them is `TAGGED_FORMAT`. */
+export const FIFTH_LEVEL_FORMAT = 7;
 
 /** The first byte of a write at the first feature level. Its stamp has no `undoBytes`. */
 export const FIRST_LEVEL_FORMAT = 2;
@@ -89,6 +98,7 @@ export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>
 
 /** The oldest format that has the write. */
 function formatOf(command: WriteCommand): number {
+  if (needsFifthLevel(command)) return FIFTH_LEVEL_FORMAT;
   if (needsFourthLevel(command)) return FOURTH_LEVEL_FORMAT;
   if (needsHostsLevel(command)) return HOSTS_FORMAT;
   return command.undoBytes === null ? FIRST_LEVEL_FORMAT : COMMAND_FORMAT;
@@ -109,6 +119,7 @@ function encodeWrite(command: WriteCommand): Uint8Array {
  * needs a higher level.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
+  if (bytes[0] === FIFTH_LEVEL_FORMAT) return level >= BACKUPS_LEVEL ? bytes : null;
   if (bytes[0] === FOURTH_LEVEL_FORMAT) return level >= LEASES_LEVEL ? bytes : null;
   if (bytes[0] === HOSTS_FORMAT) return level >= HOSTS_LEVEL ? bytes : null;
   if (level >= UNDO_LEVEL || bytes[0] !== COMMAND_FORMAT) return bytes;
@@ -125,6 +136,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
 
 function decodeUntagged(bytes: Uint8Array): Command {
   switch (bytes[0]) {
+    case FIFTH_LEVEL_FORMAT:
     case FOURTH_LEVEL_FORMAT:
     case HOSTS_FORMAT:
     case COMMAND_FORMAT:
@@ -134,7 +146,10 @@ function decodeUntagged(bytes: Uint8Array): Command {
       const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
       if (write.isByAdmin && bytes[0] < HOSTS_FORMAT)
         throw new CommandFormatError('a write has 4 fields, not 5');
-      if (bytes[0] < FOURTH_LEVEL_FORMAT && needsFourthLevel(write))
+      if (
+        (bytes[0] < FOURTH_LEVEL_FORMAT && needsFourthLevel(write)) ||
+        (bytes[0] < FIFTH_LEVEL_FORMAT && needsFifthLevel(write))
+      )
         throw new CommandFormatError(`a write of format ${bytes[0]} has a newer command`);
       return write;
     }
@@ -310,7 +325,7 @@ function readOperations(values: readonly unknown[]): Operations {
   const operations = values.map(readOperation);
   if (operations.length > 1 && operations.some(standsAlone))
     throw new CommandFormatError(
-      'a report, an erase or a command on the issuer must be the only operation of its write',
+      'a report, an erase, the record of a backup or a command on the issuer must be the only operation of its write',
     );
   return operations;
 }

@@ -43,8 +43,11 @@ export const INVITATIONS_LEVEL = 4;
 /** A node that knows this level answers surveys of its request log. */
 export const SURVEYS_LEVEL = 4;
 
+/** The state records the last backup. */
+export const BACKUPS_LEVEL = 5;
+
 /** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
-export const MAX_FEATURE_LEVEL = 4;
+export const MAX_FEATURE_LEVEL = 5;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;

@@ -39,6 +39,7 @@ const OPCODE = {
   deleteReport: 40,
   erase: 41,
   setNextGrant: 48,
+  recordBackup: 49,
 } as const;
 
 /** Stands for null. A part that may be undefined is a list of no or one item. */
@@ -86,6 +87,8 @@ export function registryFields(command: RegistryCommand): Plain[] {
       return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
     case 'erase':
       return [code, command.path];
+    case 'recordBackup':
+      return [code, command.value];
     case 'deleteHost':
     case 'deleteReport':
       return [code, command.name];
@@ -196,6 +199,8 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
       return { type: 'deleteReport', name: readName(next()) };
     case OPCODE.erase:
       return { type: 'erase', path: readPath(next()) };
+    case OPCODE.recordBackup:
+      return { type: 'recordBackup', value: readText(next()) };
     default:
       return readIssuerFields(code, next);
   }
@@ -253,6 +258,11 @@ function readReportPart(value: unknown): ReportPart {
   const part = REPORT_PARTS.find((one) => one === value);
   if (part === undefined) throw new CommandFormatError('unknown part of a report');
   return part;
+}
+
+/** Whether release 0.4.0 could not read a write. */
+export function needsFifthLevel({ operations }: WriteCommand): boolean {
+  return operations.some(({ type }) => type === 'recordBackup');
 }
 
 /** Whether release 0.3.0 could not read a write. */

@@ -140,12 +140,27 @@ export interface EraseCommand {
 /** The version of the last erase. */
 export const ERASED_SETTING = 'erase/version';
 
-type LoneCommand = ReportCommand | EraseCommand | IssuerCommand;
+/** Replaces `BACKUP_SETTING`, and makes no version. The state does not interpret the value. */
+export interface RecordBackupCommand {
+  readonly type: 'recordBackup';
+  readonly value: string;
+}
+
+/** JSON: the `time` of the last `recordBackup`, and its `value`. */
+export const BACKUP_SETTING = 'backup/last';
+
+type LoneCommand = ReportCommand | EraseCommand | IssuerCommand | RecordBackupCommand;
+
+const LONE_TYPES = new Set<string>([
+  'addReport',
+  'deleteReport',
+  'erase',
+  'recordBackup',
+] satisfies LoneCommand['type'][]);
 
 /** Whether this must be the only operation of its write. */
 export function standsAlone(operation: Operations[number]): operation is LoneCommand {
-  const { type } = operation;
-  return type === 'addReport' || type === 'deleteReport' || type === 'erase' || isIssuerCommand(operation);
+  return LONE_TYPES.has(operation.type) || isIssuerCommand(operation);
 }
 
 export type RegistryCommand =
@@ -183,6 +198,7 @@ const REGISTRY_TYPES = new Set<string>([
   'addReport',
   'deleteReport',
   'erase',
+  'recordBackup',
 ] satisfies RegistryCommand['type'][]);
 
 export function isRegistryCommand(operation: Operations[number]): operation is RegistryCommand {

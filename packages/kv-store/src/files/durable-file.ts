@@ -87,13 +87,13 @@ export function copyPrivately(from: string, to: string): void {
 }
 
 /** Creates a directory and its missing parents for this user only, and makes their names durable. */
-export function createDirectory(directory: string): void {
+export function createDirectory(directory: string, title = 'the data directory'): void {
   for (const missing of missingLevels(directory)) {
     try {
       makeLevel(missing);
     } catch (error) {
       const reason = refusalReason(missing, error);
-      throw new StoreError('io', `cannot create the data directory ${directory}: ${reason}`, {
+      throw new StoreError('io', `cannot create ${title} ${directory}: ${reason}`, {
         cause: error,
       });
     }

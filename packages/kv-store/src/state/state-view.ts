@@ -104,6 +104,14 @@ export class StateView {
   }
 
   /**
+   * All `values`, with only one of them in memory. The view can't be used for anything else until the iteration ends.
+   * @internal
+   */
+  eachValue(tree: TreeName): Iterable<Leaf> {
+    return this.#open().trees[tree].values.iterate('', Number.MAX_SAFE_INTEGER);
+  }
+
+  /**
    * The first `limit` items of `leaves` after `after`, which is null or a path of an earlier page. The earlier page may
    * belong to another version.
    */
@@ -264,6 +272,14 @@ export class StateView {
     return this.#open()
       .allRules.all()
       .map(([host, rules]) => [host, decodeRules(rules)]);
+  }
+
+  /**
+   * `allRules`, in the manner of `eachValue`.
+   * @internal
+   */
+  *eachRules(): Generator<readonly [host: string, rules: readonly AccessRule[]]> {
+    for (const [host, rules] of this.#open().allRules.iterate()) yield [host, decodeRules(rules)];
   }
 
   /** The first `limit` rule sets after the host `after` (null = from the start). */

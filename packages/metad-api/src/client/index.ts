@@ -60,11 +60,13 @@ export {
   MetadManageClient,
 } from './manage-client.ts';
 export type {
+  BackupRecord,
   ClusterStatus,
   Expiry,
   Invitation,
   InvitationTerms,
   InvitedLearner,
+  LastBackup,
   ManagedCluster,
   NewInvitation,
   RefusedLearner,

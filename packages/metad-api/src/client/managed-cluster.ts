@@ -77,9 +77,35 @@ export interface ClusterStatus {
   readonly refused_learners?: readonly RefusedLearner[] | null;
   /** The things that expire soon or have expired, up to 20 of each kind. Nodes up to release 0.4.0 don't report it. */
   readonly expiries?: readonly Expiry[] | null;
+  /** The last backup that was stored in a folder or a bucket. Null: none is recorded. Nodes up to release 0.4.0 don't report it. */
+  readonly last_backup?: LastBackup | null;
   /** The members that gave no status. Only the node that answers `members` has it. */
   readonly silent?: ById<Silence> | null;
 }
+
+/** A backup that was verified and stored. The cluster takes the sender's word for it. */
+export type BackupRecord = {
+  /** The id of the cluster that it is from. */
+  readonly cluster: string;
+  /** The path of the file, or `s3://BUCKET/KEY`. */
+  readonly location: string;
+  readonly version: number;
+  /** The checksum that `metadctl verify` prints. */
+  readonly checksum: string;
+  /** The size as stored. */
+  readonly bytes: number;
+  readonly encrypted: boolean;
+  /** How often a backup is planned. */
+  readonly every_seconds: number;
+};
+
+export type LastBackup = BackupRecord & {
+  /** When it was recorded, by the cluster's time: ISO 8601. */
+  readonly time: string;
+  readonly age_ms: number;
+  /** Whether it is older than twice `every_seconds`. */
+  readonly overdue: boolean;
+};
 
 /** Something that must be replaced, because its expiry stops service. */
 export type Expiry = {
@@ -139,6 +165,8 @@ type ById<T> = Readonly<Record<string, T>>;
 const CHANGE_TIMEOUT_MS = 45_000;
 
 const INVITATIONS = '/v1/cluster/invitations';
+
+const LAST_BACKUP = '/v1/cluster/last-backup';
 
 const SNAPSHOT_TIMEOUT_MS = 30 * 60_000;
 const SNAPSHOT_LIMITS = { timeoutMs: SNAPSHOT_TIMEOUT_MS, attemptTimeoutMs: SNAPSHOT_TIMEOUT_MS };
@@ -288,6 +316,17 @@ export class ManagedCluster {
     return this.#calls.download(`/v1/cluster/backup?consistency=${consistency}`, options);
   }
 
+  /** Reads the id of the cluster and its last recorded backup, as one node knows them. Needs `backup` or `metrics`. */
+  async lastBackup(options: CallOptions = {}): Promise<BackupStatus> {
+    const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP }, options);
+    return expectDocument(document, isBackupStatus, 'the last backup').Ok;
+  }
+
+  /** Tells the cluster that a backup is safely stored. It makes no version. Needs `backup` and feature level 5. */
+  async recordBackup(record: BackupRecord, options: CallOptions = {}): Promise<void> {
+    await this.#calls.ask({ method: 'POST', target: LAST_BACKUP, body: record }, options);
+  }
+
   /** Takes a snapshot of the state on the node that answers, so that its log gets shorter. */
   async takeSnapshot(options: CallOptions = {}): Promise<Snapshot> {
     const request = { method: 'POST', target: '/v1/cluster/snapshot' } as const;
@@ -324,6 +363,12 @@ function isNewInvitation(document: unknown): document is { readonly Ok: NewInvit
 
 function isInvitationList(document: unknown): document is { readonly Ok: readonly Invitation[] } {
   return isRecord(document) && Array.isArray(document.Ok);
+}
+
+type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>>;
+
+function isBackupStatus(document: unknown): document is { readonly Ok: BackupStatus } {
+  return isRecord(document) && isRecord(document.Ok) && 'last_backup' in document.Ok;
 }
 
 function isSnapshot(document: unknown): document is { readonly Ok: Snapshot } {

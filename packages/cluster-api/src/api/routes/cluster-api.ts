@@ -65,14 +65,21 @@ export class ClusterApi {
     sampleHttpBudgets(sample, 'metad_cluster_http', this.#transfers, [[{}, connections]]);
   }
 
-  /** Adds the things that expire. */
+  /** Adds the things that expire, and the last backup. */
   async sampleCalendar(sample: MetricRegistry): Promise<void> {
-    const [{ calendarOf }, { sampleCalendar }] = await Promise.all([
+    const [{ calendarOf }, { sampleCalendar }, { readLastBackup, sampleLastBackup }] = await Promise.all([
       import('./node-status.ts'),
       import('./calendar.ts'),
+      import('./last-backup.ts'),
     ]);
-    const { node, now } = this.#parts;
-    if (!node.isStopped) sampleCalendar(sample, calendarOf(this.#parts, now() ?? Date.now()));
+    const { node, now, state } = this.#parts;
+    if (node.isStopped) return;
+    const time = now() ?? Date.now();
+    sampleCalendar(sample, calendarOf(this.#parts, time));
+    sampleLastBackup(
+      sample,
+      state.read((view) => readLastBackup(view, time)),
+    );
   }
 
   /** Carries out a task that came through the manage port. */

@@ -7,6 +7,7 @@ import { droppedLogLines, stuckThreads } from '../../base/process/vitals.ts';
 import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
 import { type CalendarEntry, dueExpiries, readCalendar } from './calendar.ts';
 import type { ClusterParts } from './cluster-app.ts';
+import { readLastBackup } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
@@ -129,6 +130,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
     invited: learners.describe(),
     refused_learners: learners.links.refused.list(),
     expiries: dueExpiries(calendarOf(parts, time), time),
+    last_backup: parts.state.read((view) => readLastBackup(view, time)),
   } satisfies Partial<NodeStatus>;
 }
 

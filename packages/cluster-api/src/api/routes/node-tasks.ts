@@ -7,6 +7,7 @@ import { problemOf } from '../../node/calls/problem.ts';
 import type { Call } from '../../peers/wire/call.ts';
 import type { Backups } from './backups.ts';
 import { findStaleness, type KvDeps } from './kv-routes.ts';
+import { recordBackup } from './last-backup.ts';
 import { callAnswer, jsonAnswer, snapshotAnswer, statusAnswer } from './openraft-json.ts';
 import { BACKUP_TYPE, type NodeTask } from './operator-routes.ts';
 import type { MemberStatus, NodeStatus } from './status-schema.ts';
@@ -55,6 +56,12 @@ export async function runNodeTask(
       return snapshot(deps);
     case 'shrink':
       return shrink(deps);
+    case 'lastBackup': {
+      const { cluster, last_backup } = deps.status();
+      return jsonAnswer({ Ok: { cluster, last_backup } });
+    }
+    case 'recordBackup':
+      return recordBackup(task.record, deps);
     case 'backup':
       // A local backup saves what this node has, even if that is old.
       return (

@@ -1,5 +1,6 @@
 import { createRoute, OpenAPIHono } from '@hono/zod-openapi';
 import { CONSISTENCY, needs, type PortApp, type Result, respond } from '@metad/metad-api';
+import type { BackupRecord } from '@metad/metad-api/client';
 import { addRoute, FEW_VALUES, jsonBody, queryOf, response } from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
@@ -19,6 +20,8 @@ export type NodeTask =
   | { readonly type: 'found'; readonly without: readonly NodeId[] }
   | { readonly type: 'snapshot' }
   | { readonly type: 'shrink' }
+  | { readonly type: 'lastBackup' }
+  | { readonly type: 'recordBackup'; readonly record: BackupRecord }
   | { readonly type: 'backup'; readonly consistency: 'local' | 'linearizable' };
 
 /** Carries out a task. The signal of a long one is aborted when its client has disconnected. */

@@ -1,4 +1,12 @@
-import type { ClusterStatus, Expiry, InvitedLearner, RefusedLearner, Silence } from '@metad/metad-api/client';
+import type {
+  BackupRecord,
+  ClusterStatus,
+  Expiry,
+  InvitedLearner,
+  LastBackup,
+  RefusedLearner,
+  Silence,
+} from '@metad/metad-api/client';
 import type { SchemaOf, ShapeOf } from '@metad/metad-api/internal';
 import { z } from 'zod';
 
@@ -40,6 +48,30 @@ export const EXPIRY = z.object({
   name: z.string(),
   left_ms: z.number().describe('Negative: it has expired'),
 } satisfies ShapeOf<Expiry>);
+
+export const BACKUP_RECORD = z.object({
+  cluster: z.string().max(100).describe('The id of the cluster that it is from'),
+  location: z.string().min(1).max(4096).describe('The path of the file, or s3://BUCKET/KEY'),
+  version: COUNT,
+  checksum: z
+    .string()
+    .regex(/^[\da-f]{64}$/, 'expected 64 hex digits')
+    .describe('The checksum that metadctl verify prints'),
+  bytes: COUNT.describe('The size as stored'),
+  encrypted: z.boolean(),
+  every_seconds: z
+    .int()
+    .min(1)
+    .max(366 * 86_400)
+    .describe('How often a backup is planned'),
+} satisfies ShapeOf<BackupRecord>);
+
+const LAST_BACKUP = z.object({
+  ...BACKUP_RECORD.shape,
+  time: z.iso.datetime().describe("When it was recorded, by the cluster's time"),
+  age_ms: COUNT,
+  overdue: z.boolean().describe('Whether it is older than twice every_seconds'),
+} satisfies ShapeOf<LastBackup>);
 
 const SILENCE = z.object({
   cause: z.enum([
@@ -105,6 +137,9 @@ const TYPED = {
   invited: byId(INVITED).describe('The members that joined by an invitation'),
   refused_learners: z.array(REFUSED).describe('Invited learners that were refused in the last seconds'),
   expiries: z.array(EXPIRY).describe('The things that expire soon or have expired, up to 20 of each kind'),
+  last_backup: LAST_BACKUP.nullable().describe(
+    'The last backup in a folder or a bucket. Null: none is recorded',
+  ),
 } satisfies ShapeOf<Omit<ClusterStatus, 'silent'>>;
 
 /** What a node of this release says about itself. */

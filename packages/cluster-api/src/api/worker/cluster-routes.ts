@@ -1,9 +1,9 @@
 import { createRoute } from '@hono/zod-openapi';
 import { needs, type PortApp, respond } from '@metad/metad-api';
-import { addRoute, response } from '@metad/metad-api/internal';
+import { addRoute, FEW_VALUES, jsonBody, response } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import { operatorRoutes, type RunTask, statusRoute } from '../routes/operator-routes.ts';
-import { MEMBER_STATUS } from '../routes/status-schema.ts';
+import { BACKUP_RECORD, MEMBER_STATUS, NODE_STATUS } from '../routes/status-schema.ts';
 
 const PREFIX = '/v1/cluster';
 
@@ -29,4 +29,35 @@ export function clusterRoutes(app: PortApp, run: RunTask): void {
   });
   addRoute(app, route, async (c) => respond(c, await run({ type: 'members' })));
   app.route(PREFIX, operatorRoutes(run));
+  lastBackupRoutes(app, run);
+}
+
+function lastBackupRoutes(app: PortApp, run: RunTask): void {
+  const common = { path: `${PREFIX}/last-backup`, tags: ['node'] };
+  const read = createRoute({
+    ...common,
+    method: 'get',
+    operationId: 'getLastBackup',
+    summary: 'Show the id of the cluster and its last recorded backup, as this node knows them',
+    ...needs(['backup', 'metrics']),
+    responses: {
+      200: response('These two fields of the status', {
+        'application/json': z.object({ Ok: NODE_STATUS.pick({ cluster: true, last_backup: true }) }),
+      }),
+    },
+  });
+  addRoute(app, read, async (c) => respond(c, await run({ type: 'lastBackup' })));
+  const record = createRoute({
+    ...common,
+    method: 'post',
+    operationId: 'recordBackup',
+    summary: 'Record that a backup is safely stored. It makes no version, and needs feature level 5',
+    ...needs(['backup']),
+    request: { body: jsonBody(z.strictObject(BACKUP_RECORD.shape)) },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('Recorded', { 'application/json': z.object({ Ok: z.null() }) }) },
+  });
+  addRoute(app, record, async (c) =>
+    respond(c, await run({ type: 'recordBackup', record: c.req.valid('json') })),
+  );
 }

@@ -55,18 +55,22 @@ export class PidFile {
 
 /** Null if the file is missing or unreadable, or names no running process. */
 function runningPidIn(path: string): number | null {
-  let pid: number | null = null;
   try {
     const bytes = Buffer.alloc(MAX_BYTES);
     const length = withFile(path, O_RDONLY, (handle) => readSync(handle, bytes));
     const text = bytes.toString('latin1', 0, length).trim();
-    if (!/^[1-9]\d*$/.test(text)) return null;
-    pid = Number(text);
-    process.kill(pid, 0);
-    return pid;
+    return /^[1-9]\d*$/.test(text) && isRunning(Number(text)) ? Number(text) : null;
+  } catch {
+    return null;
+  }
+}
+
+export function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
   } catch (error) {
     // The process belongs to another user.
-    return (error as NodeJS.ErrnoException).code === 'EPERM' ? pid : null;
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 

@@ -8,7 +8,8 @@ import {
   viewOf,
 } from '../../operator/cluster-view.ts';
 import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../operator/invited.ts';
-import { formatBytes, printable } from '../../operator/text.ts';
+import { lastBackupOf } from '../../operator/last-backup.ts';
+import { formatBytes, formatSpan, printable } from '../../operator/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
 import { count, Text } from '../parts/text.tsx';
@@ -134,6 +135,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
   const learners = all.filter(({ isVoter }) => !isVoter).length;
   // The leader may be known, although it does not answer.
   const leaderId = leader?.id ?? asked.current_leader;
+  const backup = lastBackupOf(view);
   const tiles = [
     leaderId === null
       ? ['Leader', 'None', 'nothing can be written', 'bad']
@@ -157,6 +159,14 @@ function Summary({ view }: { readonly view: ClusterView }) {
       `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
       answering < all.length ? 'warn' : '',
     ],
+    backup === null
+      ? ['Last backup', 'None', 'none is recorded', '']
+      : [
+          'Last backup',
+          `${formatSpan(backup.age_ms)} ago`,
+          `${backup.overdue ? 'overdue, ' : ''}version ${backup.version}, ${backup.encrypted ? 'encrypted' : 'not encrypted'}`,
+          backup.overdue ? 'warn' : '',
+        ],
     ['Release', printable(asked.release), `feature level ${asked.feature_level}`, ''],
   ];
   return (

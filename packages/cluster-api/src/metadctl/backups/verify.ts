@@ -1,10 +1,9 @@
-import { existsSync, statSync } from 'node:fs';
 import { type SnapshotManifest, StoreError, verifyBackup, verifyDataDirectory } from '@metad/kv-store';
 import type { InitialState } from '@metad/raft-core';
 import { inputName, withBackupFile } from '../../node/backup-streams/backup-input.ts';
 import { QuarantineError, refuseQuarantined } from '../../node/membership/data-directory.ts';
 import { formatBytes } from '../../operator/text.ts';
-import { CommandError, EXIT } from '../command/command-error.ts';
+import { CommandError } from '../command/command-error.ts';
 import {
   backupLines,
   contentDigest,
@@ -14,6 +13,8 @@ import {
   table,
 } from '../command/describe.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
+import { isDirectory } from '../places/place.ts';
+import { inputFinder, isBackupFolder, type SourceFlags } from './choose.ts';
 
 /**
  * Reads backups or one data directory completely, and prints what they contain. Several backups must be of the same cluster
@@ -21,16 +22,18 @@ import type { ProgramOptions } from '../command/manage-command.ts';
  */
 export async function verify(
   paths: readonly string[],
-  { print, interruption }: ProgramOptions,
+  flags: SourceFlags,
+  options: ProgramOptions,
 ): Promise<void> {
-  if (paths.indexOf('-') !== paths.lastIndexOf('-'))
-    throw new CommandError('standard input holds one backup; pass - only once', EXIT.usage);
+  const { print } = options;
+  const findInput = await inputFinder(paths, flags, options);
   const backups: VerifiedBackup[] = [];
   for (const path of paths) {
-    const check = (file: string) =>
-      verifyFile(file, { name: inputName(path), isCompared: paths.length > 1, print });
-    if (!isDirectory(path)) backups.push(await withBackupFile({ path, interruption }, check));
-    else if (paths.length === 1) verifyDirectory(path, print);
+    if (!isDirectory(path) || isBackupFolder(path)) {
+      const input = await findInput(path);
+      const report = { name: inputName(input.path), isCompared: paths.length > 1, print };
+      backups.push(await withBackupFile(input, (file) => verifyFile(file, report)));
+    } else if (paths.length === 1) verifyDirectory(path, print);
     else
       throw new CommandError(`${path} is a directory; verify it alone, because only backups can be compared`);
   }
@@ -115,9 +118,4 @@ function readDirectory(path: string): ReturnType<typeof verifyDataDirectory> {
       `${path} is in use by a running node; stop the node, or verify a backup of it instead`,
     );
   }
-}
-
-/** Returns false for a missing path. The attempt to read it as a backup reports the error. */
-function isDirectory(path: string): boolean {
-  return path !== '-' && existsSync(path) && statSync(path).isDirectory();
 }

@@ -6,6 +6,7 @@ import {
   type Member,
 } from '../../operator/cluster-view.ts';
 import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../operator/invited.ts';
+import { describeBackup, lastBackupOf } from '../../operator/last-backup.ts';
 import { formatBytes, printable } from '../../operator/text.ts';
 import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
 
@@ -29,6 +30,7 @@ export function formatStatus(view: ClusterView, layout: Layout): string {
     voters,
     changing: isChanging,
     fault_tolerance: faultTolerance,
+    last_backup: lastBackupOf(view),
     members: all.map((member) => documentOf(member, erased)),
   };
   return formatDocument(document, layout.output, {
@@ -43,10 +45,12 @@ function tableOf(view: ClusterView, erased: number, { showsAll, isWorking }: Lay
   const shown = showsAll ? invited : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one));
   const rows = [...members, ...shown].map((member) => rowOf(member, view, erased));
   const hidden = invited.length - shown.length;
+  const backup = lastBackupOf(view);
   return [
     formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),
     ...(hidden > 0 ? [`${summarizeInvited(view)}; --all shows the ${hidden} without a row`] : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),
+    ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
     ...(isWorking ? [describeTolerance(view)] : []),
   ].join('\n');
 }

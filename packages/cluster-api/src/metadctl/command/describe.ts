@@ -4,7 +4,7 @@ import type { LogId, Membership } from '@metad/raft-core';
 
 /** Describes the content of a verified backup, one property on each line. */
 export function backupLines(file: string, manifest: SnapshotManifest): string {
-  const { version, featureLevel, digest, cluster, meta } = manifest;
+  const { version, featureLevel, digest, cluster, meta, checksum } = manifest;
   return table([
     ['version', String(version)],
     ...contentRows(file),
@@ -13,6 +13,7 @@ export function backupLines(file: string, manifest: SnapshotManifest): string {
     ['members', formatMembers(meta.membership)],
     ['level', String(featureLevel)],
     ['digest', digest],
+    ['checksum', checksum],
   ]);
 }
 
@@ -23,12 +24,18 @@ export function contentRows(stateFile: string): [string, string][] {
     return state.read((view) => [
       ['leaves', String(view.count('data'))],
       ['mappings', `${view.count('mapping')} names`],
-      ['rules', `for ${view.allRules().length} clients`],
+      ['rules', `for ${countOf(view.eachRules())} clients`],
       ['content', digestOf(view)],
     ]);
   } finally {
     state.close();
   }
+}
+
+function countOf(items: Iterable<unknown>): number {
+  let count = 0;
+  for (const _ of items) count += 1;
+  return count;
 }
 
 /** Returns the property `content` of `contentRows`. */
@@ -41,23 +48,15 @@ export function contentDigest(stateFile: string): string {
   }
 }
 
-const PAGE_ROWS = 1024;
-
 /**
  * Returns the SHA-256 of all values, mappings and rules, in hex. The digest in the manifest covers the applied log entries,
  * and so does not change when a row is damaged or edited. This one does.
  */
 function digestOf(view: StateView): string {
   const hash = createHash('sha256');
-  for (const tree of ['data', 'mapping'] as const) {
-    for (let after: string | null = null, isEnd = false; !isEnd; ) {
-      const rows = view.values(tree, { after, limit: PAGE_ROWS });
-      for (const [path, value] of rows) hash.update(JSON.stringify([tree, path, value]));
-      after = rows.at(-1)?.[0] ?? after;
-      isEnd = rows.length < PAGE_ROWS;
-    }
-  }
-  for (const [host, rules] of view.allRules()) {
+  for (const tree of ['data', 'mapping'] as const)
+    for (const [path, value] of view.eachValue(tree)) hash.update(JSON.stringify([tree, path, value]));
+  for (const [host, rules] of view.eachRules()) {
     hash.update(JSON.stringify(['rules', host, rules.map(({ path, mode }) => [path, mode])]));
   }
   return hash.digest('hex');

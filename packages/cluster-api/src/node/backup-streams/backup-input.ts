@@ -6,11 +6,15 @@ import { StoreError } from '@metad/kv-store';
 import { reasonOf } from '../../base/process/reason.ts';
 import { isStream, openInput, readerOf } from './descriptors.ts';
 import { withTemporaryCopy } from './temporary-copy.ts';
-import { findPacking, HEAD_BYTES, unpack } from './unpack.ts';
+import { type Decrypt, findPacking, HEAD_BYTES, unpack } from './unpack.ts';
 
 export interface BackupInput {
   /** A file or a pipe, plain or gzipped. `-` is standard input. */
   readonly path: string;
+  /** Opens a backup that is not on this machine. Then `path` is only its name. */
+  readonly open?: (() => Promise<Readable>) | undefined;
+  /** Without it, an encrypted backup is refused. */
+  readonly decrypt?: Decrypt | undefined;
   /** Directory for a temporary copy. Default: `TMPDIR`. */
   readonly parent?: string;
   /** Returns the signal that aborts the copy. It is called only if a copy is needed. */
@@ -22,14 +26,12 @@ export function inputName(path: string): string {
 }
 
 /** Calls `use` with the backup as a plain file, which it must still verify. Rejects with a StoreError, unless aborted. */
-export async function withBackupFile<T>(
-  { path, parent, interruption }: BackupInput,
-  use: (file: string) => T,
-): Promise<T> {
-  if (!needsCopy(path)) return use(path);
+export async function withBackupFile<T>(input: BackupInput, use: (file: string) => T): Promise<T> {
+  const { path, open, parent, interruption } = input;
+  if (open === undefined && !needsCopy(path)) return use(path);
   const signal = interruption();
   return withTemporaryCopy({ name: inputName(path), parent }, async (file) => {
-    await copy({ path, file, signal });
+    await copy(input, { file, signal });
     return use(file);
   });
 }
@@ -53,16 +55,14 @@ function readHead(path: string): Buffer {
   }
 }
 
-async function copy(job: {
-  readonly path: string;
-  readonly file: string;
-  readonly signal: AbortSignal;
-}): Promise<void> {
-  const { path, file, signal } = job;
+async function copy(
+  { path, open, decrypt }: BackupInput,
+  { file, signal }: { readonly file: string; readonly signal: AbortSignal },
+): Promise<void> {
   // The iteration reports errors, but it starts only when the file is open.
-  const input = addAbortSignal(signal, openReader(path)).on('error', () => undefined);
+  const input = addAbortSignal(signal, open ? await open() : openReader(path)).on('error', () => undefined);
   try {
-    await writeFile(file, unpack(input, inputName(path)), { flag: 'wx', mode: 0o600 });
+    await writeFile(file, unpack(input, inputName(path), decrypt), { flag: 'wx', mode: 0o600 });
   } catch (error) {
     if (error instanceof StoreError || signal.aborted) throw error;
     throw new StoreError('io', `cannot copy ${inputName(path)} to ${file}: ${reasonOf(error)}`);

@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StoreError } from '@metad/kv-store';
+import { isRunning } from '../../base/process/pid-file.ts';
 import { reasonOf } from '../../base/process/reason.ts';
 
 export interface TemporaryCopy {
@@ -32,11 +33,36 @@ export async function withTemporaryCopy<T>(
   }
 }
 
+/** A process id means something only on its own machine, and a folder may be shared. */
+const BEGINNING = `metad-backup-${encodeURIComponent(hostname())}-`;
+
 function createPrivateDirectory(parent: string | undefined): string {
   try {
-    return mkdtempSync(join(parent ?? tmpdir(), 'metad-backup-'));
+    removeAbandoned(parent ?? tmpdir());
+    return mkdtempSync(join(parent ?? tmpdir(), `${BEGINNING}${process.pid}-`));
   } catch (error) {
     const advice = parent === undefined ? '; set TMPDIR to a writable directory' : '';
     throw new StoreError('io', `cannot make a temporary copy of the backup: ${reasonOf(error)}${advice}`);
+  }
+}
+
+/** Removes the copies of this user's processes that were killed before they could do that. */
+function removeAbandoned(parent: string): void {
+  for (const name of namesIn(parent)) {
+    const [, pid] =
+      (name.startsWith(BEGINNING) && /^(\d{1,9})-\w{6}$/.exec(name.slice(BEGINNING.length))) || [];
+    if (pid === undefined || isRunning(Number(pid))) continue;
+    const stats = lstatSync(join(parent, name), { throwIfNoEntry: false });
+    if (stats?.isDirectory() && stats.uid === process.getuid?.())
+      rmSync(join(parent, name), { recursive: true, force: true });
+  }
+}
+
+/** A directory may allow writing, but not listing. */
+function namesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return [];
   }
 }

@@ -4,6 +4,9 @@ import { StoreError } from '@metad/kv-store';
 
 type Chunks = AsyncIterable<Buffer>;
 
+/** Decrypts a file of age. Throws a StoreError about `name`, or the error of the input. */
+export type Decrypt = (input: Chunks, name: string) => Chunks;
+
 /** Enough to recognize each format. */
 export const HEAD_BYTES = 512;
 
@@ -13,6 +16,8 @@ const SQLITE_HEADER = { bytes: 100, pageSizeAt: 16, pageCountAt: 28 };
 /** Compressions and archives, their magic numbers in hex, and the commands that unpack them to standard output. */
 const PACKINGS = [
   { format: 'gzip', at: 0, magic: '1f8b', command: 'gzip -dc' },
+  { format: 'age', at: 0, magic: hexOf('age-encryption.org/'), command: 'age -d' },
+  { format: 'armored age', at: 0, magic: hexOf('-----BEGIN AGE ENCRYPTED FILE'), command: 'age -d' },
   { format: 'zstd', at: 0, magic: '28b52ffd', command: 'zstd -dc' },
   { format: 'xz', at: 0, magic: 'fd377a585a00', command: 'xz -dc' },
   { format: 'bzip2', at: 0, magic: '425a68', command: 'bzip2 -dc' },
@@ -21,16 +26,25 @@ const PACKINGS = [
   { format: 'tar', at: 257, magic: '7573746172', command: 'tar -xOf' },
 ] as const;
 
+function hexOf(text: string): string {
+  return Buffer.from(text).toString('hex');
+}
+
 export function findPacking(head: Buffer): (typeof PACKINGS)[number] | undefined {
   return PACKINGS.find(({ at, magic }) => head.toString('hex', at).startsWith(magic));
 }
 
 /**
- * Yields the bytes of a plain or gzipped backup. The size in its header is the limit, so other input can't fill the disk.
- * Throws a StoreError about `name`, or the error of the input.
+ * Yields the bytes of a backup that may be gzipped, and then encrypted. The size in its header is the limit, so other input
+ * can't fill the disk. Throws a StoreError about `name`, or the error of the input.
  */
-export async function* unpack(input: Chunks, name: string): Chunks {
-  const outer = await peek(input);
+export async function* unpack(input: Chunks, name: string, decrypt?: Decrypt): Chunks {
+  let outer = await peek(input);
+  if (findPacking(outer.head)?.format === 'age') {
+    const advice = 'pass its private key to metadctl verify or metadctl restore with --identity';
+    if (decrypt === undefined) throw new StoreError('io', `${name} is encrypted; ${advice}`);
+    outer = await peek(decrypt(outer.all, name));
+  }
   const isGzip = findPacking(outer.head)?.format === 'gzip';
   const { head, all } = isGzip ? await peek(gunzip(outer.all, name)) : outer;
   const expected = declaredBytes(head, name);

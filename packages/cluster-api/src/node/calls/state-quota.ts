@@ -68,6 +68,7 @@ export function isRemoval(command: Command): boolean {
     case 'setSettings':
     case 'initSettings':
     case 'setNetwork':
+    case 'recordBackup':
     case 'setIssuer':
     case 'addKey':
     case 'retireKeys':

@@ -43,6 +43,7 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
       return [RULES];
     case 'addReport':
     case 'erase':
+    case 'recordBackup':
     case 'setNetwork':
     case 'initSettings':
     case 'setIssuer':

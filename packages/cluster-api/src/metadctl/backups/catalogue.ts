@@ -1,0 +1,124 @@
+import type { SnapshotManifest } from '@metad/kv-store';
+import type { Place, PlacedFile } from '../places/place.ts';
+
+// The names of the backups in a place, and the choices that follow from them. No choice needs a key or a download.
+
+export interface StoredBackup extends PlacedFile {
+  readonly cluster: string;
+  /** When it began, by the clock of the machine that made it: whole seconds, in ms since 1970. */
+  readonly time: number;
+  readonly version: number;
+  /** It was taken without a quorum, so it may lack writes from before its time. */
+  readonly isLocal: boolean;
+  readonly isEncrypted: boolean;
+}
+
+/** Stands for the id of a cluster that has none. */
+export const UNKNOWN_CLUSTER = 'unknown';
+
+const BEGINNING = 'metad-';
+const NAME =
+  /^metad-([\w-]{1,64})-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-v(\d{1,16})-[\da-f]{8}(-local)?\.backup\.gz(\.age)?$/;
+
+/** Clocks may differ by this much. */
+const MAX_SKEW_MS = 5 * 60_000;
+
+/** The start of the checksum tells apart the backups that several voters make in the same second. */
+export function nameOf(
+  {
+    cluster,
+    version,
+    checksum,
+  }: Pick<SnapshotManifest, 'cluster' | 'checksum'> & { readonly version: number },
+  { time, isLocal, isEncrypted }: Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>,
+): string {
+  const stamp = new Date(time).toISOString().replace(/[-:]|\.\d+/g, '');
+  const stem = `${BEGINNING}${cluster ?? UNKNOWN_CLUSTER}-${stamp}-v${version}-${checksum.slice(0, 8)}`;
+  return `${stem}${isLocal ? '-local' : ''}.backup.gz${isEncrypted ? '.age' : ''}`;
+}
+
+/** Returns null for any other file. */
+export function readName(file: PlacedFile): StoredBackup | null {
+  const [, cluster, year, month, day, hour, minute, second, version, local, age] = NAME.exec(file.name) ?? [];
+  const time = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+  if (cluster === undefined || Number.isNaN(time)) return null;
+  return {
+    ...file,
+    cluster,
+    time,
+    version: Number(version),
+    isLocal: Boolean(local),
+    isEncrypted: Boolean(age),
+  };
+}
+
+/** The oldest first. `cluster` is a whole id; without it, all clusters count. */
+export async function listBackups(place: Pick<Place, 'list'>, cluster?: string): Promise<StoredBackup[]> {
+  const files = await place.list(cluster === undefined ? BEGINNING : `${BEGINNING}${cluster}-`);
+  return files
+    .flatMap((file) => readName(file) ?? [])
+    .filter((backup) => cluster === undefined || backup.cluster === cluster)
+    .sort((a, b) => a.time - b.time || a.version - b.version || (a.name < b.name ? -1 : 1));
+}
+
+export function isFuture({ time }: StoredBackup, now: number): boolean {
+  return time > now + MAX_SKEW_MS;
+}
+
+// The following functions take the backups of one cluster, the oldest first.
+
+/** A node that is cut off makes local backups of old data with new dates. So a local one needs a higher version to win. */
+export function newestOf(backups: readonly StoredBackup[], now: number): StoredBackup | undefined {
+  const past = backups.filter((backup) => !isFuture(backup, now));
+  const regular = past.findLastIndex(({ isLocal }) => !isLocal);
+  let newest = past[Math.max(regular, 0)];
+  for (const local of past.slice(regular + 1))
+    if (newest !== undefined && local.version >= newest.version + Number(!newest.isLocal)) newest = local;
+  return newest;
+}
+
+/** Periods are counted from 1970, so all voters agree on them, and a late start does not shift the next one. */
+function periodOf(time: number, everyMs: number): number {
+  return Math.floor(time / everyMs);
+}
+
+/** Returns a backup of the same period that makes the planned one needless. */
+export function findEqual(
+  backups: readonly StoredBackup[],
+  planned: Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>,
+  everyMs: number,
+): StoredBackup | undefined {
+  return backups.findLast(
+    (backup) =>
+      periodOf(backup.time, everyMs) === periodOf(planned.time, everyMs) &&
+      !isFuture(backup, planned.time) &&
+      backup.isEncrypted === planned.isEncrypted &&
+      (planned.isLocal || !backup.isLocal),
+  );
+}
+
+export interface Retention {
+  readonly keep: number;
+  /** Backups of one period count as one. Otherwise voters that start together would shorten the retention. */
+  readonly everyMs: number | undefined;
+  /** The backup that was just stored. */
+  readonly stored: Pick<StoredBackup, 'name' | 'time'>;
+  readonly now: number;
+}
+
+/** Those that are older than the newest `keep`, and than the one just stored. Local and future ones don't count as kept. */
+export function findExpired(
+  backups: readonly StoredBackup[],
+  { keep, everyMs, stored, now }: Retention,
+): StoredBackup[] {
+  const counted = backups.filter((backup) => !backup.isLocal && !isFuture(backup, now));
+  const groups = Map.groupBy(counted, ({ name, time }) =>
+    everyMs === undefined ? name : periodOf(time, everyMs),
+  );
+  const oldestKept = [...groups.values()].at(-keep)?.[0];
+  if (oldestKept === undefined) return [];
+  // Another voter may have stored a newer one. Then that voter's run, or the next one, removes this one.
+  return backups
+    .slice(0, backups.indexOf(oldestKept))
+    .filter(({ name, time }) => name !== stored.name && time <= stored.time);
+}

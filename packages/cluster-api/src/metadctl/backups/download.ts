@@ -1,0 +1,73 @@
+import { createReadStream } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { pipeline, type Readable } from 'node:stream';
+import { createGzip } from 'node:zlib';
+import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
+import { reasonOf } from '../../base/process/reason.ts';
+import { withTemporaryCopy } from '../../node/backup-streams/temporary-copy.ts';
+import { formatBytes } from '../../operator/text.ts';
+import { CommandError } from '../command/command-error.ts';
+import { inFile, writePrivately } from '../places/place.ts';
+import type { Encrypt } from './age.ts';
+
+/** Writes a backup from a node to a new file, and verifies it. */
+export async function download(body: Readable, file: string): Promise<SnapshotManifest> {
+  // The iteration reports errors, but it starts only when the file is open.
+  body.on('error', () => undefined);
+  async function* chunks(): AsyncIterable<Buffer> {
+    try {
+      yield* body;
+    } catch (error) {
+      throw new CommandError(`the node sent an incomplete backup: ${reasonOf(error)}`);
+    }
+  }
+  try {
+    await writeAnew(file, chunks());
+  } finally {
+    body.destroy();
+  }
+  return verifyBackup(file);
+}
+
+/** Removes an existing file first: it may belong to an earlier attempt, or be a link to a file of another user. */
+export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  return inFile(file, async () => {
+    await rm(file, { force: true });
+    await writePrivately(file, content);
+  });
+}
+
+/** Gives `use` the path for a private copy in `TMPDIR`, and removes that afterwards. */
+export function withPrivateCopy<T>(use: (file: string) => Promise<T>): Promise<T> {
+  return withTemporaryCopy({ name: 'the downloaded backup' }, use);
+}
+
+const CHUNK_BYTES = 256 * 1024;
+
+/** Yields a file compressed with gzip, and then encrypted if `encrypt` is given. */
+export async function* packed(
+  file: string,
+  { encrypt, signal }: { readonly encrypt?: Encrypt | undefined; readonly signal: AbortSignal },
+): AsyncIterable<Uint8Array> {
+  const plain = createReadStream(file, { highWaterMark: CHUNK_BYTES, signal });
+  // Each error also destroys the last stream, so the iteration throws it.
+  const compressed = pipeline(plain, createGzip({ chunkSize: CHUNK_BYTES }), () => undefined);
+  try {
+    yield* encrypt?.(compressed) ?? compressed;
+  } finally {
+    compressed.destroy();
+  }
+}
+
+/** `verdict` is like `verified, encrypted`. */
+export function summary(
+  name: string,
+  {
+    bytes,
+    startedMs,
+    verdict,
+  }: { readonly bytes: number; readonly startedMs: number; readonly verdict: string },
+): string {
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+  return `wrote ${name}: ${formatBytes(bytes)} in ${seconds} s, ${verdict}`;
+}

@@ -1,0 +1,32 @@
+import type { LastBackup } from '@metad/metad-api/client';
+import type { Fault } from './ailments.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { formatSpan, printable } from './text.ts';
+
+/** The record of the leader, or else of the member that has applied most. Nodes up to release 0.4.0 report none. */
+export function lastBackupOf({ asked, leader, members }: ClusterView): LastBackup | null {
+  const statuses = [asked, ...members.flatMap(({ status }) => status ?? [])];
+  statuses.sort((a, b) => (b.last_applied?.index ?? 0) - (a.last_applied?.index ?? 0));
+  return [leader, ...statuses].find((status) => status?.last_backup)?.last_backup ?? null;
+}
+
+/** `5m ago, version 31, encrypted` */
+export function describeBackup({ age_ms, version, encrypted, overdue }: LastBackup): string {
+  const age = `${formatSpan(age_ms)} ago${overdue ? ' (overdue)' : ''}`;
+  return `${age}, version ${version}, ${encrypted ? 'encrypted' : 'not encrypted'}`;
+}
+
+/** A cluster that has never recorded a backup may be backed up in another way, so it has no fault. */
+export function findBackupFaults(view: ClusterView): Fault[] {
+  const last = lastBackupOf(view);
+  if (!last?.overdue) return [];
+  const when = last.age_ms === 0 ? `is dated ${last.time}` : `is ${formatSpan(last.age_ms)} old`;
+  return [
+    {
+      fault: `the last one ${when}, but one is expected every ${formatSpan(last.every_seconds * 1000)}: ${printable(last.location)}`,
+      remedy:
+        'read the log of the job that makes them, as with journalctl -u metad-backup. If they are meant to be rarer, ' +
+        'pass --every to metadctl backup',
+    },
+  ];
+}
