@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { STATE_FORMAT } from '../src/apply/state-schema.ts';
-import type { Command, WriteCommand } from '../src/commands/command.ts';
+import { type Command, type WriteCommand, writeOf } from '../src/commands/command.ts';
 import {
   BARE_FORMAT,
   COMMAND_FORMAT,
   CommandFormatError,
+  commandForLevel,
   decodeCommand,
   encodeCommand,
   HOSTS_FORMAT,

@@ -29,6 +29,26 @@ export function clusterFlows(stage: Stage): void {
     await stream.body?.cancel();
   });
 
+  test('shows the last backup, and warns when it is overdue', async () => {
+    const { client, tab } = stage;
+    await tab.go('#/cluster');
+    await tab.sees('none is recorded');
+    const { cluster: id } = await client.cluster.lastBackup();
+    const backup = {
+      cluster: id ?? '',
+      location: 's3://b/<i>',
+      version: 7,
+      checksum: 'a'.repeat(64),
+      bytes: 1,
+      encrypted: true,
+    };
+    await client.cluster.recordBackup({ ...backup, every_seconds: 1 });
+    await tab.sees('overdue, version 7, encrypted');
+    await tab.sees('one is expected every 1s: s3://b/<i>');
+    await client.cluster.recordBackup({ ...backup, encrypted: false, every_seconds: 3600 });
+    await tab.sees('version 7, not encrypted');
+  });
+
   test('makes an invitation, shows it once, and revokes it', async () => {
     const { client, tab } = stage;
     await tab.go('#/cluster');

@@ -152,7 +152,7 @@ export const CHAPTERS: readonly Chapter[] = [
   {
     group: 'Backups',
     about:
-      'Save everything to a file, and start a new cluster from it. A restore raises the version to the next multiple of 2^40.',
+      'Save everything to a file, a folder or a [bucket](operations/off-site-backups.md), and start a new cluster from it. A restore raises the version to the next multiple of 2^40.',
     commands: [
       'metadctl backup shop.backup',
       'metadctl verify shop.backup',

@@ -48,6 +48,9 @@ function word(env: NodeJS.ProcessEnv, name: string): string | undefined {
 
 function baseOf(bucket: string, region: string, env: NodeJS.ProcessEnv): string {
   const given = word(env, 'AWS_ENDPOINT_URL_S3') ?? word(env, 'AWS_ENDPOINT_URL');
+  // A value that a template has lost must not send the backup to Amazon.
+  if (given === undefined && (env.AWS_ENDPOINT_URL ?? env.AWS_ENDPOINT_URL_S3) !== undefined)
+    throw invalid('AWS_ENDPOINT_URL is empty; name the endpoint, or unset it for Amazon S3');
   const url = URL.parse(
     given ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
   );
