@@ -11,6 +11,7 @@ import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureAgent } from './suites/agent.ts';
 import { measureApply } from './suites/apply.ts';
+import { measureBackups } from './suites/backup.ts';
 import { measureConsole } from './suites/console.ts';
 import { measureDelivery } from './suites/delivery.ts';
 import { measureElections } from './suites/elections.ts';
@@ -48,6 +49,7 @@ const SUITES = {
   delivery: measureDelivery,
   console: measureConsole,
   apply: measureApply,
+  backup: measureBackups,
   identity: measureIdentity,
   memory: measureMemory,
   learners: measureLearners,
@@ -73,6 +75,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone
   apply       metadctl apply of a CSV table with 10,000 and with 100,000 hosts
+  backup      time and memory of metadctl with a state of 1 GiB, plain and encrypted; needs age-keygen, and for a
+              bucket root and SeaweedFS's weed on the PATH
   operator    host show, host list, list and find with 1,000 and with 100,000 hosts
   delivery    with 100,000 hosts: cached reads with and without the request log, and metadctl readers;
               metadctl rollout with 10,000 waiting hosts on three voters and a learner

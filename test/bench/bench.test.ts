@@ -46,6 +46,9 @@ const TABLES = {
   delivery: ['cached reads of', 'readers of', 'rollout with', 'comparison'],
   large: ['one write of', 'alone', 'beside 28 values of 1 MB'],
   apply: ['apply of a table', 'comparison'],
+  ...(spawnSync('age', ['--version']).error === undefined && {
+    backup: ['a state of', 'backup, encrypted in a folder', 'restore, a plain file'],
+  }),
   overwrites: ['overwrites; MB', 'the most of each'],
 };
 

@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers';
 type Fault = (request: IncomingMessage, response: ServerResponse) => boolean;
 
 export interface FakeBucket {
-  /** For metadctl. */
+  /** For metadctl, unless it listens on a socket file. */
   readonly env: NodeJS.ProcessEnv;
   /** By their keys. */
   readonly objects: Map<string, Buffer>;
@@ -20,14 +20,20 @@ export interface FakeBucket {
 
 const PAGE_KEYS = 3;
 
-/** Stands in for S3 on loopback, with the bucket `bucket`. It checks hashes, but no signature: the system test `off-site` does. */
-export async function serveBucket(): Promise<FakeBucket> {
+/**
+ * Stands in for S3 on loopback or on a socket file, with the bucket `bucket`.
+ * It checks hashes, but no signature: the system test `off-site` does.
+ */
+export async function serveBucket(socket?: string): Promise<FakeBucket> {
   const server = createServer((request, response) => {
     bucket.methods.push(request.method ?? '');
     if (!bucket.fault?.(request, response))
       answer(bucket.objects, request, response).catch(() => response.destroy());
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(
+    server.listen(socket === undefined ? { port: 0, host: '127.0.0.1' } : { path: socket }),
+    'listening',
+  );
   const bucket: FakeBucket = {
     env: {
       AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,

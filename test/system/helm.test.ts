@@ -1,14 +1,16 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { serveBucket } from '../harness/s3.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { commandsIn } from './document.ts';
 import { unpackImage } from './image.ts';
-import { DEAD } from './kubernetes/api.ts';
+import { BUCKET_SOCKET, DEAD } from './kubernetes/api.ts';
 import { Cluster, PROGRAMS } from './kubernetes/cluster.ts';
 import { addMachine, START_SCHEDULER, STOP_SCHEDULER } from './kubernetes/scheduler.ts';
+import { RELAY_URL } from './relay.ts';
 import { ROOT, sh } from './shell.ts';
 
 const CHART = join(ROOT, 'examples/helm');
@@ -44,6 +46,9 @@ describe('the chart', await needs('helm'), () => {
     ['guests.type=LoadBalancer,guests.loadBalancerSourceRanges[0]=10.0.0.1', /loadBalancerSourceRanges/],
     ['guests.preStopSeconds=30s', /guests.preStopSeconds/],
     ['voters.minMachines=0', /voters.minMachines/],
+    ['backups.target=s3://a/b', /backups.recipients: name at least one/],
+    ['backups.target=/backups/', /backups.target/],
+    ['backups.keep=0', /backups.keep/],
     ['learners.replicas=5', /learners.*replicas.* not allowed/],
     ['learners.secret=metad-voters', /learners must not get the keys of the voters/],
     ['learners.secret=a,extraSecret=metad-voters', /learners must not get the keys of the voters/],
@@ -107,6 +112,8 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
       commandsIn(PAGE, heading)
         .join('')
         .replace('--remove_after 15m', '--remove_after 20s')
+        .replace('https://s3.example.com', RELAY_URL)
+        .replace('s3://backups/', 's3://bucket/')
         .replace('--timeout 2m', '--timeout 5s')
         .replace('{secret: metad-learners}', `{secret: metad-learners, podSecurityContext: ${ASSIGNED_IDS}}`),
     );
@@ -442,5 +449,23 @@ describe('the page on Kubernetes', await needs(...PROGRAMS), () => {
     await run(`${invite} kubectl rollout restart deployment/metad-learners`);
     await untilMembers({ learners: 1 });
     await until(READ, 'db');
+  });
+
+  test('the job of the CronJob stores an encrypted backup, and the next one skips', async () => {
+    const bucket = await serveBucket(join(folder, BUCKET_SOCKET));
+    try {
+      await follow('## Back up to a bucket');
+      await run(`kubectl create job second-backup --from cronjob/metad-backup
+        kubectl wait job/second-backup --for condition=Complete --timeout 5m`);
+      expect(await run('cat pods/second-backup-*/log')).toMatch(/^skipped/);
+      expect(await run(`${METADCTL} status`)).toMatch(/last backup: .* ago, version \d+, encrypted/);
+      expect(bucket.objects.size).toBe(1);
+      for (const object of bucket.objects.values()) writeFileSync(join(folder, 'object'), object);
+      expect(await run('age -d -i backup.key object > metad.backup; metadctl verify metad.backup')).toContain(
+        'is intact',
+      );
+    } finally {
+      bucket.close();
+    }
   });
 });

@@ -50,7 +50,7 @@ export class Machines {
   /** Adds a machine that is switched off. */
   async add(address: string): Promise<void> {
     const { folder, root } = this.#partsOf(address);
-    this.#addresses.push(address);
+    if (!this.#addresses.includes(address)) this.#addresses.push(address);
     await sh(`
       mkdir -p ${folder}/changes ${folder}/work ${root}
       mount -t overlay -o lowerdir=${this.#debian},upperdir=${folder}/changes,workdir=${folder}/work overlay ${root}
@@ -70,6 +70,22 @@ export class Machines {
     await sh(`ip -n ${network} link delete eth0 && ip netns delete ${network}`);
     await this.#plugIn(address);
     this.start(address);
+  }
+
+  /** Destroys a machine with its disk, and starts a new one at its address. */
+  async replace(address: string): Promise<void> {
+    const { folder, group, network, root } = this.#partsOf(address);
+    await killGroup(group);
+    await sh(
+      `ip -n ${network} link delete eth0 && ip netns delete ${network} && umount ${root} && rm -r ${folder}`,
+    );
+    await this.add(address);
+    this.start(address);
+  }
+
+  /** The name of a machine's network namespace. */
+  networkOf(address: string): string {
+    return this.#partsOf(address).network;
   }
 
   /** Runs a script on a machine that is switched off, as root in its home directory. Returns the output. */

@@ -77,7 +77,7 @@ function reportFrom({ records }: Rows, client: string): ContentCommand {
   return { type: 'addReport', address: client, tenure, instanceId, part: 'boot', value: '' };
 }
 
-test.for([3, 4])(
+test.for([3, 4, 5])(
   'at level %i, every command keeps the invariants, an undo restores the hosts, and a node with a snapshot gets the same rows',
   (level) => {
     const property = fc.property(
@@ -133,12 +133,22 @@ test.for([3, 4])(
             );
           }
           past[state.version] = rows;
-          return [write, report(CLIENTS[i % CLIENTS.length] ?? '')];
+          const reported = report(CLIENTS[i % CLIENTS.length] ?? '');
+          if (level < 5) return [write, reported];
+          const record = { ...writeOf([{ type: 'recordBackup', value: String(i) }]), time: 1 };
+          const unchanged = { type: 'applied', version: state.version };
+          expect(applyCommands(state, record).results).toEqual([unchanged]);
+          return [write, reported, record];
         });
         const other = StateMachine.open(to, limits);
         applyCommands(other, ...writes.slice(15).flat());
         const copy = new Database(to, { readonly: true });
         expect(rowsOf(copy)).toEqual(rowsOf(db));
+        const settingsOf = (one: Database.Database) =>
+          one.prepare('SELECT name, value FROM settings ORDER BY 1').raw().all();
+        expect(settingsOf(copy)).toEqual(settingsOf(db));
+        const last = JSON.stringify({ time: 1, value: String(steps.length - 1) });
+        if (level >= 5) expect(settingsOf(db)).toContainEqual(['backup/last', last]);
         for (const open of [copy, db, other, state]) open.close();
       },
     );

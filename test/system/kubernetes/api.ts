@@ -12,6 +12,9 @@ export const DEAD = 'test/dead';
 /** Pods reach their node and its DNS server here. */
 export const GATEWAY = '10.244.0.1';
 
+/** The socket file of a bucket, in the cluster's folder. A job's pod reaches it on its loopback. */
+export const BUCKET_SOCKET = 'bucket.sock';
+
 const STRINGS = z.record(z.string(), z.string());
 
 const PROBE = z.strictObject({
@@ -29,15 +32,23 @@ export type Probe = z.infer<typeof PROBE>;
 const CONTAINER = z.strictObject({
   name: z.string(),
   image: z.string(),
+  command: z.array(z.string()).optional(),
   args: z.array(z.string()).default([]),
   env: z.array(
     z.strictObject({
       name: z.string(),
       value: z.string().default(''),
-      valueFrom: z.strictObject({ fieldRef: z.object({ fieldPath: z.string() }) }).optional(),
+      valueFrom: z
+        .strictObject({
+          fieldRef: z.object({ fieldPath: z.string() }).optional(),
+          secretKeyRef: z
+            .strictObject({ name: z.string(), key: z.string(), optional: z.literal(true) })
+            .optional(),
+        })
+        .optional(),
     }),
   ),
-  ports: z.array(z.object({ name: z.string(), containerPort: z.number() })),
+  ports: z.array(z.object({ name: z.string(), containerPort: z.number() })).default([]),
   volumeMounts: z.array(
     z.strictObject({ name: z.string(), mountPath: z.string(), readOnly: z.boolean().default(false) }),
   ),
@@ -49,9 +60,9 @@ const CONTAINER = z.strictObject({
   lifecycle: z
     .strictObject({ preStop: z.strictObject({ sleep: z.strictObject({ seconds: z.number() }) }) })
     .optional(),
-  startupProbe: PROBE,
-  livenessProbe: PROBE,
-  readinessProbe: PROBE,
+  startupProbe: PROBE.optional(),
+  livenessProbe: PROBE.optional(),
+  readinessProbe: PROBE.optional(),
   // These have no effect here.
   resources: z.unknown(),
   imagePullPolicy: z.unknown(),
@@ -70,6 +81,7 @@ export const POD = z.object({
   }),
   spec: z.object({
     nodeName: z.string().optional(),
+    restartPolicy: z.enum(['Always', 'Never']),
     initContainers: z.never().optional(),
     containers: z.tuple([CONTAINER]),
     securityContext: z.object({ runAsUser: z.number(), runAsGroup: z.number(), fsGroup: z.number() }),

@@ -53,7 +53,7 @@ const CONTROL_PLANE = `
   until kubectl get --raw /readyz; do sleep 1; done
   echo '${JSON.stringify(NODE_OBJECT)}' | kubectl create -f -
   kube-controller-manager --kubeconfig $KUBECONFIG --leader-elect=false --secure-port 0 --controllers \\
-    statefulset,deployment,replicaset,endpointslice,disruption,horizontalpodautoscaling,serviceaccount,pvc-protection \\
+    statefulset,deployment,job,replicaset,endpointslice,disruption,horizontalpodautoscaling,serviceaccount,pvc-protection \\
     &> logs/kube-controller-manager &
   # Otherwise it would change the limit of connections for the whole machine.
   kube-proxy --kubeconfig $KUBECONFIG --hostname-override ${NODE} --proxy-mode nftables --conntrack-max-per-core 0 \\
@@ -75,7 +75,7 @@ export class Cluster {
   readonly #process: ChildProcess;
 
   static async start(folder: string, dnsLagSeconds: number): Promise<Cluster> {
-    await install('iproute2', 'nftables', 'dnsmasq-base', 'openssl', 'curl', 'procps');
+    await install('iproute2', 'nftables', 'dnsmasq-base', 'openssl', 'curl', 'procps', 'age');
     const cluster = new Cluster(folder, dnsLagSeconds);
     try {
       await waitUntil(() => existsSync(join(folder, 'started')), 'the API server', 300_000);

@@ -34,6 +34,10 @@ export class Container {
     return this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
+  get hasSucceeded(): boolean {
+    return this.#process.exitCode === 0;
+  }
+
   /** Runs the preStop hook, sends SIGTERM to the container's first process, and kills it after the grace period. */
   async stop(graceSeconds: number): Promise<void> {
     const hookSeconds = this.#pod.spec.containers[0].lifecycle?.preStop.sleep.seconds ?? 0;
@@ -51,6 +55,7 @@ export class Container {
 
   async #supervise(): Promise<void> {
     const [{ startupProbe, livenessProbe, readinessProbe }] = this.#pod.spec.containers;
+    if (!startupProbe || !livenessProbe || !readinessProbe) return;
     for await (const passes of this.#verdicts(startupProbe)) {
       if (!passes) return this.kill();
       break;

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { call, DEAD, list, NAMESPACE, NODE, POD, type Pod } from './api.ts';
+import { relayIn } from '../relay.ts';
+import { BUCKET_SOCKET, call, DEAD, list, NAMESPACE, NODE, POD, type Pod } from './api.ts';
 import { Container } from './container.ts';
 import { connect, disconnect, prepareVolumes, writeEntry } from './sandbox.ts';
 
@@ -43,7 +44,17 @@ async function run(pod: Pod): Promise<void> {
   await tell('POST', '/binding', { metadata: { name, uid }, target: { name: NODE } });
   const address = takeAddress(name);
   await connect(address);
-  const command = writeEntry(pod, address, volumes);
+  const command = await writeEntry(pod, address, volumes);
+  if (pod.spec.restartPolicy === 'Never') {
+    const endRelay = await relayIn(address, BUCKET_SOCKET);
+    const job = new Container(pod, address, command);
+    await job.ended;
+    endRelay();
+    await disconnect(address);
+    takenAddresses.delete(address);
+    await tell('PATCH', '/status', { status: { phase: job.hasSucceeded ? 'Succeeded' : 'Failed' } });
+    return;
+  }
   let container = new Container(pod, address, command);
   let [restartCount, reported] = [0, ''];
   const report = async (): Promise<void> => {

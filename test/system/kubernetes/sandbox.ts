@@ -48,11 +48,15 @@ export async function disconnect(address: string): Promise<void> {
 }
 
 /** Writes the script `pods/NAME/enter`, which runs its arguments as the pod's container would. Returns the container's command. */
-export function writeEntry(pod: Pod, address: string, volumes: ReadonlyMap<string, string>): string[] {
+export async function writeEntry(
+  pod: Pod,
+  address: string,
+  volumes: ReadonlyMap<string, string>,
+): Promise<string[]> {
   const { name, namespace } = pod.metadata;
-  const [{ args, volumeMounts }] = pod.spec.containers;
+  const [{ command, args, volumeMounts }] = pod.spec.containers;
   const { runAsUser, runAsGroup, fsGroup } = pod.spec.securityContext;
-  const [folder, root, variables] = [resolve('pods', name), resolve('image/root'), variablesOf(pod)];
+  const [folder, root, variables] = [resolve('pods', name), resolve('image/root'), await variablesOf(pod)];
   for (const path of ['/etc', '/dev', '/proc', ...volumeMounts.map(({ mountPath }) => mountPath)])
     mkdirSync(root + path, { recursive: true });
   mkdirSync(folder, { recursive: true });
@@ -84,16 +88,24 @@ export function writeEntry(pod: Pod, address: string, volumes: ReadonlyMap<strin
     `${folder}/enter`,
     `exec ip netns exec ${address} unshare --mount --uts --pid --fork --kill-child bash -e ${folder}/inside "$@"`,
   );
-  return [...image.Entrypoint, ...args.map((arg) => expand(arg, variables))];
+  return [...(command ?? image.Entrypoint), ...args.map((arg) => expand(arg, variables))];
 }
 
-function variablesOf({ metadata, spec }: Pod): Map<string, string> {
+async function variablesOf({ metadata, spec }: Pod): Promise<Map<string, string>> {
   const labels = new Map(
     Object.entries(metadata.labels).map(([label, value]) => [`metadata.labels['${label}']`, value]),
   );
   const variables = new Map<string, string>();
   for (const { name, value, valueFrom } of spec.containers[0].env) {
-    const text = valueFrom ? labels.get(valueFrom.fieldRef.fieldPath) : expand(value, variables);
+    if (valueFrom?.secretKeyRef) {
+      const { name: secret, key } = valueFrom.secretKeyRef;
+      const { data } = SECRET.parse(
+        await call('GET', `/api/v1/namespaces/${metadata.namespace}/secrets/${secret}`),
+      );
+      if (data[key] !== undefined) variables.set(name, Buffer.from(data[key], 'base64').toString());
+      continue;
+    }
+    const text = valueFrom?.fieldRef ? labels.get(valueFrom.fieldRef.fieldPath) : expand(value, variables);
     if (text === undefined) throw new Error(`${name} does not name a label of the pod`);
     variables.set(name, text);
   }

@@ -1,0 +1,88 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { waitUntil } from '../harness/wait-until.ts';
+import { sh } from './shell.ts';
+
+export const BUCKET = 'backups';
+/** The first key may do everything. The second is no admin, so the bucket's policy binds it. */
+export const OWNER = { AWS_ACCESS_KEY_ID: 'your-key-id', AWS_SECRET_ACCESS_KEY: 'your-secret-key' };
+export const WRITER = { AWS_ACCESS_KEY_ID: 'writer', AWS_SECRET_ACCESS_KEY: 'secret-of-the-writer' };
+
+const identityOf = (name: string, key: typeof OWNER) => ({
+  name,
+  credentials: [{ accessKey: key.AWS_ACCESS_KEY_ID, secretKey: key.AWS_SECRET_ACCESS_KEY }],
+});
+
+/** Without identities, SeaweedFS would accept every request. */
+const CONFIG = {
+  identities: [
+    { ...identityOf('owner', OWNER), actions: ['Admin', 'Read', 'Write', 'List'] },
+    { ...identityOf('writer', WRITER), actions: ['Read', 'Write', 'List'] },
+  ],
+};
+
+const NO_DELETION = {
+  Version: '2012-10-17',
+  Statement: [
+    {
+      Effect: 'Deny',
+      Principal: '*',
+      Action: 's3:DeleteObject',
+      Resource: `arn:aws:s3:::${BUCKET}/locked/*`,
+    },
+  ],
+};
+
+export interface Seaweed {
+  /** Its S3 API. */
+  readonly socket: string;
+  /** Sends signed requests with curl. `path` may have curl's ranges, such as `[1-9]`. Returns the bodies. */
+  curl(path: string, ...flags: string[]): Promise<string>;
+  stop(): Promise<void>;
+}
+
+/** Starts SeaweedFS on the loopback of a namespace without a way out. Its bucket forbids deletion below `locked/`. */
+export async function startSeaweed(): Promise<Seaweed> {
+  const folder = mkdtempSync('/var/tmp/metad-seaweed-');
+  const socket = join(folder, 's3.sock');
+  writeFileSync(join(folder, 's3.json'), JSON.stringify(CONFIG));
+  const script = `
+    ip link set lo up
+    # It makes further socket files in /tmp, with fixed names. The program itself may be there too.
+    exec 9< "$(command -v weed)"
+    mount -t tmpfs tmp /tmp
+    exec /proc/self/fd/9 server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=2000 -volume.max=50 \\
+      -filer -filer.localSocket=${folder}/filer.sock -s3 -s3.config=s3.json -s3.localSocket=${socket} -s3.port.iceberg=0 &> log`;
+  const isolated = ['unshare', '--net', '--mount', 'bash', '-ec', script];
+  const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...isolated], { cwd: folder, stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  const user = `${OWNER.AWS_ACCESS_KEY_ID}:${OWNER.AWS_SECRET_ACCESS_KEY}`;
+  const curl = (path: string, ...flags: string[]): Promise<string> =>
+    sh(
+      `curl --silent --show-error --fail-with-body --fail-early --noproxy '*' --unix-socket ${socket} --user ${user} \\
+        --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"`,
+      ...flags,
+      `http://127.0.0.1/${BUCKET}${path}`,
+    );
+  await waitUntil(async () => typeof (await curl('', '-X', 'PUT')) === 'string', 'the bucket', 120_000);
+  await curl(
+    '?policy=',
+    '-X',
+    'PUT',
+    '-H',
+    'content-type: application/json',
+    '--data-binary',
+    JSON.stringify(NO_DELETION),
+  );
+  return {
+    socket,
+    curl,
+    async stop() {
+      child.kill('SIGKILL');
+      await exited;
+      rmSync(folder, { recursive: true });
+    },
+  };
+}
