@@ -136,7 +136,8 @@ async function followRollouts(): Promise<void> {
 
 /** Node 1 is new, and node 2 is old. Both give backups, which the cluster can't record yet. */
 async function backUpEarly(folder: string, release: Release): Promise<void> {
-  const backUp = (id: number, ...flags: string[]) => metadctlOk('backup', folder, ...flags, ...cluster.endpoints(id));
+  const backUp = (id: number, ...flags: string[]) =>
+    metadctlOk('backup', folder, ...flags, ...cluster.endpoints(id));
   expect(await backUp(1)).toContain('unrecorded: recording a backup needs feature level 5');
   // That release has no backups on its manage port.
   if (release === '0.1.0') return;

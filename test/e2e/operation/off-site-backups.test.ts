@@ -1,7 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { createServer } from 'node:tls';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { SmallDisk, whyNoSmallDisk } from '../../faults/causes/small-disk.ts';
@@ -246,6 +250,33 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     bucket.fault = (_, response) => Boolean(response.end('<html>Sign in</html>'));
     expect(await run('backup', PLACE, encrypted)).toEqual(failed('has not confirmed the object'));
     expect(await run('backups', PLACE)).toEqual(failed('the answer is no listing'));
+  });
+
+  test('an https endpoint needs a known authority', async () => {
+    await metadctlOk('cert', 'ca', '--dir', folder);
+    await metadctlOk('cert', 'node', '--dir', folder, '--id', '1', '--address', '127.0.0.1');
+    const [cert, key] = ['crt', 'key'].map((kind) => readFileSync(join(folder, `node-1.${kind}`)));
+    const port = Number(new URL(bucket.env.AWS_ENDPOINT_URL ?? '').port);
+    const front = createServer({ cert, key }, (socket) =>
+      pipeline(socket, connect(port, '127.0.0.1'), socket, () => socket.destroy()),
+    );
+    await once(front.listen(0, '127.0.0.1'), 'listening');
+    const backUp = (AWS_CA_BUNDLE: string) =>
+      metadctlWith(
+        environment({
+          AWS_ENDPOINT_URL: `https://127.0.0.1:${(front.address() as AddressInfo).port}`,
+          AWS_CA_BUNDLE,
+        }),
+        'backup',
+        PLACE,
+        encrypted,
+      );
+    try {
+      expect([await backUp(''), bucket.methods]).toEqual([failed('name that in AWS_CA_BUNDLE'), []]);
+      expect([await backUp(join(folder, 'ca.crt')), bucket.objects.size]).toEqual([ok('recorded it'), 1]);
+    } finally {
+      front.close();
+    }
   });
 
   test('invalid arguments are refused before any request, and no private key is repeated', async () => {
