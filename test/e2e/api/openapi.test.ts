@@ -171,6 +171,22 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: '0123456789ab', status: 404 },
       { at: 'x', status: 400 },
     ],
+    'POST /v1/cluster/last-backup': [
+      {
+        body: {
+          cluster: 'other',
+          location: '/b',
+          version: 1,
+          checksum: 'a'.repeat(64),
+          bytes: 1,
+          encrypted: true,
+          every_seconds: 60,
+        },
+        status: 409,
+      },
+      { body: {}, status: 400 },
+    ],
+    'GET /v1/cluster/last-backup': [{}],
     'POST /v1/cluster/snapshot': [{}],
     'POST /v1/cluster/shrink': [{}],
     'POST /v1/erase-preview': [{ body: { path: '/nodes' } }],

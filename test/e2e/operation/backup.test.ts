@@ -123,7 +123,7 @@ describe('a backup', () => {
     const process = cluster.launch(9, '--restore', missing);
     expect(await process.exited).toMatchObject({ code: 1 });
     expect(process.log).toContain(`"msg":"${sentence}"`);
-    expect(await metadctlFailure('restore', folder, ...target)).toContain('it is a directory, not a backup');
+    expect(await metadctlFailure('restore', folder, ...target)).toContain('has no backups');
     expect(readdirSync(folder)).not.toContain('from-missing');
   });
 

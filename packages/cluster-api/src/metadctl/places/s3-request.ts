@@ -38,11 +38,13 @@ export class S3Refusal extends CommandError {
 
   constructor(failure: string, { statusCode = 0, headers }: IncomingMessage, document: string) {
     const [code = ''] = textsIn(document, 'Code');
-    const [message = ''] = textsIn(document, 'Message');
+    const [sentence = ''] = textsIn(document, 'Message');
     const region = headers['x-amz-bucket-region'] ?? textsIn(document, 'Region')[0];
     const isElsewhere = region !== undefined && (statusCode < 400 || code === 'AuthorizationHeaderMalformed');
     const advice = isElsewhere ? `set AWS_REGION=${region}` : ADVICE.get(code);
-    const said = `${statusCode} ${code}${message && `: ${message.replace(/\.$/, '')}`}`.trim().slice(0, 300);
+    const said = `${statusCode} ${code}${sentence && `: ${sentence.replace(/\.$/, '')}`}`
+      .trim()
+      .slice(0, 300);
     super(printable(`${failure}: the server answers ${said}${advice ? `; ${advice}` : ''}`));
     this.status = statusCode;
     this.code = code;
