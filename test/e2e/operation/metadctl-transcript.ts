@@ -157,6 +157,8 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl backup shop.backup',
       'metadctl verify shop.backup',
       'metadctl restore shop.backup --data_dir new-data',
+      'metadctl backup daily/ --keep 7 | grep -v "^ "',
+      'metadctl backups daily -o value',
     ],
   },
   {
