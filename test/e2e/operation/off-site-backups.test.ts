@@ -289,6 +289,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       [failed('need a folder', 2), 'backup', join(folder, 'file'), '--keep', '1'],
       [failed('expected a number', 2), 'backup', PLACE, '--keep', '0'],
       [failed('other URLs are not supported', 2), 'backup', 'gs://bucket/a/'],
+      [failed('expected a path or s3://', 2), 'backup', 's3:/bucket/a/'],
       [failed('a prefix has', 2), 'backup', 's3://bucket/a/../b'],
       [
         failed('does not work with --endpoint', 2),

@@ -25,9 +25,9 @@ export interface Place {
   read?(name: string): Promise<Readable>;
 }
 
-/** Any URL counts, so that `gs://…` is refused and does not become a folder. */
+/** Any URL counts, so that `gs://…` or a mistyped `s3:/…` is refused, and does not become a folder. */
 export function isUrl(text: string): boolean {
-  return /^[a-z][a-z\d+]*:\/\//i.test(text);
+  return /^(?:[a-z][a-z\d+]*:\/|s3:)\//i.test(text);
 }
 
 /** Returns false if the path can't be reached. The attempt to use it as a file reports the error. */
