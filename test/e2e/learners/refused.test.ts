@@ -51,6 +51,8 @@ async function copy(from: number, to: number): Promise<void> {
 }
 
 beforeAll(async () => {
+  // Release 0.4.0 must be able to open a learner's directory.
+  for (const id of VOTERS) await cluster.add(id, '--max_feature_level', '4');
   await cluster.form(3);
   await manage().hosts.put('web', { addresses: [GUEST], data: { secret: 'old' } });
   for (const name of [FIRST, REMOVED]) {
