@@ -47,10 +47,14 @@ function backup(name: string, writes: number, sql = ''): string {
 
 async function lines(...files: readonly string[]): Promise<string> {
   const printed: string[] = [];
-  await verify(files, {}, {
-    print: (text) => printed.push(text),
-    interruption: () => new AbortController().signal,
-  });
+  await verify(
+    files,
+    {},
+    {
+      print: (text) => printed.push(text),
+      interruption: () => new AbortController().signal,
+    },
+  );
   return printed.join('\n');
 }
 
