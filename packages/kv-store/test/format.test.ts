@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { STATE_FORMAT } from '../src/apply/state-schema.ts';
-import type { Command, WriteCommand } from '../src/commands/command.ts';
+import { type Command, type WriteCommand, writeOf } from '../src/commands/command.ts';
 import {
   BARE_FORMAT,
   COMMAND_FORMAT,
   CommandFormatError,
+  commandForLevel,
   decodeCommand,
   encodeCommand,
   HOSTS_FORMAT,
@@ -141,6 +142,15 @@ test.for([
   expect([bytes[0], bytes.toString('hex', 17)]).toEqual([command.type === 'redateKeys' ? 5 : 4, hex]);
   expect(decodeCommand(bytes)).toEqual(write);
   expect(() => encodeCommand({ ...write, operations: [command, command] })).toThrow('only operation');
+});
+
+test('the record of a backup keeps its bytes, and needs level 5', () => {
+  const write = writeOf([{ type: 'recordBackup', value: 'v' }]);
+  const bytes = Buffer.from(encodeCommand(write));
+  expect([bytes[0], bytes.toString('hex', 17)]).toEqual([7, '94a0a090919231a176']);
+  expect(decodeCommand(bytes)).toEqual(write);
+  expect([4, 5].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
+  expect(() => decodeCommand(Buffer.concat([Buffer.of(5), bytes.subarray(1)]))).toThrow('a newer command');
 });
 
 test('the grant for a next address keeps its bytes', () => {
