@@ -47,6 +47,8 @@ export function clusterFlows(stage: Stage): void {
     await tab.sees('one is expected every 1s: s3://b/<i>');
     await client.cluster.recordBackup({ ...backup, encrypted: false, every_seconds: 3600 });
     await tab.sees('version 7, not encrypted');
+    await tab.go('#/guests');
+    await tab.sees(/^the last backup was made \d+s ago, version 7, not encrypted/);
   });
 
   test('makes an invitation, shows it once, and revokes it', async () => {

@@ -1,5 +1,7 @@
+import type { ClusterView } from '../../operator/cluster-view.ts';
 import { findExpiryFaults } from '../../operator/expiries.ts';
 import { testCluster } from '../../operator/health.ts';
+import { describeBackup, findBackupFaults, lastBackupOf } from '../../operator/last-backup.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
@@ -31,6 +33,7 @@ export function Upkeep() {
                   text={`the cluster fails ${count(failed.length, 'test')}: ${failed.map(({ test }) => test).join(', ')}`}
                 />
               )}
+              <Backup view={view} />
               {expiries.length === 0 && <Line text="no certificate, invitation or credential expires soon" />}
               {expiries.map(({ fault, remedy }) => (
                 <Line key={fault} tone="warn" text={fault} remedy={remedy} />
@@ -41,6 +44,14 @@ export function Upkeep() {
       </Loaded>
     </Card>
   );
+}
+
+function Backup({ view }: { readonly view: ClusterView }) {
+  const last = lastBackupOf(view);
+  if (last === null) return <Line tone="muted" text="no backup is recorded" />;
+  const [overdue] = findBackupFaults(view);
+  const text = `the last backup was made ${describeBackup(last)}`;
+  return overdue ? <Line tone="warn" text={text} remedy={overdue.remedy} /> : <Line text={text} />;
 }
 
 /** Without a tone, all is well. */
