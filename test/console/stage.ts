@@ -72,7 +72,7 @@ export class Stage {
   async #restoreShop(): Promise<void> {
     await removeEverything(this.client);
     await writeShop(this.client);
-    await this.#catchUp();
+    await this.catchUp();
   }
 
   async #restartNodes(): Promise<void> {
@@ -109,7 +109,7 @@ export class Stage {
   /** Returns a new token when every node knows it. */
   async makeToken(name: string, scopes: object): Promise<string> {
     const { token = '' } = await this.client.credentials.make(name, { scopes });
-    await this.#catchUp();
+    await this.catchUp();
     return token;
   }
 
@@ -120,7 +120,7 @@ export class Stage {
   }
 
   /** The console's reads are local. A node answers a linearizable read only when it has applied all earlier writes. */
-  async #catchUp(): Promise<void> {
+  async catchUp(): Promise<void> {
     await Promise.all(VOTERS.map((id) => this.cluster.client([id], { token: TOKEN }).credentials.list()));
   }
 }

@@ -20,6 +20,8 @@ export function guestFlows(stage: Stage): void {
       })),
     });
     return async (queryOf = (_n: number, _version: number) => '') => {
+      // A node asks for the session token before it waits for `min_version`.
+      await stage.catchUp();
       const { version } = await stage.client.data.get('/roles/web');
       const ask = (n: number) =>
         cluster.metadata(
