@@ -160,7 +160,10 @@ test('a slow result is shared, rests in proportion, and is stood in for by the l
 test('an earlier boot file is found by its hash, for its own host only, until it is erased', async () => {
   const node = new ObservedNode();
   const read = async (host: string, text: string) => {
-    const response = await node.manage('GET', `/v1/hosts/${host}/files/user-data/${hash('sha256', text)}`);
+    const response = await node.manage(
+      'GET',
+      `/v1/hosts/${host}/files/user-data/sha256/${hash('sha256', text)}`,
+    );
     return response.ok ? response.text() : response.status;
   };
   for (const text of ['#!one', '#!two'])

@@ -169,7 +169,7 @@ export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, Host
     file: BootFile,
     { consistency, sha256, ...options }: ManageReadOptions & { readonly sha256?: string | undefined } = {},
   ): Promise<RecordState<Uint8Array>> {
-    const content = sha256 === undefined ? '' : `/${segmentOf(sha256)}`;
+    const content = sha256 === undefined ? '' : `/sha256/${segmentOf(sha256)}`;
     const target = this.target(name, { consistency }, `files/${segmentOf(file)}${content}`);
     const { document, version } = await this.calls.read(target, { ...options, isBinary: true });
     if (document === null) return { found: false, version };

@@ -6,7 +6,7 @@ import type {
   RecordChange,
 } from '@metad/metad-api/client';
 import { fileOf } from '../../operator/differences.ts';
-import { MAX_FILE_CHARACTERS, textIn } from '../hosts/boot-plans.ts';
+import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
 import { Differences, type Linked } from '../parts/differences.tsx';
 import { LINKS } from '../state/route.ts';
 import { maySeeHosts } from '../state/scopes.ts';

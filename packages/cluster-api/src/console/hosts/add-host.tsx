@@ -5,6 +5,7 @@ import { FormCard } from '../changes/form-card.tsx';
 import { changedKeys, KEYS_HINT } from '../changes/keys.ts';
 import { KeysField } from '../changes/keys-field.tsx';
 import { Review } from '../changes/review.tsx';
+import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Check } from '../parts/controls.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Field, wordsIn } from '../parts/fields.tsx';
@@ -17,7 +18,7 @@ import { LINKS, navigate } from '../state/route.ts';
 import { bootPathOf, has, may } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { firstUserData, MAX_FILE_CHARACTERS } from './boot-plans.ts';
+import { firstUserData } from './boot-plans.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './edit-host.tsx';
 import { firstGrantOf, planHost } from './host-plans.ts';
 

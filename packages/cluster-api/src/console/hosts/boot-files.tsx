@@ -1,6 +1,7 @@
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Review } from '../changes/review.tsx';
+import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
 import { Switch } from '../parts/controls.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
@@ -8,7 +9,7 @@ import { Block } from '../parts/text.tsx';
 import { bootPathOf, may, mayChangeBootFiles } from '../state/scopes.ts';
 import { type SignedIn, useSession } from '../state/session.ts';
 import { type ReadOptions, useRead } from '../state/use-read.ts';
-import { MAX_FILE_CHARACTERS, planFile, textIn } from './boot-plans.ts';
+import { planFile } from './boot-plans.ts';
 import { type FileDraft, missingFiles } from './edit-boot-file.tsx';
 
 const BINARY = 'This file is not text.';

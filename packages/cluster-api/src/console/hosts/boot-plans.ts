@@ -4,10 +4,8 @@ import { type BootChange, planChange } from '../../operator/hosts/host-changes.t
 import type { BatchPlan } from '../../operator/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
 import type { Planning } from '../changes/review.tsx';
+import { textIn } from '../parts/boot-text.ts';
 import { readExisting } from './host-plans.ts';
-
-/** The default limit of a node, if each character is one byte. */
-export const MAX_FILE_CHARACTERS = 1024 * 1024;
 
 export interface FileEdit {
   readonly file: BootFile;
@@ -15,16 +13,6 @@ export interface FileEdit {
   readonly base: string | null;
   /** Null removes the file. */
   readonly text: string | null;
-}
-
-/** Returns null if the bytes are not UTF-8. A byte order mark stays. */
-export function textIn(bytes: Uint8Array): string | null {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (error) {
-    if (error instanceof TypeError) return null;
-    throw error;
-  }
 }
 
 export function firstUserData(host: string, text: string): BootChange {

@@ -2,11 +2,12 @@ import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { FormCard } from '../changes/form-card.tsx';
 import { Review } from '../changes/review.tsx';
+import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Select } from '../parts/controls.tsx';
 import { Field } from '../parts/fields.tsx';
 import { shortened } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
-import { type FileEdit, MAX_FILE_CHARACTERS, planFile } from './boot-plans.ts';
+import { type FileEdit, planFile } from './boot-plans.ts';
 
 export interface FileDraft extends FileEdit {
   readonly text: string;

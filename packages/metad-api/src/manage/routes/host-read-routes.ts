@@ -117,7 +117,7 @@ const FILE = createRoute({
 
 const EARLIER_FILE = createRoute({
   ...FILE,
-  path: '/v1/hosts/:name/files/:file/:sha256',
+  path: '/v1/hosts/:name/files/:file/sha256/:hash',
   operationId: 'getHostFileByHash',
   summary: 'Read the content of a boot file that has this hash, now or in the history',
 });
@@ -184,7 +184,7 @@ async function readFile(
   feed: ManageParts['feed'],
   { identity, path, findWithdrawal }: RequestVariables,
 ): Promise<Result> {
-  const [host = '', , name = '', sha256] = segmentsOf(path);
+  const [host = '', , name = '', , sha256] = segmentsOf(path);
   const lack = findLack(identity, { scopes: ['read'], path: bootPathOf(host) });
   if (lack !== null) return lack;
   const present = feed.read((view) => ({ bytes: view.registry().file(host, name), version: view.version() }));

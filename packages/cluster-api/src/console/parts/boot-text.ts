@@ -1,0 +1,12 @@
+/** The default limit of a node, if each character is one byte. */
+export const MAX_FILE_CHARACTERS = 1024 * 1024;
+
+/** Returns null if the bytes are not UTF-8. A byte order mark stays. */
+export function textIn(bytes: Uint8Array): string | null {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch (error) {
+    if (error instanceof TypeError) return null;
+    throw error;
+  }
+}
