@@ -26,7 +26,8 @@ packageExtensions:
       "@types/node": "catalog:"
       axe-core: 4.14.1
       fast-check: "catalog:"
-      playwright-core: 1.66.1
+      # From 1.65 on, it sends Firefox a command that ESR 153 lacks.
+      playwright-core: 1.64.1
       rolldown: 1.5.0
       typescript: 7.0.2
       vite: "catalog:"
@@ -45,6 +46,8 @@ catalog:
   "@tanstack/virtual-core": 3.22.2
   "@types/better-sqlite3": 9.6.0
   "@types/node": 24.19.5
+  age-encryption: 0.3.1
+  aws4fetch: 1.0.20
   better-sqlite3: 13.2.0
   commander: 15.1.0
   csv-parse: 7.0.3

@@ -76,7 +76,7 @@ describe('a backup', () => {
     expect(output).toMatch(/^ {2}mappings +1 names$/m);
     expect(output).toMatch(/^ {2}rules +for 1 clients$/m);
     expect(output).toMatch(/^ {2}cluster +[0-9a-f-]{36}$/m);
-    expect(output).toMatch(/^ {2}level +4$/m);
+    expect(output).toMatch(/^ {2}level +5$/m);
     expect(output).toMatch(/^ {2}digest +[0-9a-f]{64}$/m);
     expect(output).toContain(`1=${cluster.node(1).addr}`);
   });
@@ -123,7 +123,7 @@ describe('a backup', () => {
     const process = cluster.launch(9, '--restore', missing);
     expect(await process.exited).toMatchObject({ code: 1 });
     expect(process.log).toContain(`"msg":"${sentence}"`);
-    expect(await metadctlFailure('restore', folder, ...target)).toContain('it is a directory, not a backup');
+    expect(await metadctlFailure('restore', folder, ...target)).toContain('has no backups');
     expect(readdirSync(folder)).not.toContain('from-missing');
   });
 

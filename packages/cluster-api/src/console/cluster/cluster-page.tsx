@@ -5,35 +5,27 @@ import {
   hasCaughtUp,
   isInvited,
   type Member,
-  viewOf,
 } from '../../operator/cluster-view.ts';
 import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../operator/invited.ts';
-import { formatBytes, printable } from '../../operator/text.ts';
+import { lastBackupOf } from '../../operator/last-backup.ts';
+import { formatBytes, formatSpan, printable } from '../../operator/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
 import { count, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
-import { useRead } from '../state/use-read.ts';
 import { Charts } from './charts.tsx';
 import { Health } from './health.tsx';
 import { Invitations } from './invitations.tsx';
 import { MemberCommands } from './member-commands.tsx';
 import { Topology, toneOf } from './topology.tsx';
+import { useClusterView } from './use-cluster-view.ts';
 
-/** Each time, the node asks all members. */
 const REFRESH_MS = 2000;
 const INVITATION_LEVEL = 4;
 
 export function ClusterPage() {
-  const { client, contact } = useSession();
-  const read = useRead(
-    'members',
-    async ({ signal }) => {
-      const { asked, others } = await client.cluster.members({ signal });
-      return viewOf(asked, others);
-    },
-    { everyMs: REFRESH_MS },
-  );
+  const { contact } = useSession();
+  const read = useClusterView(REFRESH_MS);
   const asked = read.value?.asked;
   // The session notices a dead node long before this read gives up.
   const isOld = read.error !== undefined || contact === 'lost';
@@ -80,7 +72,7 @@ function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld:
       ) : (
         <>
           <Summary view={view} />
-          <div class="columns">
+          <div class="columns cluster">
             <div class="stack">
               <Card title="Nodes and links">
                 <Topology view={view} />
@@ -134,6 +126,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
   const learners = all.filter(({ isVoter }) => !isVoter).length;
   // The leader may be known, although it does not answer.
   const leaderId = leader?.id ?? asked.current_leader;
+  const backup = lastBackupOf(view);
   const tiles = [
     leaderId === null
       ? ['Leader', 'None', 'nothing can be written', 'bad']
@@ -157,6 +150,14 @@ function Summary({ view }: { readonly view: ClusterView }) {
       `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
       answering < all.length ? 'warn' : '',
     ],
+    backup === null
+      ? ['Last backup', 'None', 'none is recorded', '']
+      : [
+          'Last backup',
+          `${formatSpan(backup.age_ms)} ago`,
+          `${backup.overdue ? 'overdue, ' : ''}version ${backup.version}, ${backup.encrypted ? 'encrypted' : 'not encrypted'}`,
+          backup.overdue ? 'warn' : '',
+        ],
     ['Release', printable(asked.release), `feature level ${asked.feature_level}`, ''],
   ];
   return (
