@@ -24,12 +24,13 @@ export function placeAt(text: string, { interruption }: Pick<ProgramOptions, 'in
   return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
 }
 
-/** Whether a directory has backups, and no file of a node. A data directory stays one, however damaged it is. */
-export function isBackupFolder(path: string): boolean {
+/** Whether a directory is meant for backups, and has no file of a node. A data directory stays one, however damaged it is. */
+export function isBackupFolder(path: string, { identity, cluster }: SourceFlags): boolean {
   try {
     const names = readdirSync(path);
     const isOfNode = (name: string) => name === QUARANTINE_FILE || /^(?:log|state(?:-\d+)?)\.db/.test(name);
-    return !names.some(isOfNode) && names.some((name) => readName({ name, bytes: 0 }) !== null);
+    if (names.some(isOfNode)) return false;
+    return (identity ?? cluster) !== undefined || names.some((name) => readName({ name, bytes: 0 }) !== null);
   } catch {
     return false;
   }
@@ -58,7 +59,9 @@ export async function inputFinder(
     if (!isPlace && !isUrl(source)) return { ...common, path: source };
     const place = placeAt(parent ?? source, options);
     const name = object ?? choose(await listBackups(place), place, cluster).name;
-    return { ...common, path: place.location + name, open: place.read?.bind(place, name) };
+    // Anybody who can write there can make a plain one, even without a public key.
+    const mustBeEncrypted = isPlace && decrypt !== undefined;
+    return { ...common, mustBeEncrypted, path: place.location + name, open: place.read?.bind(place, name) };
   };
 }
 

@@ -29,7 +29,7 @@ export async function verify(
   const findInput = await inputFinder(paths, flags, options);
   const backups: VerifiedBackup[] = [];
   for (const path of paths) {
-    if (!isDirectory(path) || isBackupFolder(path)) {
+    if (!isDirectory(path) || isBackupFolder(path, flags)) {
       const input = await findInput(path);
       const report = { name: inputName(input.path), isCompared: paths.length > 1, print };
       backups.push(await withBackupFile(input, (file) => verifyFile(file, report)));

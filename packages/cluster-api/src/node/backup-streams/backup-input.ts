@@ -15,6 +15,8 @@ export interface BackupInput {
   readonly open?: (() => Promise<Readable>) | undefined;
   /** Without it, an encrypted backup is refused. */
   readonly decrypt?: Decrypt | undefined;
+  /** Refuses a backup that is not encrypted. */
+  readonly mustBeEncrypted?: boolean;
   /** Directory for a temporary copy. Default: `TMPDIR`. */
   readonly parent?: string;
   /** Returns the signal that aborts the copy. It is called only if a copy is needed. */
@@ -28,7 +30,7 @@ export function inputName(path: string): string {
 /** Calls `use` with the backup as a plain file, which it must still verify. Rejects with a StoreError, unless aborted. */
 export async function withBackupFile<T>(input: BackupInput, use: (file: string) => T): Promise<T> {
   const { path, open, parent, interruption } = input;
-  if (open === undefined && !needsCopy(path)) return use(path);
+  if (open === undefined && !input.mustBeEncrypted && !needsCopy(path)) return use(path);
   const signal = interruption();
   return withTemporaryCopy({ name: inputName(path), parent }, async (file) => {
     await copy(input, { file, signal });
@@ -56,13 +58,13 @@ function readHead(path: string): Buffer {
 }
 
 async function copy(
-  { path, open, decrypt }: BackupInput,
+  { path, open, ...keys }: BackupInput,
   { file, signal }: { readonly file: string; readonly signal: AbortSignal },
 ): Promise<void> {
   // The iteration reports errors, but it starts only when the file is open.
   const input = addAbortSignal(signal, open ? await open() : openReader(path)).on('error', () => undefined);
   try {
-    await writeFile(file, unpack(input, inputName(path), decrypt), { flag: 'wx', mode: 0o600 });
+    await writeFile(file, unpack(input, inputName(path), keys), { flag: 'wx', mode: 0o600 });
   } catch (error) {
     if (error instanceof StoreError || signal.aborted) throw error;
     throw new StoreError('io', `cannot copy ${inputName(path)} to ${file}: ${reasonOf(error)}`);

@@ -10,13 +10,14 @@ export type Decrypt = (input: Chunks, name: string) => Chunks;
 /** Enough to recognize each format. */
 export const HEAD_BYTES = 512;
 
+const AGE_MAGIC = 'age-encryption.org/';
 const SQLITE_MAGIC = 'SQLite format 3\0';
 const SQLITE_HEADER = { bytes: 100, pageSizeAt: 16, pageCountAt: 28 };
 
 /** Compressions and archives, their magic numbers in hex, and the commands that unpack them to standard output. */
 const PACKINGS = [
   { format: 'gzip', at: 0, magic: '1f8b', command: 'gzip -dc' },
-  { format: 'age', at: 0, magic: hexOf('age-encryption.org/'), command: 'age -d' },
+  { format: 'age', at: 0, magic: hexOf(AGE_MAGIC), command: 'age -d' },
   { format: 'armored age', at: 0, magic: hexOf('-----BEGIN AGE ENCRYPTED FILE'), command: 'age -d' },
   { format: 'zstd', at: 0, magic: '28b52ffd', command: 'zstd -dc' },
   { format: 'xz', at: 0, magic: 'fd377a585a00', command: 'xz -dc' },
@@ -38,12 +39,22 @@ export function findPacking(head: Buffer): (typeof PACKINGS)[number] | undefined
  * Yields the bytes of a backup that may be gzipped, and then encrypted. The size in its header is the limit, so other input
  * can't fill the disk. Throws a StoreError about `name`, or the error of the input.
  */
-export async function* unpack(input: Chunks, name: string, decrypt?: Decrypt): Chunks {
+export async function* unpack(
+  input: Chunks,
+  name: string,
+  {
+    decrypt,
+    mustBeEncrypted,
+  }: { readonly decrypt?: Decrypt | undefined; readonly mustBeEncrypted?: boolean } = {},
+): Chunks {
   let outer = await peek(input);
   if (findPacking(outer.head)?.format === 'age') {
     const advice = 'pass its private key to metadctl verify or metadctl restore with --identity';
     if (decrypt === undefined) throw new StoreError('io', `${name} is encrypted; ${advice}`);
     outer = await peek(decrypt(outer.all, name));
+  } else if (mustBeEncrypted && !AGE_MAGIC.startsWith(outer.head.toString('latin1'))) {
+    const advice = 'check who can write there. To use it anyway, or an older one, name it';
+    throw new StoreError('io', `${name} is not encrypted, although --identity is given; ${advice}`);
   }
   const isGzip = findPacking(outer.head)?.format === 'gzip';
   const { head, all } = isGzip ? await peek(gunzip(outer.all, name)) : outer;
@@ -77,6 +88,8 @@ function declaredBytes(head: Buffer, name: string): number {
     const advice = `unpack it with "${packing.command}", and pass the result as a file or through a pipe`;
     throw new StoreError('damaged', `${name} is packed with ${packing.format}; ${advice}`);
   }
+  if (AGE_MAGIC.startsWith(head.toString('latin1')))
+    throw refusal(`${name} is truncated: it ends within its header`);
   if (!SQLITE_MAGIC.startsWith(head.toString('latin1', 0, SQLITE_MAGIC.length)))
     throw refusal(`${name} is not a backup of metad`);
   if (head.length < SQLITE_HEADER.bytes) throw refusal(`${name} is truncated: it ends within its header`);
