@@ -20,6 +20,14 @@ export function describeBackup({ age_ms, version, encrypted, overdue }: LastBack
 export function findBackupFaults(view: ClusterView): Fault[] {
   const last = lastBackupOf(view);
   if (!last?.overdue) return [];
+  if (last.cluster !== view.asked.cluster)
+    return [
+      {
+        fault: 'this cluster was restored, and has no backup of its own',
+        remedy:
+          'a restore drops all credentials, so give the job that makes the backups a new one, and run it',
+      },
+    ];
   const when = last.age_ms === 0 ? `is dated ${last.time}` : `is ${formatSpan(last.age_ms)} old`;
   return [
     {

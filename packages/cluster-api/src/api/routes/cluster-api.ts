@@ -78,7 +78,7 @@ export class ClusterApi {
     sampleCalendar(sample, calendarOf(this.#parts, time));
     sampleLastBackup(
       sample,
-      state.read((view) => readLastBackup(view, time)),
+      state.read((view) => readLastBackup(view, time, this.#parts.identity().cluster)),
     );
   }
 

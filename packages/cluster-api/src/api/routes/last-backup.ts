@@ -29,18 +29,24 @@ export async function recordBackup(record: BackupRecord, { router, status }: Rec
   return outcome.type === 'done' ? jsonAnswer({ Ok: null }) : problemOf(outcome);
 }
 
-/** `now` is the cluster's time. */
-export function readLastBackup(stored: SettingsReader, now: number): LastBackup | null {
+/** `now` is the cluster's time, and `cluster` its id. */
+export function readLastBackup(
+  stored: SettingsReader,
+  now: number,
+  cluster: string | null,
+): LastBackup | null {
   const text = stored.setting(BACKUP_SETTING);
   if (text === undefined) return null;
   const { time, value }: { readonly time: number; readonly value: string } = JSON.parse(text);
   const record: BackupRecord = JSON.parse(value);
+  // A record from a clock that was far ahead must not silence the alert until that date.
+  const isOld = Math.abs(now - time) > OVERDUE_PERIODS * record.every_seconds * 1000;
   return {
     ...record,
     time: new Date(time).toISOString(),
     age_ms: Math.max(0, Math.round(now - time)),
-    // A record from a clock that was far ahead must not silence the alert until that date.
-    overdue: Math.abs(now - time) > OVERDUE_PERIODS * record.every_seconds * 1000,
+    // A restore drops the credential of the timers.
+    overdue: isOld || record.cluster !== cluster,
   };
 }
 
@@ -52,6 +58,9 @@ export function sampleLastBackup(sample: MetricRegistry, last: LastBackup | null
     )
     .set(last === null ? 0 : Date.parse(last.time) / 1000);
   sample
-    .gauge('metad_backup_overdue', '1 if the last recorded backup is older than twice its period.')
+    .gauge(
+      'metad_backup_overdue',
+      '1 if the last recorded backup is older than twice its period, or from before a restore.',
+    )
     .set(Number(last?.overdue === true));
 }

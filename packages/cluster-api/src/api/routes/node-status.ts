@@ -145,7 +145,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
     invited: learners.describe(),
     refused_learners: learners.links.refused.list(),
     expiries: dueExpiries(calendarOf(parts, time), time),
-    last_backup: parts.state.read((view) => readLastBackup(view, time)),
+    last_backup: parts.state.read((view) => readLastBackup(view, time, parts.identity().cluster)),
   } satisfies Partial<NodeStatus>;
 }
 

@@ -70,7 +70,11 @@ const LAST_BACKUP = z.object({
   ...BACKUP_RECORD.shape,
   time: z.iso.datetime().describe("When it was recorded, by the cluster's time"),
   age_ms: COUNT,
-  overdue: z.boolean().describe('Whether it is older than twice every_seconds'),
+  overdue: z
+    .boolean()
+    .describe(
+      'Whether it is older than twice every_seconds, or of the cluster from which this one was restored',
+    ),
 } satisfies ShapeOf<LastBackup>);
 
 const SILENCE = z.object({

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
-import { KEPT_SESSIONS_LEVEL, restoredIssuerSettings } from '@metad/kv-store/internal';
+import { BACKUP_SETTING, KEPT_SESSIONS_LEVEL, restoredIssuerSettings } from '@metad/kv-store/internal';
 import { restoredSessionSettings } from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -110,8 +110,10 @@ function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: 
     membership: { configs: [[node]], nodes },
     settings(before, level) {
       const sessions = restoredSessionSettings(before);
+      // The record stays, so that the new cluster warns until it has a backup of its own.
+      const record = before.filter(([name]) => name === BACKUP_SETTING);
       if (keepsSessions || level >= KEPT_SESSIONS_LEVEL)
-        return [...sessions, ...restoredIssuerSettings(before)];
+        return [...sessions, ...restoredIssuerSettings(before), ...record];
       if (sessions.some(([, mode]) => mode === 'required')) warning = SESSIONS_DROPPED;
       return [];
     },
