@@ -164,7 +164,9 @@ describe(
         );
       const backups = async (): Promise<{ cluster: string; version: number }[]> =>
         JSON.parse(
-          await operate(`export $(grep ^AWS_ backup.env); metadctl backups s3://${BUCKET}/metad -o json`),
+          await operate(
+            `(set -a; . <(grep ^AWS_ backup.env); metadctl backups s3://${BUCKET}/metad -o json)`,
+          ),
         );
 
       const relays = new Map<string, () => void>();
@@ -221,6 +223,13 @@ describe(
         ]);
       });
 
+      test('a folder that would vanish with the service is refused', async () => {
+        expect(
+          await operate(`sed s,^TARGET=.*,TARGET=/var/tmp/backups/, backup.env | ssh root@10.0.0.3 'cat > /etc/metad/backup.env
+          systemctl start metad-backup; journalctl -u metad-backup'`),
+        ).toContain('TARGET: /var/tmp/backups/ is temporary');
+      });
+
       test('a backup that the timers make under writes brings back what guests read, on empty servers', async () => {
         await operate('scp backup.env root@10.0.0.3:/etc/metad/');
         await onAll(`sed -i s/^EVERY=.*/EVERY=1s/ /etc/metad/backup.env
@@ -244,6 +253,8 @@ describe(
           await plugIn(address);
         }
         await untilUp();
+        // systemd allows quotes, so the page's commands must too.
+        await operate(`sed -i 's/^\\(AWS_SECRET_ACCESS_KEY=\\)\\(.*\\)/\\1"\\2"/' backup.env`);
         expect(await onAll('ls -d /var/lib/metad /etc/metad 2> /dev/null || true')).toBe('');
         for (const step of ['## 1. Install the package', '## 3. Configure the nodes'])
           await follow('start-a-cluster.md', step);
@@ -260,6 +271,7 @@ describe(
 
       test("After a restore: the timer works again, and the old cluster's backups stay", async () => {
         const before = await backups();
+        expect(await operate('metadctl check health')).toContain('this cluster was restored');
         await operate('sed -i s/^KEEP=.*/KEEP=1/ backup.env');
         await follow(PAGE, '## After a restore');
         expect(await operate('metadctl check health && metadctl status')).toMatch(/last backup: \d+s ago/);

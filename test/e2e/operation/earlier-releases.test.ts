@@ -141,7 +141,9 @@ async function backUpEarly(folder: string, release: Release): Promise<void> {
   expect(await backUp(1)).toContain('unrecorded: recording a backup needs feature level 5');
   // That release has no backups on its manage port.
   if (release === '0.1.0') return;
-  expect(await backUp(2)).toContain('unrecorded: the node runs an earlier release');
+  expect(await backUp(2, '--keep', '1')).toMatch(
+    /unrecorded: the node runs an earlier release.*older ones remain/s,
+  );
   expect(await backUp(2, '--every', '366d')).toMatch(/^skipped/);
 }
 

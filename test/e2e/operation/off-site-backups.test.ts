@@ -1,13 +1,14 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer } from 'node:tls';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import fc from 'fast-check';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { SmallDisk, whyNoSmallDisk } from '../../faults/causes/small-disk.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
@@ -85,6 +86,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
   });
 
   test('a backup in a bucket is recorded without a version, opens with age and gzip, and restores', async () => {
+    await run('backup', cluster.scratch('earlier'));
     const version = await cluster.version(1);
     const { output } = await run('backup', PLACE, encrypted, '--recipient', recipientOf(BOB));
     const [[key = '', object = Buffer.alloc(0)] = []] = bucket.objects;
@@ -129,7 +131,13 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     ).toEqual(ok(`restored ${location} (version ${version}) to ${dataDir}\n  checksum ${checksum}\n`));
     await cluster.start(9);
     expect(await cluster.read(9, 'secret')).toBe(VALUE);
-    expect((await cluster.client([9]).cluster.lastBackup()).last_backup).toBeNull();
+    const restored = cluster.endpoints(9);
+    expect(await metadctlOk('check', 'health', ...restored)).toMatch(
+      /WARNING +backups: this cluster was restored/,
+    );
+    expect(await cluster.client([9]).cluster.metrics()).toContain('metad_backup_overdue 1');
+    await metadctlOk('backup', folder, ...restored);
+    expect(await metadctlOk('check', 'health', ...restored)).not.toContain('backups');
     await cluster.kill9(9);
   });
 
@@ -207,6 +215,56 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       expect(await run('verify', join(folder, name), '--identity', ANN)).toEqual(ok('is intact'));
     expect(await run(...args)).toEqual(ok('skipped: this period has the backup'));
     expect(readdirSync(folder).sort()).toEqual(names);
+  });
+
+  test('with --identity, a plain backup is not chosen, and a folder without backups is named as one', async () => {
+    const verify = (source: string) => run('verify', source, '--identity', ANN);
+    expect(await verify(folder)).toEqual(failed('has no backups'));
+    const planted = join(folder, nameAt('20200101'));
+    await run('backup', planted);
+    expect(await verify(folder)).toEqual(failed('is not encrypted, although --identity is given'));
+    expect(await verify(planted)).toEqual(ok('is intact'));
+    writeFileSync(planted, 'age-encr');
+    expect(await verify(folder)).toEqual(failed('is truncated'));
+  });
+
+  test('whatever the clocks of the machines show, the record, the place and the choice tell the truth', async () => {
+    const DAY = 86_400_000;
+    const step = fc.record({
+      days: fc.constantFrom(-4000, -2, 0, 2, 4000),
+      keep: fc.integer({ min: 1, max: 3 }),
+      every: fc.constantFrom([], [], ['--every', '366d']),
+      undoes: fc.boolean(),
+    });
+    let stored: string[] = [];
+    for (const { days, keep, every, undoes } of fc.sample(step, 12)) {
+      const before = await lastBackup();
+      await manage().data.merge('/', { step: randomBytes(8).toString('hex') });
+      if (undoes) await asAdmin('undo', String(await cluster.version(1)), '--yes');
+      expect((await lastBackup())?.location).toBe(before?.location);
+      const version = await cluster.version(1);
+      vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + days * DAY, shouldAdvanceTime: true });
+      const { output } = await run('backup', folder, '--keep', String(keep), ...every).finally(() =>
+        vi.useRealTimers(),
+      );
+      expect(output.includes("this machine's clock is")).toBe(days !== 0);
+      expect(output.includes('skipped')).toBe(every.length > 0 && stored.length > 0);
+      if (output.includes('skipped')) continue;
+      const last = await lastBackup();
+      expect(last).toMatchObject({ version, overdue: false });
+      stored = [...stored, last?.location ?? ''].slice(-keep);
+      expect((await run('backups', folder, '-o', 'value')).output).toBe(`${stored.join('\n')}\n`);
+      expect(await run('verify', folder)).toEqual(ok(`${last?.location} is intact`));
+    }
+  });
+
+  test('a backup by hand keeps the period of the timers', async () => {
+    await run('backup', folder, '--every', '7d');
+    await run('backup', PLACE);
+    expect(await lastBackup()).toMatchObject({
+      location: expect.stringContaining(PLACE),
+      every_seconds: 7 * 86_400,
+    });
   });
 
   test('a wrong key, and a changed or cut object, are refused and leave nothing', async () => {
@@ -315,16 +373,23 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     expect([withoutKeys, bucket.methods]).toEqual([failed('a bucket needs AWS_ACCESS_KEY_ID', 2), []]);
   });
 
-  test('the private copy is removed after SIGTERM, and after SIGKILL by the next backup', async () => {
+  test('a signal during the upload leaves no plaintext, and the next run removes the rest', async () => {
+    await run('backup', folder, '--every', '366d');
     for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
       bucket.methods.length = 0;
       bucket.fault = () => true;
       const running = new ScriptProcess(METADCTL, ['backup', PLACE, encrypted], environment());
       await waitUntil(() => bucket.methods.includes('PUT'), 'the upload');
       await running.end(signal);
-      expect(readdirSync(temporary).length > 0).toBe(signal === 'SIGKILL');
+      const heads = readdirSync(temporary).map((name) =>
+        readFileSync(join(temporary, name, 'backup'), 'latin1').slice(0, 14),
+      );
+      expect(heads).toEqual(signal === 'SIGKILL' ? ['age-encryption'] : []);
     }
-    expect(await run('backup', folder)).toEqual(ok('wrote'));
+    // After a reboot, the id of the killed process is that of another.
+    const [left = ''] = readdirSync(temporary);
+    renameSync(join(temporary, left), join(temporary, left.replace(/\d+(?=-\d+-\w+$)/, String(process.pid))));
+    expect(await run('backup', folder, '--every', '366d')).toEqual(ok('skipped'));
   });
 
   test('a full disk is named, and keeps no part', skipFor(whyNoSmallDisk(join(keys, 'probe'))), async () => {

@@ -105,7 +105,7 @@ export type LastBackup = BackupRecord & {
   /** When it was recorded, by the cluster's time: ISO 8601. */
   readonly time: string;
   readonly age_ms: number;
-  /** Whether it is older than twice `every_seconds`. */
+  /** Whether it is older than twice `every_seconds`, or of the cluster from which this one was restored. */
   readonly overdue: boolean;
 };
 
@@ -318,7 +318,7 @@ export class ManagedCluster {
     return this.#calls.download(`/v1/cluster/backup?consistency=${consistency}`, options);
   }
 
-  /** Reads the id of the cluster and its last recorded backup, as one node knows them. Needs `backup` or `metrics`. */
+  /** Reads the id of the cluster, its time and its last recorded backup, as one node knows them. Needs `backup` or `metrics`. */
   async lastBackup(options: CallOptions = {}): Promise<BackupStatus> {
     const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP }, options);
     return expectDocument(document, isBackupStatus, 'the last backup').Ok;
@@ -367,7 +367,10 @@ function isInvitationList(document: unknown): document is { readonly Ok: readonl
   return isRecord(document) && Array.isArray(document.Ok);
 }
 
-type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>>;
+type BackupStatus = Required<Pick<ClusterStatus, 'cluster' | 'last_backup'>> & {
+  /** The cluster's time: ISO 8601. Null: the node does not know it yet. */
+  readonly now: string | null;
+};
 
 function isBackupStatus(document: unknown): document is { readonly Ok: BackupStatus } {
   return isRecord(document) && isRecord(document.Ok) && 'last_backup' in document.Ok;

@@ -20,6 +20,8 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly status: () => NodeStatus;
   /** Returns `own`, which is the status of this node, and then that of each other member that answers. */
   readonly memberStatuses: (own: NodeStatus) => Promise<readonly MemberStatus[]>;
+  /** The cluster's time. Null: it is not known yet. */
+  readonly now?: () => number | null;
   readonly backups: Pick<Backups, 'open'>;
   /** Rejects with a StoreError when none can be taken. */
   readonly takeSnapshot: () => Promise<SnapshotManifest>;
@@ -58,7 +60,10 @@ export async function runNodeTask(
       return shrink(deps);
     case 'lastBackup': {
       const { cluster, last_backup } = deps.status();
-      return jsonAnswer({ Ok: { cluster, last_backup } });
+      const now = deps.now?.() ?? null;
+      return jsonAnswer({
+        Ok: { cluster, last_backup, now: now === null ? null : new Date(now).toISOString() },
+      });
     }
     case 'recordBackup':
       return recordBackup(task.record, deps);

@@ -38,11 +38,18 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     ...common,
     method: 'get',
     operationId: 'getLastBackup',
-    summary: 'Show the id of the cluster and its last recorded backup, as this node knows them',
+    summary: 'Show the id of the cluster, its time and its last recorded backup, as this node knows them',
     ...needs(['backup', 'metrics']),
     responses: {
-      200: response('These two fields of the status', {
-        'application/json': z.object({ Ok: NODE_STATUS.pick({ cluster: true, last_backup: true }) }),
+      200: response('Two fields of the status, and the time', {
+        'application/json': z.object({
+          Ok: NODE_STATUS.pick({ cluster: true, last_backup: true }).extend({
+            now: z.iso
+              .datetime()
+              .nullable()
+              .describe("The cluster's time. Null: this node does not know it yet"),
+          }),
+        }),
       }),
     },
   });

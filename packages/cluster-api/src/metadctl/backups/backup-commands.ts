@@ -1,6 +1,8 @@
+import { tmpdir } from 'node:os';
 import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SETTINGS } from '../../base/config/settings.ts';
+import { removeAbandonedCopies } from '../../node/backup-streams/temporary-copy.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { flagOf } from '../command/flag.ts';
 import {
@@ -11,7 +13,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { Folder } from '../places/folder.ts';
-import { isDirectory, isUrl } from '../places/place.ts';
+import { inFile, isDirectory, isUrl } from '../places/place.ts';
 import { encrypterFor } from './age.ts';
 import { backUp } from './backup.ts';
 import { backUpToPlace } from './backup-to-place.ts';
@@ -70,6 +72,8 @@ async function backUpTo(target: string, flags: BackupFlags, session: ManageSessi
     print,
     warn,
   } = session;
+  // Also a run that is skipped, or that reaches no node, cleans up after a killed one.
+  await inFile(tmpdir(), removeAbandonedCopies, 'clean');
   const encrypt = recipient && (await encrypterFor(recipient));
   if (!isUrl(target) && !target.endsWith('/') && !isDirectory(target)) {
     if (flags.keep !== undefined || everyMs !== undefined)

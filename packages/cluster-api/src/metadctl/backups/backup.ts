@@ -1,4 +1,4 @@
-import { createReadStream, lstatSync, renameSync, statSync } from 'node:fs';
+import { lstatSync, renameSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -9,7 +9,7 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import { backupLines } from '../command/describe.ts';
 import { inFile, syncFolder } from '../places/place.ts';
 import type { Encrypt } from './age.ts';
-import { download, packed, summary, withPrivateCopy, writeAnew } from './download.ts';
+import { download, packed, summary, type VerifiedCopy, withVerifiedCopy, writeAnew } from './download.ts';
 
 export interface BackUpOptions {
   /** A file or a pipe. `-` is standard output. */
@@ -47,14 +47,14 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
   const startedMs = performance.now();
   const part = `${file}.part`;
   const body = await cluster.backup({ local, signal });
-  const take = async (copy: string): Promise<string> => backupLines(copy, await download(body, copy));
-  const takeEncrypted = async (copy: string): Promise<string> => {
-    const lines = await take(copy);
+  const takeEncrypted = async (copy: VerifiedCopy): Promise<string> => {
     await writeAnew(part, packed(copy, options));
-    return lines;
+    return copy.lines;
   };
   try {
-    const lines = await (encrypt ? withPrivateCopy(takeEncrypted) : take(part));
+    const lines = encrypt
+      ? await withVerifiedCopy(body, takeEncrypted)
+      : backupLines(part, await download(body, part));
     const { size: bytes } = statSync(part);
     await inFile(file, async () => {
       renameSync(part, file);
@@ -82,19 +82,18 @@ async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Pr
   const output = await inFile(name, () => writerOf(fd));
   const startedMs = performance.now();
   let bytes = 0;
-  async function* counted(copy: string): AsyncIterable<Uint8Array> {
-    for await (const chunk of encrypt ? packed(copy, options) : createReadStream(copy)) {
+  async function* counted(copy: VerifiedCopy): AsyncIterable<Uint8Array> {
+    for await (const chunk of encrypt ? packed(copy, options) : copy.content) {
       bytes += chunk.length;
       yield chunk;
     }
   }
   try {
-    await withPrivateCopy(async (copy) => {
-      const manifest = await download(await cluster.backup({ local, signal }), copy);
+    await withVerifiedCopy(await cluster.backup({ local, signal }), async (copy) => {
       await inFile(name, () => pipeline(counted(copy), output, { signal }));
       const done = summary(name, { bytes, startedMs, verdict: encrypt ? ENCRYPTED : 'verified' });
       // Standard output may carry the backup, also through a process substitution.
-      process.stderr.write(`${done}\n${backupLines(copy, manifest)}\n`);
+      process.stderr.write(`${done}\n${copy.lines}\n`);
     });
   } finally {
     output.destroy();

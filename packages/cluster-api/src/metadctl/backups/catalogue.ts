@@ -5,7 +5,7 @@ import type { Place, PlacedFile } from '../places/place.ts';
 
 export interface StoredBackup extends PlacedFile {
   readonly cluster: string;
-  /** When it began, by the clock of the machine that made it: whole seconds, in ms since 1970. */
+  /** When it began, by the cluster's time if that was known: whole seconds, in ms since 1970. */
   readonly time: number;
   readonly version: number;
   /** It was taken without a quorum, so it may lack writes from before its time. */
@@ -21,7 +21,7 @@ const NAME =
   /^metad-([\w-]{1,64})-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-v(\d{1,16})-[\da-f]{8}(-local)?\.backup\.gz(\.age)?$/;
 
 /** Clocks may differ by this much. */
-const MAX_SKEW_MS = 5 * 60_000;
+export const MAX_SKEW_MS = 5 * 60_000;
 
 /** The start of the checksum tells apart the backups that several voters make in the same second. */
 export function nameOf(

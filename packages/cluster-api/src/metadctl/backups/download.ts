@@ -1,12 +1,12 @@
-import { createReadStream } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { pipeline, type Readable } from 'node:stream';
+import { open, rm } from 'node:fs/promises';
+import { addAbortSignal, pipeline, type Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
 import { reasonOf } from '../../base/process/reason.ts';
 import { withTemporaryCopy } from '../../node/backup-streams/temporary-copy.ts';
 import { formatBytes } from '../../operator/text.ts';
 import { CommandError } from '../command/command-error.ts';
+import { backupLines } from '../command/describe.ts';
 import { inFile, writePrivately } from '../places/place.ts';
 import type { Encrypt } from './age.ts';
 
@@ -37,19 +37,45 @@ export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Pro
   });
 }
 
-/** Gives `use` the path for a private copy in `TMPDIR`, and removes that afterwards. */
-export function withPrivateCopy<T>(use: (file: string) => Promise<T>): Promise<T> {
-  return withTemporaryCopy({ name: 'the downloaded backup' }, use);
+export interface VerifiedCopy {
+  readonly manifest: SnapshotManifest;
+  /** See `backupLines`. */
+  readonly lines: string;
+  /** Can be read once. */
+  readonly content: Readable;
 }
 
 const CHUNK_BYTES = 256 * 1024;
 
-/** Yields a file compressed with gzip, and then encrypted if `encrypt` is given. */
+/**
+ * Downloads a backup into `TMPDIR`, and verifies it. Only SQLite needs the file's name. So `use` gets a file without one, which
+ * neither SIGKILL nor a power cut can leave behind.
+ */
+export async function withVerifiedCopy<T>(
+  body: Readable,
+  use: (copy: VerifiedCopy) => Promise<T>,
+): Promise<T> {
+  let content: Readable | undefined;
+  try {
+    const copy = await withTemporaryCopy({ name: 'the downloaded backup' }, async (file) => {
+      const manifest = await download(body, file);
+      const lines = backupLines(file, manifest);
+      content = (await open(file)).createReadStream({ highWaterMark: CHUNK_BYTES });
+      return { manifest, lines, content };
+    });
+    return await use(copy);
+  } finally {
+    body.destroy();
+    content?.destroy();
+  }
+}
+
+/** Yields a copy compressed with gzip, and then encrypted if `encrypt` is given. */
 export async function* packed(
-  file: string,
+  { content }: VerifiedCopy,
   { encrypt, signal }: { readonly encrypt?: Encrypt | undefined; readonly signal: AbortSignal },
 ): AsyncIterable<Uint8Array> {
-  const plain = createReadStream(file, { highWaterMark: CHUNK_BYTES, signal });
+  const plain = addAbortSignal(signal, content);
   // Each error also destroys the last stream, so the iteration throws it.
   const compressed = pipeline(plain, createGzip({ chunkSize: CHUNK_BYTES }), () => undefined);
   try {

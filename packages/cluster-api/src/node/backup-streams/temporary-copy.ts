@@ -1,4 +1,4 @@
-import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StoreError } from '@metad/kv-store';
@@ -38,8 +38,8 @@ const BEGINNING = `metad-backup-${encodeURIComponent(hostname())}-`;
 
 function createPrivateDirectory(parent: string | undefined): string {
   try {
-    removeAbandoned(parent ?? tmpdir());
-    return mkdtempSync(join(parent ?? tmpdir(), `${BEGINNING}${process.pid}-`));
+    removeAbandonedCopies(parent);
+    return mkdtempSync(join(parent ?? tmpdir(), `${BEGINNING}${process.pid}-${startOf(process.pid)}-`));
   } catch (error) {
     const advice = parent === undefined ? '; set TMPDIR to a writable directory' : '';
     throw new StoreError('io', `cannot make a temporary copy of the backup: ${reasonOf(error)}${advice}`);
@@ -47,14 +47,24 @@ function createPrivateDirectory(parent: string | undefined): string {
 }
 
 /** Removes the copies of this user's processes that were killed before they could do that. */
-function removeAbandoned(parent: string): void {
+export function removeAbandonedCopies(parent = tmpdir()): void {
   for (const name of namesIn(parent)) {
-    const [, pid] =
-      (name.startsWith(BEGINNING) && /^(\d{1,9})-\w{6}$/.exec(name.slice(BEGINNING.length))) || [];
-    if (pid === undefined || isRunning(Number(pid))) continue;
+    const [, pid, start] =
+      (name.startsWith(BEGINNING) && /^(\d{1,9})-(\d+)-\w{6}$/.exec(name.slice(BEGINNING.length))) || [];
+    if (pid === undefined || (isRunning(Number(pid)) && startOf(Number(pid)) === start)) continue;
     const stats = lstatSync(join(parent, name), { throwIfNoEntry: false });
     if (stats?.isDirectory() && stats.uid === process.getuid?.())
       rmSync(join(parent, name), { recursive: true, force: true });
+  }
+}
+
+/** When a process began, in clock ticks since the boot. After a reboot, or in a new container, its id is another's. */
+function startOf(pid: number): string {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    return stat.slice(stat.lastIndexOf(')')).split(' ')[20] ?? '0';
+  } catch {
+    return '0';
   }
 }
 
