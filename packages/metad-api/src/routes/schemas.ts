@@ -53,6 +53,9 @@ export function queryOf<Query>(shape: z.ZodType<Query>): z.ZodPipe<z.core.$ZodTy
   return z.preprocess((given) => Object.fromEntries(Object.entries(Object(given)).flatMap(normalize)), shape);
 }
 
+/** A parameter of a query that is off unless it is "true". */
+export const SWITCH = z.enum(['true', 'false'], 'expected "true" or "false"').optional();
+
 /** The names in the schema of a query or of headers. */
 export function namesIn(schema: unknown): string[] {
   if (schema instanceof z.ZodPipe) return [...namesIn(schema.in), ...namesIn(schema.out)];

@@ -7,7 +7,7 @@ import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
 import { FEW_VALUES } from '../../routes/json-shape.ts';
 import { respond } from '../../routes/respond.ts';
-import { jsonBody, needs, queryOf, REST, response } from '../../routes/schemas.ts';
+import { jsonBody, needs, queryOf, REST, response, SWITCH } from '../../routes/schemas.ts';
 import {
   answerDocument,
   documentContent,
@@ -32,10 +32,9 @@ const MAX_AUTHOR_CHARACTERS = 1024;
 const TREE = z
   .enum(HISTORY_TREES, 'expected "data", "mapping", "rule", "host", "range" or "network"')
   .optional();
-const PARTIAL = z
-  .enum(['true', 'false'], 'expected "true" or "false"')
-  .optional()
-  .describe('List the changes that the credential may read, even if it may not read the whole path');
+const PARTIAL = SWITCH.describe(
+  'List the changes that the credential may read, even if it may not read the whole path',
+);
 const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
 const AUTHOR = z
   .string()

@@ -8,7 +8,7 @@ import { type Checked, ok } from '../../http/problem.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp, PortContext, Result } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
-import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../routes/schemas.ts';
+import { jsonBody, jsonDescribedBy, needs, queryOf, response, SWITCH } from '../../routes/schemas.ts';
 import { inTurns } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
 import { findReadLack } from '../base/permissions.ts';
@@ -18,7 +18,6 @@ import { HOST, newHostDocument } from '../hosts/host-documents.ts';
 import { CONDITIONAL_HEADERS, conditionsAt, propose, WRITE_RESPONSES } from '../write/write.ts';
 import { hostAnswer, hostReadRoutes, showHost } from './host-read-routes.ts';
 
-const SWITCH = z.enum(['true', 'false'], 'expected "true" or "false"').optional();
 const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
 
 const PUT = createRoute({

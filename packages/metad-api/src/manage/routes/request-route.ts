@@ -11,7 +11,7 @@ import { MAX_LATEST } from '../../requests/survey.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response, type ShapeOf } from '../../routes/schemas.ts';
+import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../routes/schemas.ts';
 import { sorted } from '../../sort.ts';
 import { inTurns, StepMeter, type Steps } from '../../steps.ts';
 import { findRange } from '../../view/ranges.ts';
@@ -30,10 +30,7 @@ const QUERY = z.object({
     .string()
     .refine((text) => canonicalClient(text) !== null, 'expected an address such as 10.0.0.5 or 10.0.0.5@red')
     .optional(),
-  unknown: z
-    .enum(['true', 'false'], 'expected "true" or "false"')
-    .optional()
-    .describe('The last request of each address that has no host, mapping, rules or range'),
+  unknown: SWITCH.describe('The last request of each address that has no host, mapping, rules or range'),
   limit: LIMIT.optional(),
   ...READ_QUERY,
 });

@@ -6,7 +6,7 @@ import { badOption, ok, type Problem, refuse } from '../../http/problem.ts';
 import { addRoute } from '../../routes/add-route.ts';
 import type { PortApp } from '../../routes/context.ts';
 import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response, type ShapeOf, wholeNumber } from '../../routes/schemas.ts';
+import { needs, queryOf, response, type ShapeOf, SWITCH, wholeNumber } from '../../routes/schemas.ts';
 import { CLAIM, respondWith, SILENT, silentNodes } from '../base/audience-answer.ts';
 import {
   documentContent,
@@ -42,12 +42,9 @@ const QUERY = z.object({
     .describe(
       'The states whose hosts are listed. Default: behind,unknown; with `applied` also failed,delivered',
     ),
-  applied: z
-    .enum(['true', 'false'], 'expected "true" or "false"')
-    .optional()
-    .describe(
-      'The hosts must say that they have applied the version. Release 0.4.0 ignores this, and its answer lacks `counts.applied`',
-    ),
+  applied: SWITCH.describe(
+    'The hosts must say that they have applied the version. Release 0.4.0 ignores this, and its answer lacks `counts.applied`',
+  ),
   active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Reach } from '../../client/audience.ts';
 import type { Identity } from '../../credentials/credential.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
-import { queryOf, response, type ShapeOf } from '../../routes/schemas.ts';
+import { queryOf, response, type ShapeOf, SWITCH } from '../../routes/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY } from '../base/common.ts';
 import { DETAILS } from '../base/details-schema.ts';
@@ -16,18 +16,12 @@ import type { Review } from './write-review.ts';
 export const PREVIEW_QUERY = queryOf(
   z.object({
     ...FORMAT_QUERY,
-    reach: z
-      .enum(['true', 'false'], 'expected "true" or "false"')
-      .optional()
-      .describe(
-        'Find whom the write reaches, who would be refused, and what changed mappings and rules show',
-      ),
-    brief: z
-      .enum(['true', 'false'], 'expected "true" or "false"')
-      .optional()
-      .describe(
-        'Without `reach`: the node may leave out the changes of a write that only adds hosts and their data',
-      ),
+    reach: SWITCH.describe(
+      'Find whom the write reaches, who would be refused, and what changed mappings and rules show',
+    ),
+    brief: SWITCH.describe(
+      'Without `reach`: the node may leave out the changes of a write that only adds hosts and their data',
+    ),
   }),
 );
 
