@@ -4,7 +4,6 @@ package config
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"metad/integrations/client"
 )
 
 const (
@@ -130,25 +131,8 @@ func (s Settings) NodeURLs() []string {
 
 // TLS loads the certificates for https nodes.
 func (s Settings) TLS() (*tls.Config, error) {
-	config := &tls.Config{}
-	if s.CAFile != "" {
-		pem, err := ReadFile(s.CAFile)
-		if err != nil {
-			return nil, fmt.Errorf("client-ca-keys: %w", err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM([]byte(pem)) {
-			return nil, fmt.Errorf("client-ca-keys: %s has no certificate in PEM format", s.CAFile)
-		}
-	}
-	if s.CertFile != "" || s.KeyFile != "" {
-		certPEM, certErr := ReadFile(s.CertFile)
-		keyPEM, keyErr := ReadFile(s.KeyFile)
-		certificate, err := tls.X509KeyPair([]byte(certPEM), []byte(keyPEM))
-		if err := cmp.Or(certErr, keyErr, err); err != nil {
-			return nil, fmt.Errorf("client-cert and client-key: %w", err)
-		}
-		config.Certificates = []tls.Certificate{certificate}
-	}
-	return config, nil
+	return client.LoadTLS(ReadFile,
+		client.PEMFile{Setting: "client-ca-keys", Name: s.CAFile},
+		client.PEMFile{Setting: "client-cert", Name: s.CertFile},
+		client.PEMFile{Setting: "client-key", Name: s.KeyFile})
 }

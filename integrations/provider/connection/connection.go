@@ -3,8 +3,6 @@ package connection
 
 import (
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -63,7 +61,11 @@ func Open(given Settings) (*client.Manage, error) {
 	if options.Nodes, err = settings.nodes(options.Token != ""); err != nil {
 		return nil, err
 	}
-	if options.TLS, err = settings.tls(); err != nil {
+	options.TLS, err = client.LoadTLS(readFile,
+		client.PEMFile{Setting: "ca", Name: settings.CA},
+		client.PEMFile{Setting: "cert", Name: settings.Cert},
+		client.PEMFile{Setting: "key", Name: settings.Key})
+	if err != nil {
 		return nil, err
 	}
 	return client.NewManage(options)
@@ -127,7 +129,7 @@ func readContext(name string) (Settings, error) {
 	text, err := readFile(file)
 	var content struct{ Contexts map[string]Settings }
 	if err == nil {
-		err = yaml.Unmarshal(text, &content)
+		err = yaml.Unmarshal([]byte(text), &content)
 	}
 	if err != nil {
 		return Settings{}, fmt.Errorf("context: cannot use %s: %w", file, err)
@@ -150,7 +152,7 @@ func (s Settings) token() (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("token_file: cannot read the file: %w", err)
 		}
-		text = string(content)
+		text = content
 	} else if text == "" {
 		return "", nil
 	}
@@ -193,34 +195,8 @@ func isLoopback(host string) bool {
 	return host == "localhost" || (err == nil && address.IsLoopback())
 }
 
-func (s Settings) tls() (*tls.Config, error) {
-	config := &tls.Config{}
-	if s.CA != "" {
-		text, err := readFile(s.CA)
-		if err != nil {
-			return nil, fmt.Errorf("ca: cannot read the file: %w", err)
-		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("ca: %s has no certificate in PEM", s.CA)
-		}
-	}
-	if (s.Cert == "") != (s.Key == "") {
-		return nil, errors.New("cert and key: set both")
-	}
-	if s.Cert != "" {
-		cert, certErr := readFile(s.Cert)
-		key, keyErr := readFile(s.Key)
-		pair, err := tls.X509KeyPair(cert, key)
-		if err = cmp.Or(certErr, keyErr, err); err != nil {
-			return nil, fmt.Errorf("cert and key: expected the names of two PEM files: %w", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
-	}
-	return config, nil
-}
-
 // readFile leaves the name out of its errors, because users give the secret itself by mistake.
-func readFile(name string) ([]byte, error) {
+func readFile(name string) (string, error) {
 	var content []byte
 	file, err := os.Open(name)
 	if err == nil {
@@ -228,12 +204,12 @@ func readFile(name string) ([]byte, error) {
 		content, err = io.ReadAll(io.LimitReader(file, maxFileBytes+1))
 	}
 	if failure, ok := errors.AsType[*fs.PathError](err); ok {
-		return nil, failure.Err
+		return "", failure.Err
 	}
 	if len(content) > maxFileBytes {
-		return nil, fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
+		return "", fmt.Errorf("it is larger than %d MiB", maxFileBytes>>20)
 	}
-	return content, err
+	return string(content), err
 }
 
 func author() string {

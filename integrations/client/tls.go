@@ -1,0 +1,40 @@
+package client
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+)
+
+// PEMFile is a file that the user has named in a setting. Name is empty if it is not set.
+type PEMFile struct {
+	Setting, Name string
+}
+
+// LoadTLS returns the TLS of Options. Without `ca`, the system's authorities count. Errors name the setting.
+func LoadTLS(read func(name string) (string, error), ca, cert, key PEMFile) (*tls.Config, error) {
+	config := &tls.Config{}
+	if ca.Name != "" {
+		text, err := read(ca.Name)
+		if err != nil {
+			return nil, fmt.Errorf("%s: cannot read the file: %w", ca.Setting, err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM([]byte(text)) {
+			return nil, fmt.Errorf("%s: %s has no certificate in PEM format", ca.Setting, ca.Name)
+		}
+	}
+	if (cert.Name == "") != (key.Name == "") {
+		return nil, fmt.Errorf("%s and %s: set both", cert.Setting, key.Setting)
+	}
+	if cert.Name != "" {
+		certText, certErr := read(cert.Name)
+		keyText, keyErr := read(key.Name)
+		pair, err := tls.X509KeyPair([]byte(certText), []byte(keyText))
+		if err = cmp.Or(certErr, keyErr, err); err != nil {
+			return nil, fmt.Errorf("%s and %s: expected the names of two PEM files: %w", cert.Setting, key.Setting, err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
