@@ -79,7 +79,12 @@ func NewManage(options ManageOptions) (*Manage, error) {
 
 // Read is linearizable.
 func (m *Manage) Read(ctx context.Context, path string) (Answer, error) {
-	return m.call(ctx, request{method: http.MethodGet, path: path, header: m.header})
+	return m.Query(ctx, path, nil)
+}
+
+// Query is a Read with parameters.
+func (m *Manage) Query(ctx context.Context, path string, query url.Values) (Answer, error) {
+	return m.call(ctx, request{method: http.MethodGet, path: path, query: query, header: m.header})
 }
 
 // Write sends all its attempts with one idempotency key, so the cluster applies at most one of them. If it fails, nothing was

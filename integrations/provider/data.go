@@ -20,14 +20,20 @@ var dataKind = kind{
 	schema: schema.Schema{
 		Description: "A value, or a branch with everything below it",
 		Attributes: map[string]schema.Attribute{
-			"path":  keyAttribute("A path such as /roles/web"),
-			"value": schema.DynamicAttribute{Required: true, Description: "A string, number, boolean, list or object"},
+			"path":     keyAttribute("A path such as /roles/web"),
+			"value":    schema.DynamicAttribute{Required: true, Description: "A string, number, boolean, list or object"},
+			hiddenName: hiddenAttribute,
 		},
 	},
 	forms: map[string]form{"path": ownedPathForm, "value": dataForm},
 	read:  readData,
 	write: writeData,
 	owns:  func(config object) string { return textOf(config["path"]) },
+	plan:  planData,
+}
+
+func planData(config, prior object) (object, []string, error) {
+	return object{hiddenName: plannedHidden("value", config, prior)}, nil, nil
 }
 
 func checkPath(text string) error {
@@ -73,7 +79,11 @@ func readData(ctx context.Context, api *client.Manage, prior object) (*found, er
 	if expected, _ := plain.Stored(prior["value"]); data.version == 0 && expected != nil {
 		return nil, nil
 	}
-	data.attributes = object{"value": plain.Spelled(data.attributes["value"], prior["value"])}
+	hidden, err := readHiddenIn(ctx, api, textOf(prior["path"]), data)
+	if err != nil {
+		return nil, err
+	}
+	data.attributes = object{"value": plain.Spelled(data.attributes["value"], prior["value"]), hiddenName: hidden}
 	return data, nil
 }
 
@@ -84,7 +94,7 @@ func writeData(ctx context.Context, api *client.Manage, c change) (written, erro
 			return written{}, nil
 		}
 	}
-	hiddenChanges := watchHidden(ctx, api, c.key)
+	hiddenChanges := watchHiddenAbove(ctx, api, c.key)
 	write := client.Write{Method: http.MethodPost, Path: "/v1/data" + c.key, Body: orEmpty(c.wanted["value"])}
 	result, err := writeDocument(ctx, api, c, write)
 	if err == nil {

@@ -4,32 +4,81 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"metad/integrations/client"
+	"metad/integrations/provider/plain"
 )
 
-// watchHidden is called before a write replaces the data at a path, and its result after it. That returns a warning for each value that
-// the write has hidden, uncovered or deleted while it was hidden. No plan shows those.
-func watchHidden(ctx context.Context, api *client.Manage, path string) func() []string {
-	before := readHidden(ctx, api, path)
+// A write of data deletes the hidden values at and below its path. As an attribute, they show in its plan, and a newer one stops it.
+const hiddenName = "hidden_sha256"
+
+var hiddenAttribute = schema.MapAttribute{
+	Computed: true, ElementType: types.StringType,
+	Description: "The checksum of each hidden value in the data, by path. A change of the data deletes them",
+}
+
+// plannedHidden keeps the hidden values unless the attribute with the data changes its meaning.
+func plannedHidden(attribute string, config, prior object) any {
+	if len(membersOf(prior[hiddenName])) == 0 {
+		return object{}
+	}
+	if !plain.IsKnown(config[attribute]) {
+		return plain.Unknown{}
+	}
+	before, _ := dataForm(prior[attribute], nil)
+	if after, _ := dataForm(config[attribute], nil); reflect.DeepEqual(before, after) {
+		return prior[hiddenName]
+	}
+	return object{}
+}
+
+// readHiddenIn follows the read of `data`. So if a condition on that version holds, these are the hidden values that a write deletes.
+func readHiddenIn(ctx context.Context, api *client.Manage, path string, data *found) (object, error) {
+	checksums := object{}
+	if data == nil || len(membersOf(data.attributes["value"])) == 0 {
+		return checksums, nil
+	}
+	for cursor := ""; ; {
+		page, err := readHiddenPage(ctx, api, path, cursor)
+		if err != nil {
+			return nil, err
+		}
+		for hidden, value := range membersOf(page["values"]) {
+			if !isAbove(hidden, path) {
+				checksums[hidden] = checksumOf([]byte(textOf(value)))
+			}
+		}
+		if cursor = textOf(page["cursor"]); cursor == "" {
+			return checksums, nil
+		}
+	}
+}
+
+// watchHiddenAbove is called before a write replaces the data at a path, and its result after it. That returns a warning for each value
+// above the path that the write has hidden or uncovered.
+func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func() []string {
+	first, firstErr := readHiddenPage(ctx, api, path, "")
 	return func() (warnings []string) {
-		after := readHidden(ctx, api, path)
-		if before == nil || after == nil {
+		second, err := readHiddenPage(ctx, api, path, "")
+		if firstErr != nil || err != nil {
 			return nil
 		}
+		before, after := membersOf(first["values"]), membersOf(second["values"])
 		for _, hidden := range slices.Sorted(maps.Keys(before)) {
-			switch _, isLeft := after[hidden]; {
-			case isLeft:
-			case strings.HasPrefix(path, hidden+"/"):
+			if _, isLeft := after[hidden]; !isLeft && isAbove(hidden, path) {
 				warnings = append(warnings, fmt.Sprintf("the hidden value of %s is visible again, because nothing is left below it", hidden))
-			default:
-				warnings = append(warnings, fmt.Sprintf("the hidden value of %s was deleted; metadctl undo brings it back", hidden))
 			}
 		}
 		for _, hidden := range slices.Sorted(maps.Keys(after)) {
-			if _, wasHidden := before[hidden]; !wasHidden && strings.HasPrefix(path, hidden+"/") {
+			if _, wasHidden := before[hidden]; !wasHidden && isAbove(hidden, path) {
 				warnings = append(warnings, fmt.Sprintf("%s hides the value of %s, until everything below that is deleted", path, hidden))
 			}
 		}
@@ -37,10 +86,26 @@ func watchHidden(ctx context.Context, api *client.Manage, path string) func() []
 	}
 }
 
-// readHidden returns the first page, or nil after a failure: older nodes lack the route.
-func readHidden(ctx context.Context, api *client.Manage, path string) object {
-	if page, _ := readDocument(ctx, api, "/v1/hidden"+path); page != nil {
-		return membersOf(page.attributes["values"])
+func isAbove(upper, path string) bool {
+	return strings.HasPrefix(path, upper+"/")
+}
+
+// readHiddenPage returns nil from a node before 0.4.0, which lacks the route.
+func readHiddenPage(ctx context.Context, api *client.Manage, path, cursor string) (object, error) {
+	query := url.Values{}
+	if cursor != "" {
+		query.Set("cursor", cursor)
 	}
-	return nil
+	answer, err := api.Query(ctx, "/v1/hidden"+path, query)
+	if client.HasStatus(err, http.StatusNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	page, err := documentOf(path, answer)
+	if page == nil {
+		return nil, err
+	}
+	return page.attributes, nil
 }

@@ -64,6 +64,7 @@ var hostSchema = schema.Schema{
 		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The checksum of each boot file"},
 		"instance_id":          schema.StringAttribute{Optional: true, Computed: true, Description: "cloud-init's instance-id. Default: that in meta-data, or a random one"},
 		"id":                   schema.StringAttribute{Computed: true, Description: "The id of this life of the host"},
+		hiddenName:             hiddenAttribute,
 		"differs": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
 			Description: "Addresses that were given another mapping or other rules than the host's. An apply makes them equal again",
@@ -146,6 +147,7 @@ func planHost(config, prior object) (computed object, warnings []string, err err
 		return nil, nil, err
 	}
 	computed = object{"differs": object{}, "boot_files_sha256": files.plannedChecksums(membersOf(prior["boot_files_sha256"]))}
+	computed[hiddenName] = plannedHidden("data", config, prior)
 	if prior == nil {
 		return computed, nil, nil
 	}

@@ -42,6 +42,9 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*found, er
 		}
 		host.attributes["data"] = plain.Spelled(host.data.attributes["value"], prior["data"])
 	}
+	if host.attributes[hiddenName], err = readHiddenIn(ctx, api, dataPathOf(name), host.data); err != nil {
+		return nil, err
+	}
 	return host, nil
 }
 

@@ -58,7 +58,7 @@ func writeHost(ctx context.Context, api *client.Manage, c change) (result writte
 	}
 	hiddenChanges := func() []string { return nil }
 	if writesData := len(b.Do) > 1; writesData {
-		hiddenChanges = watchHidden(ctx, api, dataPathOf(c.key))
+		hiddenChanges = watchHiddenAbove(ctx, api, dataPathOf(c.key))
 	}
 	answer, err := sendBatch(ctx, api, b)
 	if err != nil {

@@ -127,8 +127,15 @@ func keyAttribute(description string) schema.Attribute {
 // readDocument returns nil if the path is missing.
 func readDocument(ctx context.Context, api *client.Manage, path string) (*found, error) {
 	answer, err := api.Read(ctx, path)
-	if err != nil || !answer.Found {
+	if err != nil {
 		return nil, err
+	}
+	return documentOf(path, answer)
+}
+
+func documentOf(path string, answer client.Answer) (*found, error) {
+	if !answer.Found {
+		return nil, nil
 	}
 	value, err := plain.Parse(answer.Body)
 	document, ok := value.(object)

@@ -77,7 +77,7 @@ func TestThePlanOfAHost(t *testing.T) {
 		"meta-data with another id":  {"boot_files", object{"meta-data": "instance-id: i-2"}, object{"meta-data": sum("instance-id: i-2")}, unknown},
 	} {
 		computed, _, err := planHost(object{"addresses": []any{}, c.attribute: c.files}, prior)
-		want := object{"id": "h-1", "instance_id": c.instanceID, "boot_files_sha256": c.checksums, "differs": object{}}
+		want := object{"id": "h-1", "instance_id": c.instanceID, "boot_files_sha256": c.checksums, "differs": object{}, hiddenName: object{}}
 		if err != nil || !reflect.DeepEqual(computed, want) {
 			t.Errorf("%s: %v, %v", name, computed, err)
 		}

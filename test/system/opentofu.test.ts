@@ -11,7 +11,7 @@ import { skipFor } from '../skips.ts';
 import { install } from './debian.ts';
 import { HOST_KEY, runPage } from './opentofu/page.ts';
 import { relay } from './opentofu/relay.ts';
-import { installProvider, missingTofu, Workspace } from './opentofu/workspace.ts';
+import { host, installProvider, missingTofu, resource, Workspace } from './opentofu/workspace.ts';
 import { RELEASE, sh } from './shell.ts';
 
 // The real `tofu` with the released provider. It finds that in a filesystem mirror, and asks no registry.
@@ -173,11 +173,6 @@ const STORIES: readonly Story[] = [
     ],
   },
 ];
-
-const resource = (type: string, attributes: string, name = 'it'): string =>
-  `resource "${type}" "${name}" {\n${attributes}\n}\n`;
-const host = (name: string, attributes: string): string =>
-  resource('metad_host', `name = "${name}"\n${attributes}`, name);
 
 describe('the provider, with three nodes', skipFor(missingTofu), () => {
   beforeAll(async () => {
@@ -545,31 +540,69 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       expect(warnings).toContainEqual(expect.stringContaining(part));
   });
 
-  test('names the hidden values that a write deletes or uncovers, and keeps them if only a spelling changes', async () => {
+  describe('hidden values', () => {
     const configuration = (value: string) =>
+      resource('terraform_data', `input = ${value}`) +
       resource('metad_data', `path = "/cover/own"\nvalue = { a = { b = ${value} } }`) +
-      host('cover', `addresses = ["10.8.0.2"]\ndata = { a = { b = ${value} } }`);
+      host('cover', `addresses = ["10.8.0.2"]\ndata = { a = { b = terraform_data.it.output } }`);
     const paths = ['/cover/own/a', '/nodes/cover/a'];
     const hidden = async () => (await read('/v1/hidden'))?.values;
-    await write('PUT', '/v1/data/cover', 'above');
-    const tofu = await open(configuration('1'));
-    await tofu.apply();
-    for (const path of paths) await write('PUT', `/v1/data${path}`, 'theirs');
-    const theirs = Object.fromEntries(paths.map((path) => [path, 'theirs']));
+    const everywhere = (value: string) => Object.fromEntries(paths.map((path) => [path, value]));
+    const hide = (value: string) => Promise.all(paths.map((path) => write('PUT', `/v1/data${path}`, value)));
+    let tofu: Workspace;
 
-    tofu.write(configuration('"1"'));
-    expect(await tofu.apply()).toContain('2 changed');
-    expect(await hidden()).toMatchObject(theirs);
+    test('are no drift, and stay if only a spelling changes', async () => {
+      await write('PUT', '/v1/data/cover', 'above');
+      tofu = await open(configuration('1'));
+      await tofu.apply();
+      await hide('theirs');
+      await tofu.expectEmptyPlan();
+      tofu.write(configuration('"1"'));
+      expect(await tofu.apply()).toContain('3 changed');
+      expect(await hidden()).toMatchObject(everywhere('theirs'));
+    });
 
-    tofu.write(configuration('2'));
-    const before = await version();
-    const output = await tofu.apply();
-    for (const path of paths) expect(output).toContain(`Warning: the hidden value of ${path} was deleted`);
-    for (const step of [2, 1]) await write('POST', '/v1/undo', { version: before + step });
-    expect(await hidden()).toMatchObject(theirs);
-    expect(await tofu.ok('destroy', '-auto-approve')).toContain(
-      'the hidden value of /cover is visible again',
-    );
+    test('stay if they were written after the plan, or just before the write', async () => {
+      tofu.write(configuration('2'));
+      for (const [index, options] of [[], ['-destroy']].entries()) {
+        await tofu.ok('plan', '-out=saved', ...options);
+        await hide(`later ${index}`);
+        const output = await tofu.fails('apply', 'saved');
+        expect(output.match(/it has changed after the plan: hidden_sha256/g)).toHaveLength(2);
+        expect(await hidden()).toMatchObject(everywhere(`later ${index}`));
+      }
+      using late = await relay(cluster.node(2).ports.manage, { beforeWrite: () => hide('last') });
+      tofu.write(`provider "metad" {\nendpoints = ["${late.endpoint}"]\n}\n${configuration('2')}`);
+      const output = await tofu.fails('apply', '-auto-approve');
+      expect(output.match(/it has changed after the plan: hidden_sha256/g)).toHaveLength(2);
+      expect(await hidden()).toMatchObject(everywhere('last'));
+    });
+
+    test('show in the plan that deletes them, and an undo brings them back', async () => {
+      tofu.write(configuration('2'));
+      const plan = await tofu.plan();
+      for (const path of paths) expect(plan).toContain(`- "${path}" =`);
+      const before = await version();
+      await tofu.apply('saved');
+      for (const path of paths) expect(await hidden()).not.toHaveProperty([path]);
+      await tofu.expectEmptyPlan();
+      for (const step of [2, 1]) await write('POST', '/v1/undo', { version: before + step });
+      expect(await hidden()).toMatchObject(everywhere('last'));
+      expect(await tofu.ok('destroy', '-auto-approve')).toContain(
+        'the hidden value of /cover is visible again',
+      );
+    });
+
+    test('count beyond the first page', async () => {
+      const many = (value: unknown) => Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [i, value]));
+      tofu.write(resource('metad_data', 'path = "/many"\nvalue = { for i in range(1001) : i => { b = 1 } }'));
+      await tofu.apply();
+      await write('PUT', '/v1/data/many', many('theirs'));
+      await tofu.ok('plan', '-destroy', '-out=saved');
+      await write('PUT', '/v1/data/many/999', 'later');
+      expect(await tofu.fails('apply', 'saved')).toContain('after the plan: hidden_sha256');
+      await tofu.ok('destroy', '-auto-approve');
+    });
   });
 
   test.for([

@@ -17,6 +17,11 @@ export const REQUIRED = `terraform {
   }
 }\n`;
 
+export const resource = (type: string, attributes: string, name = 'it'): string =>
+  `resource "${type}" "${name}" {\n${attributes}\n}\n`;
+export const host = (name: string, attributes: string): string =>
+  resource('metad_host', `name = "${name}"\n${attributes}`, name);
+
 /** Unpacks the released provider into `home`. Returns variables with which `tofu` looks nowhere else. */
 export async function installProvider(home: string): Promise<NodeJS.ProcessEnv> {
   const [mirror, settings] = [join(home, 'mirror'), join(home, 'tofurc')];
