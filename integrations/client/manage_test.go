@@ -138,3 +138,11 @@ func TestARefusalOfABatchCanLeaveOutItsPosition(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeWithoutDetailsNamesATakenAddress(t *testing.T) {
+	body := fmt.Sprintf(`{"message": %q}`, `10.0.0.5 belongs to the host "a"; release it first, or take it over ("takeOver": true, or take_over=true)`)
+	details := refusalOf(response{status: http.StatusConflict, body: []byte(body)}).Details
+	if details.Remedy != "takeOver" || details.Cause != `10.0.0.5 belongs to the host "a"` {
+		t.Errorf("%+v", details)
+	}
+}

@@ -3,28 +3,28 @@ package client
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 )
 
 // ErrUnknownOutcome marks the failure of a write that the cluster may have applied.
 var ErrUnknownOutcome = errors.New("the write may have been applied")
 
+// Nodes up to 0.4.0 send no details. This never follows a new wording: a node that has one sends details.
+const olderTakeOverAdvice = `; release it first, or take it over ("takeOver": true, or take_over=true)`
+
+var itemPrefix = regexp.MustCompile(`^(if|do)\[\d+\]: `)
+
 // Refusal is an error response of the manage port.
 type Refusal struct {
 	Status  int `json:"-"`
 	Message string
-	// Details is empty if the message has none, and if the node is of 0.4.0 or earlier.
+	// Details is empty if the message has none. Of a node up to 0.4.0, it has only the remedy takeOver.
 	Details struct {
 		// Cause is the message without its advice.
 		Cause  string
 		Remedy string
-		// Position is the refused item of a batch.
-		Position struct {
-			List  string
-			Index int
-		}
 	}
 	isTransient bool
 }
@@ -35,7 +35,7 @@ func (r *Refusal) Error() string {
 
 // WithoutPosition returns the message for a user who has not seen the batch.
 func (r *Refusal) WithoutPosition() string {
-	return strings.TrimPrefix(r.Message, fmt.Sprintf("%s[%d]: ", r.Details.Position.List, r.Details.Position.Index))
+	return itemPrefix.ReplaceAllString(r.Message, "")
 }
 
 // HasStatus tells whether the error is a Refusal with this status.
@@ -48,6 +48,9 @@ func refusalOf(r response) *Refusal {
 	refusal := &Refusal{Status: r.status}
 	if json.Unmarshal(r.body, refusal) != nil || refusal.Message == "" {
 		refusal.Message = r.refusal().Error()
+	}
+	if cause, isTaken := strings.CutSuffix(refusal.Message, olderTakeOverAdvice); isTaken && refusal.Details.Cause == "" {
+		refusal.Details.Cause, refusal.Details.Remedy = cause, "takeOver"
 	}
 	switch r.status {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
