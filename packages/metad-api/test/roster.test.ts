@@ -60,6 +60,35 @@ test('a host has the state of its addresses in each network, and a refused one n
   expect(await node.get<FleetStates>('/v1/states')).toMatchObject({ silent: [{ node: 2 }] });
 });
 
+test('guests without a host are counted apart once they were served, and strangers never', async () => {
+  const node = await nodeWithRole();
+  await node.addWeb('web', '10.0.0.1');
+  const role = { role: '/roles/web' };
+  await node.write('PUT', '/v1/mapping', { '10.0.0.2': role, '10.0.0.3': role, '10.0.0.4': role });
+  for (const client of ['10.0.0.1', '10.0.0.2', '10.0.0.3']) await node.read(client, PATH);
+  await node.write('PUT', '/v1/networks/default', { session: 'required' });
+  node.clock.advance(LATER_MS);
+  for (const n of [1, 2, 3, 4, 5]) expect((await node.read(`10.0.0.${n}`, PATH, { at: 2 })).status).toBe(401);
+  node.clock.advance(LATER_MS);
+  expect(await node.get<FleetStates>('/v1/states')).toMatchObject({
+    total: { hosts: 1, refused: 1 },
+    withoutHost: [{ network: 'default', refused: 2 }],
+  });
+});
+
+test('sorted pages are limited like other scans, so they take no place of the large answers of guests', async () => {
+  const node = new ObservedNode();
+  await node.write('POST', '/v1/batch', {
+    do: Array.from({ length: 20 }, (_, i) => ({ put: `/v1/hosts/vm-${i}`, value: { addresses: [] } })),
+  });
+  const pages = [1, 2, 3, 4, 5, 6].map((limit) =>
+    node.manage('GET', `/v1/roster?sort=address&limit=${limit}`),
+  );
+  expect((await Promise.all(pages)).map(({ status }) => status).sort()).toEqual([
+    200, 200, 200, 200, 503, 503,
+  ]);
+});
+
 test('a failure stands until a later claim for its path at any node, or until the guest has left that path', async () => {
   const node = await nodeWithRole();
   await node.addWeb('web', '10.0.0.1');
@@ -176,8 +205,9 @@ test('an earlier boot file is found by its hash, for its own host only, until it
       read('db', '#!one'),
     ]),
   ).toEqual(['#!one', '#!two', 404, 404]);
+  expect((await node.manage('GET', '/v1/hosts/web/files/user-data/sha256/abc')).status).toBe(400);
   await node.write('DELETE', '/v1/hosts/web');
-  expect(await read('web', '#!two')).toBe('#!two');
+  expect([await read('web', '#!one'), await read('web', '#!two')]).toEqual(['#!one', '#!two']);
   await node.write('POST', '/v1/erase', { path: '/nodes/web' });
   expect([await read('web', '#!one'), await read('web', '#!two')]).toEqual([404, 404]);
 });

@@ -67,6 +67,8 @@ export interface FleetStates {
   readonly total: StateCounts;
   /** By name. A host counts in each of its networks, by its addresses there. */
   readonly networks: readonly (StateCounts & { readonly name: string })[];
+  /** The addresses without a host that were served and are now refused, the most first. Guests of ranges are not counted. */
+  readonly withoutHost: readonly { readonly network: string; readonly refused: number }[];
   /** Up to 1000. */
   readonly tenants: readonly string[];
   /** Whether there are more than 10,000 networks. */

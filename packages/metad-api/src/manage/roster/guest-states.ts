@@ -73,6 +73,11 @@ export class GuestStates {
     return state === 'served' && this.#guests.size <= limit ? [...this.#guests.keys()] : null;
   }
 
+  /** The addresses that were served, and are now refused. */
+  *lost(): Iterable<string> {
+    for (const address of this.#refused) if (this.#guests.get(address)?.servedAt !== -Infinity) yield address;
+  }
+
   /** Unlike the count for `check health`, this calls a host refused that was never served: it is not silent. */
   judge(addresses: readonly string[]): Verdict {
     let [cause, failure, askedAt]: [Verdict['cause'], Failure | null, number] = [null, null, -Infinity];

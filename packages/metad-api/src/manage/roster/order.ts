@@ -24,8 +24,9 @@ function urgencyOf(standing: HostStanding | null): number {
 
 /** By number, and IPv4 first. */
 function addressKey(client: string): string {
-  const [address = ''] = client.split('@');
-  if (!address.includes(':')) return address.replace(/\d+/g, (part) => part.padStart(3, '0'));
+  const [address = ''] = client.split('@', 1);
+  // Each byte is one character, and a dot sorts before a colon.
+  if (!address.includes(':')) return address && `.${String.fromCharCode(...address.split('.').map(Number))}`;
   const [head = [], tail = []] = address.split('::').map((half) => half.split(':'));
   const groups = [...head, ...Array<string>(Math.max(0, 8 - head.length - tail.length)).fill(''), ...tail];
   return `:${groups.map((group) => group.padStart(4, '0')).join('')}`;

@@ -4,11 +4,11 @@ import type { RosterOptions } from '../../client/roster.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
-import { compareUtf8, sorted } from '../../sort.ts';
+import { compareUtf8 } from '../../sort.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import { cursorOf } from '../base/common.ts';
 import { HostReader } from '../hosts/host-documents.ts';
-import type { GuestStates, Verdict } from './guest-states.ts';
+import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
 import { orderOf, type Place, placeOf } from './order.ts';
 
@@ -23,7 +23,7 @@ export interface RosterQuery
 
 interface Row {
   readonly place: Place;
-  readonly verdict: Verdict | null;
+  readonly host: HostRecord;
 }
 
 /** Whether the standings decide which hosts a page has. */
@@ -39,11 +39,11 @@ export function* readRosterPage(
   const rows = yield* findRows(view, query, states);
   const reader = new HostReader(view);
   const hosts: Document[] = [];
-  for (const { place, verdict } of rows) {
+  for (const { place, host: stored } of rows) {
     if (hosts.length === query.limit || reader.isPageFull) break;
     const host = yield* reader.host(place[1]);
     if (host.type === 'problem') return host;
-    const standing = states && verdict && states.standingOf(verdict);
+    const standing = states?.standingOf(states.judge(addressesIn(stored, query.network))) ?? null;
     hosts.push(
       new Map([...(host.value as ReadonlyMap<string, Document>), ['standing', documentOf(standing)]]),
     );
@@ -61,12 +61,13 @@ function* findRows(view: StateView, query: RosterQuery, states: GuestStates | nu
   const search = searchOf(view, query.search);
   const isInOrder = sort === 'name' && !descending;
   const usesStanding = sort === 'state' || sort === 'asked';
+  const judges = needsStates(query) ? states : null;
   let rows: Row[] = [];
   let worst: Place | undefined;
-  function* trim(): Steps<void> {
-    rows = (yield* sorted(rows, (a, b) => order(a.place, b.place))).slice(0, limit + 1);
+  const trim = (): void => {
+    rows = rows.sort((a, b) => order(a.place, b.place)).slice(0, limit + 1);
     worst = rows[limit]?.place;
-  }
+  };
   const take = ([name, host]: NamedHost): void => {
     if (
       (tenant ?? host.tenant) !== host.tenant ||
@@ -74,12 +75,12 @@ function* findRows(view: StateView, query: RosterQuery, states: GuestStates | nu
     )
       return;
     if (!search.matches(name, host)) return;
-    const verdict = states?.judge(addressesIn(host, network)) ?? null;
+    const verdict = judges?.judge(addressesIn(host, network)) ?? null;
     if (state !== undefined && !(state === 'failed' ? verdict?.failure : verdict?.state === state)) return;
     const standing = usesStanding && states && verdict ? states.standingOf(verdict) : null;
     const place = placeOf({ name, addresses: host.addresses, tenant: host.tenant, standing }, sort);
     if ((after === null || order(place, after) > 0) && (worst === undefined || order(place, worst) < 0))
-      rows.push({ place, verdict });
+      rows.push({ place, host });
   };
   const named = yield* findNamed(view, query, states);
   const meter = new StepMeter();
@@ -95,10 +96,10 @@ function* findRows(view: StateView, query: RosterQuery, states: GuestStates | nu
     if (step === null) break;
     from = step.last;
     for (const one of step.hosts) if (!apart.has(one[0])) take(one);
-    if (rows.length > (isInOrder ? limit : 2 * limit)) yield* trim();
+    if (rows.length > (isInOrder ? limit : 2 * limit)) trim();
     if (isInOrder && worst !== undefined && compareUtf8(worst[1], from) <= 0) break;
   }
-  yield* trim();
+  trim();
   return rows;
 }
 

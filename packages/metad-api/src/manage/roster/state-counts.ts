@@ -1,8 +1,10 @@
+import { networkNameOf } from '@metad/kv-store/internal';
 import type { RefusalCause } from '../../client/guests.ts';
 import type { FleetStates, StateCounts } from '../../client/roster.ts';
 import { MAX_NETWORKS } from '../../hosts/networks.ts';
+import { NETWORK_NAME } from '../../http/client-name.ts';
 import { compareUtf8, sorted } from '../../sort.ts';
-import type { Steps } from '../../steps.ts';
+import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { GuestStates, Verdict } from './guest-states.ts';
 import { addressesIn, readStep } from './host-scan.ts';
@@ -51,9 +53,28 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
   return {
     total: total.counts,
     networks: byName.map(([name, { counts }]) => ({ name, ...counts })),
+    withoutHost: yield* countWithoutHost(feed, states),
     tenants: [...tenants].sort(compareUtf8),
     truncated,
     surveyed: states.surveyed,
     silent: states.silent,
   };
+}
+
+/** Guests that have only a mapping can be locked out too. */
+function* countWithoutHost(
+  feed: Pick<ChangeFeed, 'read'>,
+  states: GuestStates,
+): Steps<FleetStates['withoutHost']> {
+  const [meter, counts] = [new StepMeter(), new Map<string, number>()];
+  for (const address of states.lost()) {
+    if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    if (feed.read((view) => view.registry().binding(address)) !== undefined) continue;
+    // A learner may have made up the name.
+    const network = networkNameOf(address);
+    if (counts.has(network) || (counts.size < MAX_NETWORKS && NETWORK_NAME.test(network)))
+      counts.set(network, (counts.get(network) ?? 0) + 1);
+  }
+  const listed = [...counts].map(([network, refused]) => ({ network, refused }));
+  return yield* sorted(listed, (a, b) => b.refused - a.refused || compareUtf8(a.network, b.network));
 }

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
 import type { RecordPage } from '@metad/kv-store/internal';
@@ -8,7 +9,7 @@ import type { Answer } from '../../http/answer.ts';
 import { canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import type { Form } from '../../http/negotiate.ts';
-import { type Checked, ok } from '../../http/problem.ts';
+import { badRequest, type Checked, ok } from '../../http/problem.ts';
 import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
 import { nameOf } from '../../render/render.ts';
@@ -17,7 +18,7 @@ import type { PortApp, PortContext, RequestVariables, Result } from '../../route
 import { respond } from '../../routes/respond.ts';
 import { needs, queryOf, response } from '../../routes/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
-import { type Steps, stepwise } from '../../steps.ts';
+import type { Steps } from '../../steps.ts';
 import {
   answerDocument,
   cursorOf,
@@ -31,7 +32,7 @@ import {
   pageSize,
   READ_QUERY,
 } from '../base/common.ts';
-import { findFile } from '../history/earlier-files.ts';
+import { findEarlierFile } from '../history/earlier-files.ts';
 import { CLIENT, HOST, HostReader } from '../hosts/host-documents.ts';
 import { bootPathOf } from '../hosts/host-permissions.ts';
 import { findUnchanged } from '../read/conditional-read.ts';
@@ -39,6 +40,7 @@ import { findUnchanged } from '../read/conditional-read.ts';
 export const MAX_SEARCH_CHARACTERS = 1024;
 /** SQLite looks at these in about half a millisecond. */
 const HOSTS_PER_STEP = 512;
+const SHA256 = /^[\da-f]{64}$/;
 const BYTES = 'application/octet-stream';
 
 export const PAGE_QUERY = z.object({
@@ -124,7 +126,7 @@ const EARLIER_FILE = createRoute({
 
 /** The reading routes of `/v1/hosts`. */
 export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, trees } = parts;
+  const { trees } = parts;
   const fresh = async (c: PortContext, answer: () => Promise<Response> | Response): Promise<Response> => {
     const problem = await ensureReadable(c.var, parts);
     return problem === null ? answer() : respond(c, problem);
@@ -137,7 +139,7 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, UNNAMED, (c) => list(c, 'clients', c.req.valid('query')));
   addRoute(app, SHOW, (c) => fresh(c, async () => respond(c, await showHost(c.var, parts))));
   for (const route of [FILE, EARLIER_FILE])
-    addRoute(app, route, (c) => fresh(c, async () => respond(c, await readFile(feed, c.var))));
+    addRoute(app, route, (c) => fresh(c, async () => respond(c, await readFile(parts, c.var))));
 }
 
 /** Answers with the host that the path names. */
@@ -184,14 +186,20 @@ export function hostAnswer(host: Document, form: Form, version: Version): Answer
 }
 
 async function readFile(
-  feed: ManageParts['feed'],
-  { identity, path, findWithdrawal }: RequestVariables,
+  { feed, scans }: ManageParts,
+  { identity, path, http, findWithdrawal }: RequestVariables,
 ): Promise<Result> {
   const [host = '', , name = '', , sha256] = segmentsOf(path);
   const lack = findLack(identity, { scopes: ['read'], path: bootPathOf(host) });
   if (lack !== null) return lack;
   const present = feed.read((view) => ({ bytes: view.registry().file(host, name), version: view.version() }));
-  const { bytes } = sha256 === undefined ? present : await stepwise(findFile(feed, { host, name, sha256 }));
+  let { bytes } = present;
+  if (sha256 !== undefined && (bytes === undefined || hash('sha256', bytes) !== sha256)) {
+    if (!SHA256.test(sha256)) return badRequest('expected a hash of 64 hexadecimal digits in lower case');
+    const earlier = await scans.run(http, ({ view }) => findEarlierFile(view, { host, name, sha256 }));
+    if (earlier.type === 'problem') return earlier.problem;
+    bytes = earlier.value;
+  }
   const withdrawal = findWithdrawal();
   if (withdrawal !== null) return withdrawal;
   if (bytes === undefined)

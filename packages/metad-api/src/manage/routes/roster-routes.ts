@@ -14,7 +14,7 @@ import { needs, queryOf, response } from '../../routes/schemas.ts';
 import { stepwise } from '../../steps.ts';
 import { respondWith, SILENT } from '../base/audience-answer.ts';
 import {
-  answerDocument,
+  documentAnswer,
   documentContent,
   ensureReadable,
   LIMIT,
@@ -52,12 +52,15 @@ const STATES = createRoute({
   request: { query: queryOf(z.object(READ_QUERY)) },
   responses: {
     200: response(
-      'The counts, which may be up to a minute old',
+      'The counts, as of `surveyed`',
       documentContent(
         z
           .object({
             total: COUNTS,
             networks: z.array(COUNTS.extend({ name: z.string() })),
+            withoutHost: z
+              .array(z.object({ network: z.string(), refused: z.int() }))
+              .describe('Addresses without a host that were served and are now refused, the most first'),
             tenants: z.array(z.string()).describe(`Up to ${MAX_TENANTS}`),
             truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
             surveyed: SURVEYED,
@@ -128,13 +131,9 @@ const ROSTER = createRoute({
 
 /** `/v1/states` and `/v1/roster`: the present hosts, joined with a recent survey of their guests. */
 export function rosterRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, observations, trees, clock } = parts;
-  let surveys = 0;
-  const survey = new Recent(
-    async () => ({ states: await GuestStates.survey(observations, clock), id: ++surveys }),
-    clock,
-  );
-  const counts = new Recent(async () => stepwise(countStates(feed, (await survey.fresh()).states)), clock);
+  const { feed, observations, scans, clock } = parts;
+  const survey = new Recent(() => GuestStates.survey(observations, clock), clock);
+  const counts = new Recent(async () => stepwise(countStates(feed, await survey.fresh())), clock);
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
@@ -155,11 +154,13 @@ export function rosterRoutes(app: PortApp, parts: ManageParts): void {
       after,
       limit: pageSize(limit),
     };
-    const found = await (needsStates(query) ? survey.any() : survey.atOnce());
-    const withdrawal = c.var.findWithdrawal();
-    if (withdrawal !== null) return respond(c, withdrawal);
-    return answerDocument(c, trees, `roster ${found?.id} ${JSON.stringify(query)}`, (view) =>
-      readRosterPage(view, query, found?.states ?? null),
-    );
+    const states = await (needsStates(query) ? survey.any() : survey.atOnce());
+    const page = await scans.run(c.var.http, function* ({ view, version }) {
+      const document = yield* readRosterPage(view, query, states);
+      if (document.type === 'problem') return document;
+      const headers = { 'Cache-Control': 'no-store' };
+      return ok(documentAnswer(document.value, c.var.form, { version, headers }));
+    });
+    return respond(c, c.var.findWithdrawal() ?? (page.type === 'ok' ? page.value : page.problem));
   });
 }
