@@ -57,6 +57,10 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await tab.sees('To repair it, start node 2, node 3. If they run');
     await tab.expectAccessible();
     await tab.sees('This node has no quorum');
+    await tab.go('#/guests');
+    await tab.sees(/^Node 2: /);
+    await tab.sees('may have asked a node that is missing here');
+    await tab.sees('what expires at node 2, node 3 is not known');
     await tab.go('#/hosts/db-1');
     await tab.page.reload();
     await tab.sees('db-1.shop.internal');

@@ -126,8 +126,13 @@ export async function measureConsole({
     await register(url, { from: 0, count: hosts }, describe);
     await askAll(guests, hosts);
     await sleep(SETTLE_MS);
+    const start = performance.now();
+    await statusOf(`${url}/v1/states`);
+    rows.push({ name: 'the first count, without a browser', times: [performance.now() - start] });
     delays.push(['alone', ...(await probe(guests, PROBE_MS * scale))]);
     delays.push(['while the node counts', ...(await probe(guests, PROBE_MS * scale, `${url}/v1/states`))]);
+    const sorted = `${url}/v1/roster?sort=address&order=desc&limit=50`;
+    delays.push(['while the node sorts', ...(await probe(guests, PROBE_MS * scale, sorted))]);
     const page = await browser.newPage();
     for (const task of TASKS) {
       const times: number[] = [];
@@ -185,7 +190,7 @@ async function askAll(guests: Guests, hosts: number): Promise<void> {
   await Promise.all(Array.from({ length: CONNECTIONS }, work));
 }
 
-/** One guest reads each millisecond, while another client asks for `counted` ten times a second. */
+/** One guest reads each millisecond, while another client asks for `counted`, with pauses of 100 ms. */
 async function probe(guests: Guests, durationMs: number, counted?: string): Promise<string[]> {
   const until = performance.now() + durationMs;
   const times: number[] = [];

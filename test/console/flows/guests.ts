@@ -123,6 +123,31 @@ export function guestFlows(stage: Stage): void {
     await tab.shows(tab.rows('Hosts').locator('th'), ['jade-6']);
   });
 
+  test('shows a lock-out of guests that have only a mapping', async () => {
+    const { client, tab } = stage;
+    const ask = async () => {
+      await stage.catchUp();
+      return (await cluster.metadata(2, '/self/role', '10.63.0.1', { 'X-Metad-Network': 'flint' })).status;
+    };
+    await client.networks.put('flint', { proxies: ['127.0.0.1'] });
+    await client.batch({ do: [{ put: '/v1/mapping/10.63.0.1@flint', value: { role: '/roles/web' } }] });
+    expect(await ask()).toBe(200);
+    await client.networks.put('flint', { proxies: ['127.0.0.1'], session: 'required' });
+    expect(await ask()).toBe(401);
+    await tab.go('#/guests');
+    await tab.sees('1 in flint.');
+    await tab.sees('Guests that only a range serves are not counted here.');
+    await tab.link('the changes of flint').click();
+    await tab.sees('changed the network flint (session tokens)');
+  });
+
+  test('does not call the fleet empty for a link whose page is cut off', async () => {
+    await stage.tab.go('#/hosts?after=WyIiLCJ3');
+    await stage.tab.sees('expected the cursor of a page');
+    await stage.tab.button('Previous').click();
+    await stage.tab.link('web-1').waitFor();
+  });
+
   test('opens on the cluster for a token that has only the scope metrics', async () => {
     const tab = await stage.signInAs('monitor', { metrics: true }, '');
     await tab.shows(tab.page.getByRole('heading', { level: 1 }), ['Cluster']);

@@ -1,4 +1,4 @@
-import type { ClusterView } from '../../operator/cluster-view.ts';
+import { type ClusterView, listNodes } from '../../operator/cluster-view.ts';
 import { findExpiryFaults } from '../../operator/expiries.ts';
 import { testCluster } from '../../operator/health.ts';
 import { describeBackup, findBackupFaults, lastBackupOf } from '../../operator/last-backup.ts';
@@ -23,6 +23,7 @@ export function Upkeep() {
         {(view) => {
           const failed = testCluster(view).filter(({ passed }) => !passed);
           const expiries = findExpiryFaults(view);
+          const unknown = view.members.filter(({ status }) => !status?.expiries);
           return (
             <ul class="findings">
               {failed.length === 0 ? (
@@ -34,7 +35,11 @@ export function Upkeep() {
                 />
               )}
               <Backup view={view} />
-              {expiries.length === 0 && <Line text="no certificate, invitation or credential expires soon" />}
+              {unknown.length > 0 ? (
+                <Line tone="muted" text={`what expires at ${listNodes(unknown)} is not known`} />
+              ) : (
+                expiries.length === 0 && <Line text="no certificate, invitation or credential expires soon" />
+              )}
               {expiries.map(({ fault, remedy }) => (
                 <Line key={fault} tone="warn" text={fault} remedy={remedy} />
               ))}

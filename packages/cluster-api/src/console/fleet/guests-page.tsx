@@ -1,22 +1,17 @@
-import {
-  type FleetCounts,
-  type FleetStates,
-  MetadError,
-  type StateCounts,
-  type StateFilter,
-} from '@metad/metad-api/client';
+import { type FleetCounts, type FleetStates, MetadError, type StateFilter } from '@metad/metad-api/client';
+import { STATE_FILTERS } from '@metad/metad-api/internal/roster-order';
 import { useState } from 'preact/hooks';
 import { Upkeep } from '../cluster/upkeep.tsx';
 import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
-import { Failure, Loaded, Silence } from '../parts/notice.tsx';
+import { Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';
 import { Ago, count } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { NoHosts } from './host-table.tsx';
-import { reasonOf, STATE_NAMES, STATES } from './states.ts';
+import { REASONS, STATES } from './states.ts';
 import { Strangers } from './strangers.tsx';
 
 const FIRST_NETWORKS = 12;
@@ -27,7 +22,13 @@ const HEADS = ['Network', 'Hosts', 'Served', 'Refused', 'Silent', 'Failed', 'Ref
 export function GuestsPage() {
   const { client, scopes, contact } = useSession();
   const fleet = useRead('counts', (options) => client.fleet.counts(options), { isCostly: true });
-  const read = useRead('states', (options) => client.fleet.states(options), { everyMs: REQUESTS_REFRESH_MS });
+  // In a large fleet, the node would answer all of these in turns, and the first one late.
+  const hasBegun = !fleet.isOutdated;
+  const read = useRead(
+    `states ${hasBegun}`,
+    async (options) => (hasBegun ? client.fleet.states(options) : undefined),
+    { everyMs: REQUESTS_REFRESH_MS },
+  );
   // Nothing may look well when the node does not answer any more.
   const states = read.error === undefined && contact !== 'lost' ? read.value : undefined;
   const isEarlier = fleet.error instanceof MetadError && fleet.error.status === 409;
@@ -36,10 +37,11 @@ export function GuestsPage() {
       <PageHead title="Guests">
         {states && (
           <span class="muted">
-            on all nodes, counted <Ago iso={states.surveyed} />
+            {states.silent.length === 0 && 'on all nodes, '}counted <Ago iso={states.surveyed} />
           </span>
         )}
       </PageHead>
+      <WithoutHost of={states?.withoutHost ?? []} />
       {isEarlier || fleet.value?.hosts === 0 ? (
         <div class="card">
           <NoHosts isEarlier={isEarlier} />
@@ -50,26 +52,52 @@ export function GuestsPage() {
             <>
               <Failure error={read.error} />
               <Silence of={states?.silent ?? []} />
-              <Totals of={states?.total} />
+              <Totals states={states} />
               <Networks counts={counts} states={states} />
             </>
           )}
         </Loaded>
       )}
+      {(fleet.value?.ranges ?? 0) > 0 && (
+        <p class="muted">Guests that only a range serves are not counted here.</p>
+      )}
       {has(scopes, 'metrics') && <Upkeep />}
-      <Strangers />
+      {hasBegun && <Strangers />}
     </>
   );
 }
 
-function Totals({ of }: { readonly of: StateCounts | undefined }) {
+function WithoutHost({ of }: { readonly of: FleetStates['withoutHost'] }) {
+  if (of.length === 0) return null;
+  const total = of.reduce((sum, { refused }) => sum + refused, 0);
+  return (
+    <Notice tone="bad" title={`Refused, and without a host: ${count(total, 'guest')} that had been served`}>
+      {of.slice(0, FIRST_NETWORKS).map(({ network, refused }) => (
+        <p key={network}>
+          {refused.toLocaleString('en')} in {network}. See{' '}
+          <a href={LINKS.history({ kind: 'network', name: network })}>the changes of {network}</a>.
+        </p>
+      ))}
+      <p>
+        <code>metadctl requests</code> shows each refusal.
+      </p>
+    </Notice>
+  );
+}
+
+function Totals({ states }: { readonly states: FleetStates | undefined }) {
+  const of = states?.total;
+  const meaningOf = (state: StateFilter): string =>
+    state === 'silent' && states?.silent.length
+      ? 'may have asked a node that is missing here'
+      : STATES[state].meaning;
   return (
     <ul class="tiles totals" aria-label="All hosts by state">
-      {STATE_NAMES.map((state) => (
+      {STATE_FILTERS.map((state) => (
         <li key={state}>
           <a class={`card ${of?.[state] ? STATES[state].tone : ''}`} href={LINKS.hosts({ state })}>
             <span class="figure">{of?.[state].toLocaleString('en') ?? '–'}</span> <strong>{state}</strong>{' '}
-            <span class="muted">{STATES[state].meaning}</span>
+            <span class="muted">{meaningOf(state)}</span>
           </a>
         </li>
       ))}
@@ -111,7 +139,7 @@ function Networks({
                   {(own?.hosts ?? hosts).toLocaleString('en')}
                 </a>
               </td>
-              {STATE_NAMES.map((state) => (
+              {STATE_FILTERS.map((state) => (
                 <td key={state} data-head={state}>
                   <Amount network={name} state={state} of={own?.[state]} />
                 </td>
@@ -120,7 +148,7 @@ function Networks({
                 {own?.causes.map(({ cause, count: hosts }) => (
                   <div key={cause}>
                     {own.causes.length > 1 && `${hosts.toLocaleString('en')}: `}
-                    {reasonOf(cause)}
+                    {REASONS[cause]}
                   </div>
                 ))}
               </td>

@@ -1,3 +1,4 @@
+import { STATE_FILTERS } from '@metad/metad-api/internal/roster-order';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { SearchBox } from '../parts/controls.tsx';
 import { Failure } from '../parts/notice.tsx';
@@ -6,7 +7,6 @@ import { type HostFilter, LINKS, navigate } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { download, exportHosts } from './host-export.ts';
-import { STATE_NAMES } from './states.ts';
 
 /** They offer the names of networks and tenants, which rarely change. */
 const CHOICES = { everyMs: 30_000 };
@@ -54,7 +54,7 @@ export function HostFilters({
         states?.networks.map(({ name }) => name),
       )}
       {choice('tenant', 'Tenant', states?.tenants)}
-      {choice('state', 'State', STATE_NAMES)}
+      {choice('state', 'State', STATE_FILTERS)}
       {LINKS.hosts(filter) !== LINKS.hosts() && (
         <a class="button" href={LINKS.hosts()}>
           Clear

@@ -52,8 +52,10 @@ export async function findHosts(
   const address = ADDRESS.test(text) ? [text, network].filter(Boolean).join('@') : null;
   const isFirstPage = options.cursor === null;
   try {
+    const roster = client.fleet.roster({ ...options, ...wanted, pageSize: PAGE_HOSTS });
     const [page, exact] = await Promise.all([
-      orNothing(client.fleet.roster({ ...options, ...wanted, pageSize: PAGE_HOSTS })),
+      // On a later page, it is the cursor that the node refuses.
+      isFirstPage ? orNothing(roster) : roster,
       isFirstPage && text !== ''
         ? orNothing(
             client.hosts.page({

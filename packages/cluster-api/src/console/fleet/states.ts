@@ -8,9 +8,7 @@ export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonl
   failed: { tone: 'warn', meaning: 'say that they could not apply a change' },
 };
 
-export const STATE_NAMES = Object.keys(STATES) as StateFilter[];
-
-const REASONS: Readonly<Record<RefusalCause, string>> = {
+export const REASONS: Readonly<Record<RefusalCause, string>> = {
   tokenMissing: 'a session token is required, and none is sent',
   tokenInvalid: 'the session token has expired, or is that of another host',
   proxy: 'the proxy is no longer one of the network',
@@ -24,13 +22,9 @@ const REASONS: Readonly<Record<RefusalCause, string>> = {
 /** The causes that a setting of the network can have. */
 export const NETWORK_CAUSES: readonly RefusalCause[] = ['tokenMissing', 'proxy', 'neutron', 'unavailable'];
 
-export function reasonOf(cause: RefusalCause): string {
-  return REASONS[cause];
-}
-
 /** Why a host is refused, and what it has failed at. Empty if neither applies. */
 export function explainStanding({ cause, failure }: HostStanding): string {
   const failed =
     failure && `version ${failure.version} of ${failure.path} failed at the step ${failure.step}`;
-  return [cause && reasonOf(cause), failed].filter(Boolean).join('; ');
+  return [cause && REASONS[cause], failed].filter(Boolean).join('; ');
 }

@@ -6,6 +6,7 @@ import { Icon, type IconName } from './icon.tsx';
 import { Secret } from './secret.tsx';
 import { count, shortened } from './text.tsx';
 
+const MAX_REASONS = 3;
 const MAX_MESSAGE_CHARACTERS = 1000;
 
 interface Message {
@@ -112,7 +113,13 @@ export function Silence({ of }: { readonly of: readonly SilentNode[] }) {
     <Notice
       tone="warn"
       title={`No answer from ${of.length === 1 ? 'node' : 'nodes'} ${nodes}. The requests there are missing here.`}
-    />
+    >
+      {of.slice(0, MAX_REASONS).map(({ node, reason }) => (
+        <p key={node}>
+          Node {node}: {shortened(reason)}.
+        </p>
+      ))}
+    </Notice>
   );
 }
 

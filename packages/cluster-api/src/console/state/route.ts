@@ -1,5 +1,6 @@
 import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
 import type { RosterSort, StateFilter } from '@metad/metad-api/client';
+import { ROSTER_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/roster-order';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 // The place is in the fragment. So links work below any path of a proxy, and names never reach its log.
@@ -12,9 +13,6 @@ export interface HistoryFilter {
   readonly name: string;
   readonly author: string;
 }
-
-const HOST_SORTS: readonly RosterSort[] = ['name', 'state', 'asked', 'address', 'tenant'];
-const HOST_STATES: readonly StateFilter[] = ['served', 'refused', 'silent', 'failed'];
 
 /** An empty part lets all hosts pass. */
 export interface HostFilter {
@@ -106,8 +104,8 @@ function hostFilterOf(given: (parameter: string) => string): HostFilter {
     query: given('q'),
     network: given('network'),
     tenant: given('tenant'),
-    state: HOST_STATES.find((one) => one === given('state')) ?? '',
-    sort: HOST_SORTS.find((one) => one === given('sort')) ?? 'name',
+    state: STATE_FILTERS.find((one) => one === given('state')) ?? '',
+    sort: ROSTER_SORTS.find((one) => one === given('sort')) ?? 'name',
     descending: given('order') === 'desc',
   };
 }

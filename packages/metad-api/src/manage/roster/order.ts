@@ -3,6 +3,8 @@ import { compareUtf8 } from '../../sort.ts';
 
 // The order of `/v1/roster`. The console sorts an export in the same way.
 
+export { ROSTER_SORTS, STATE_FILTERS } from '../../client/roster.ts';
+
 export type Place = readonly [key: string, name: string];
 
 type Sorted = Pick<RosterHost, 'name' | 'addresses' | 'tenant' | 'standing'>;
