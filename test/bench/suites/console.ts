@@ -20,6 +20,7 @@ const REFUSED_EVERY = 100;
 const SETTLE_MS = 6000;
 const CONNECTIONS = 16;
 const PROBE_MS = 10_000;
+const PATIENCE_MS = 120_000;
 
 const describe = (n: number) => ({
   ...hostOf(n),
@@ -134,6 +135,8 @@ export async function measureConsole({
     const sorted = `${url}/v1/roster?sort=address&order=desc&limit=50`;
     delays.push(['while the node sorts', ...(await probe(guests, PROBE_MS * scale, sorted))]);
     const page = await browser.newPage();
+    // A busy machine gives slow figures, and no failure.
+    page.setDefaultTimeout(PATIENCE_MS);
     for (const task of TASKS) {
       const times: number[] = [];
       for (let i = 0; i < passes * REPEATS; i += 1) {

@@ -126,7 +126,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/hosts/{name}/files/{file}': [{ at: 'web/files/user-data' }],
     'GET /v1/hosts/{name}/files/{file}/sha256/{hash}': [
       { at: 'web/files/user-data/sha256/2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881' },
-      { at: 'web/files/user-data/sha256/0', status: 404 },
+      { at: `web/files/user-data/sha256/${'0'.repeat(64)}`, status: 404 },
     ],
     'GET /v1/reports': [{}],
     'GET /v1/reports/{name}': [{ at: 'web' }, { at: 'db', status: 404 }],
