@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { CHROMIUM } from '../console/chromium.ts';
+import { whyNoReleases } from '../e2e/operation/earlier-releases.ts';
 import { isShortPass } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { LONG_ONLY } from '../skips.ts';
@@ -29,6 +30,7 @@ const TABLES = {
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],
+  ...(whyNoReleases() === null && { release: ['peak RSS', 'CPU of a cached read'] }),
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],
   failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
   elections: ['elections', 'a flapping link', 'busy loops'],

@@ -12,6 +12,7 @@ import {
   SHARED_VALUES,
   send,
 } from '../../../examples/learner-capacity/fleet.ts';
+import { buildRelease, type Release } from '../../e2e/operation/earlier-releases.ts';
 import { reservePorts } from '../../harness/ports.ts';
 import { until } from '../cells.mjs';
 import { metricsOf, startNode, statusOf, untilReady } from '../cluster.mjs';
@@ -35,7 +36,9 @@ export const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
 
 /** A durable node. Only 127.0.0.1 is a proxy, so that hosts can have the other loopback addresses. */
 export class FleetNode implements Server {
-  readonly name = 'metad';
+  name = 'metad';
+  /** For `startNode`. */
+  options: { readonly script?: string } = {};
   readonly id: number;
   readonly dir: string;
   readonly metadata: number;
@@ -53,6 +56,13 @@ export class FleetNode implements Server {
   static async start(dir: string, id = 1, flags: string[] = []): Promise<FleetNode> {
     const node = new FleetNode(id, dir, await reservePorts(3));
     node.#flags = flags;
+    await node.#start();
+    return node;
+  }
+
+  static async startRelease(dir: string, release: Release): Promise<FleetNode> {
+    const node = new FleetNode(1, join(dir, release), await reservePorts(3));
+    [node.name, node.options] = [`metad ${release}`, { script: buildRelease(release) }];
     await node.#start();
     return node;
   }

@@ -1,0 +1,62 @@
+import { whyNoReleases } from '../../e2e/operation/earlier-releases.ts';
+import { median } from '../cells.mjs';
+import { ask, type SuiteOptions, type Work, warmUp, whileGrowing } from '../fleet/comparison.ts';
+import { FleetNode, residentMib, SELF_AS_JSON } from '../fleet/servers.ts';
+import { whileWaiting } from '../fleet/storm.ts';
+import { end } from '../processes.mjs';
+import { digits, printRatios, printTable } from '../report.mjs';
+
+export const COMPARED_RELEASE = '0.4.0';
+const HOSTS = 100_000;
+const WAITING_HOSTS = 10_000;
+const READS_PER_PASS = 5;
+
+/** Measures cached reads, and the memory with long polls, beside the last release. */
+export async function measureLastRelease({ dir, seconds, passes, scale }: SuiteOptions): Promise<void> {
+  const obstacle = whyNoReleases();
+  if (obstacle !== null) throw new Error(`cannot build ${COMPARED_RELEASE}: ${obstacle}`);
+  const nodes = [await FleetNode.start(dir), await FleetNode.startRelease(dir, COMPARED_RELEASE)] as const;
+  const [own, earlier] = nodes;
+  const work = { hosts: { from: 0, count: Math.ceil(HOSTS * scale) }, question: SELF_AS_JSON, seconds };
+  const count = Math.ceil(WAITING_HOSTS * scale);
+  for (const node of nodes) await node.register(work.hosts);
+  const peaks: { node: FleetNode; reading: number; waiting: number }[] = [];
+  for (let pass = 0; pass < passes; pass += 1)
+    for (const node of nodes) {
+      await node.restart();
+      await ask(node, { ...work, seconds: null });
+      await ask(node, work);
+      const reading = residentMib(node).peak;
+      const waits = { port: node.port, count, held: () => node.metric('metad_waiters') };
+      peaks.push({ node, reading, waiting: await whileWaiting(waits, async () => residentMib(node).peak) });
+    }
+  await warmUp(nodes, work);
+  const speeds: number[] = [];
+  for (let pass = 0; pass < READS_PER_PASS * passes; pass += 1) {
+    // At the same time, because the machine's speed changes more between two turns than the releases differ.
+    const [ours, theirs] = await Promise.all([read(own, work), read(earlier, work)]);
+    speeds.push(theirs / ours);
+  }
+  for (const { child } of nodes) await end(child, 'SIGTERM');
+
+  const peakOf = (node: FleetNode, phase: 'reading' | 'waiting'): number =>
+    median(peaks.filter((one) => one.node === node).map((one) => one[phase]));
+  printTable(
+    ['peak RSS, MiB', 'all hosts read', `and ${count} long polls`],
+    nodes.map((node) => [node.name, digits(peakOf(node, 'reading'), 0), digits(peakOf(node, 'waiting'), 0)]),
+  );
+  printRatios([
+    { name: `CPU of a cached read / that of ${COMPARED_RELEASE}`, ratio: median(speeds) },
+    {
+      name: `memory with long polls / that of ${COMPARED_RELEASE}`,
+      ratio: peakOf(own, 'waiting') / peakOf(earlier, 'waiting'),
+    },
+  ]);
+}
+
+/** Returns the responses per CPU-second. */
+async function read(node: FleetNode, work: Work): Promise<number> {
+  const { perCpuSecond, firstFailure } = await whileGrowing(node, () => ask(node, work));
+  if (firstFailure !== null) throw new Error(`a read of ${node.name} failed: ${firstFailure}`);
+  return perCpuSecond;
+}
