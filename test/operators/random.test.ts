@@ -73,6 +73,10 @@ class Model {
     const { code, warnings, changes } = await this.#foretellAndRun(line);
     const sight = await look(this.#site);
     if (code === 0 && line.includes('--address')) expectMoved(this.#leased.get(name), sight, name);
+    // An address that an undo takes away was never the host's last one.
+    if (code === 0 && verb === 'undo')
+      for (const { name, addresses } of this.#sight.hosts)
+        if (addresses.length > 0) this.#leased.delete(name);
     for (const { name, addresses } of sight.hosts)
       if (addresses.length > 0) this.#leased.set(name, addresses);
     for (const one of this.#leased.keys())
