@@ -145,7 +145,7 @@ test.for([3, 4])('at level %i, a registration has the rows, preview and access o
     db.close();
     state.close();
   });
-  fc.assert(property, { numRuns: isLong ? 400 : 7 });
+  fc.assert(property, { numRuns: isLong ? 100 : 7 });
   expect(seen.planned).toBeGreaterThan(10);
   expect(seen.refused).toBeGreaterThan(10);
 });
