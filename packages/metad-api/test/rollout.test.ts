@@ -331,6 +331,37 @@ test('other writes push no answer out of the log, and many changes make a host u
   });
 });
 
+test('nor does a read by another host that is ahead of the delivered changes', async () => {
+  const { node, change } = await shop();
+  const version = await change();
+  await node.read(A, '/self');
+  await change();
+  for (let n = 0; n < 20; n += 1) {
+    node.replica.holdBack();
+    await node.write('PUT', '/v1/data/other', String(n));
+    await node.read(B, '/self');
+    node.replica.deliverHeldBack();
+    await node.read(A, '/self');
+  }
+  expect((await node.states(version)).a).toBe('delivered');
+});
+
+test.for(['delivered', 'held back', 'lost in a reset'])(
+  'a value that came and went between two equal answers was not sent, with the changes %s',
+  async (fate) => {
+    const { node, change } = await shop();
+    await node.read(A, '/self');
+    node.replica.holdBack();
+    const version = await change();
+    await node.write('PUT', '/v1/data/roles/web/port', '80');
+    if (fate === 'delivered') node.replica.deliverHeldBack();
+    if (fate === 'lost in a reset') node.replica.installSnapshot();
+    await node.read(A, '/self');
+    node.replica.deliverHeldBack();
+    expect((await node.states(version)).a).toBe('behind');
+  },
+);
+
 test.for([
   ['a later layer', 'PUT', '/v1/data/nodes/a/port', '1'],
   ['another mapping', 'PATCH', '/v1/hosts/a', { mapping: { role: '/roles/db' } }],

@@ -47,6 +47,7 @@ export class Reply implements Visit {
   claim: Visit['claim'] = null;
   entry: Visit['entry'];
   bookmark: Visit['bookmark'] = null;
+  sameSince: Visit['sameSince'] = null;
   /** Set when a read is admitted. No data are sent after it has ended. */
   pass: Pass | null = null;
   /** Ends the wait or the stream of this request, when its pass ends. */

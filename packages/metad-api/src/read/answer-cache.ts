@@ -64,12 +64,6 @@ export class Recipe implements Entry, Bookmark {
     this.#text = [host, asked.path].join('');
   }
 
-  get sameSince(): number {
-    const { parts, readAt } = this;
-    if (parts instanceof Part) return Math.max(readAt, parts.readAt);
-    return parts.reduce<number>((newest, part) => Math.max(newest, part.readAt), readAt);
-  }
-
   /** A path starts with a slash, and a client has none. */
   isFor(host: string, asked: Asked): boolean {
     const text = this.#text;
@@ -138,8 +132,24 @@ export class AnswerCache {
       recipe instanceof Recipe && recipe.isFor(host, asked) && this.#useRecipe(recipe, version)
         ? recipe
         : null;
-    if (asked.reply !== undefined) asked.reply.bookmark = found;
+    this.#tell(asked, found, version);
     return found?.parts;
+  }
+
+  #tell({ reply }: Asked, recipe: Recipe | null, version: Version): void {
+    if (reply === undefined) return;
+    reply.bookmark = recipe;
+    reply.sameSince = recipe && this.#lastChange(recipe, version);
+  }
+
+  /** `readAt` would not do: one read of a state that is ahead of the delivered changes renews the part that all hosts share. */
+  #lastChange({ slots, parts }: Recipe, version: Version): number {
+    if (version > this.#feed.deliveredVersion) return version;
+    const stamps = this.#stamps;
+    let last = stamps.lastChange(slots);
+    if (parts instanceof Part) return Math.max(last, stamps.lastChange(parts.slots));
+    for (const part of parts) last = Math.max(last, stamps.lastChange(part.slots));
+    return last;
   }
 
   #useRecipe(recipe: Recipe, version: Version): boolean {
@@ -183,7 +193,7 @@ export class AnswerCache {
     const bytes = OVERHEAD_BYTES + host.length + 2 * asked.path.length + bytesOf(parts) + bytesOf(slots);
     const recipe = new Recipe(host, asked, { readAt: version, slots, parts });
     this.#entries.set(recipeKey(host, asked), recipe, bytes);
-    if (asked.reply !== undefined) asked.reply.bookmark = recipe;
+    this.#tell(asked, recipe, version);
   }
 
   /** The hash of the key, unless another part has it. Replacing that one could cost a whole fleet its cached answers. */
@@ -202,7 +212,7 @@ export class AnswerCache {
     entry.isUsed = true;
     const { readAt } = entry;
     if (version <= readAt) return version === readAt;
-    return version <= this.#feed.deliveredVersion && !this.#stamps.hasChanged(entry.slots, readAt);
+    return version <= this.#feed.deliveredVersion && this.#stamps.lastChange(entry.slots) <= readAt;
   }
 }
 

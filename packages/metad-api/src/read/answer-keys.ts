@@ -1,7 +1,7 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { Form } from '../http/negotiate.ts';
 import { nameOf } from '../render/render.ts';
-import type { Bookmark } from '../requests/client-record.ts';
+import type { CacheNotes } from '../requests/client-record.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Access } from '../view/access.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';
@@ -17,8 +17,7 @@ export interface Question {
   readonly form: Form;
   /** Whether the answer goes into an event or an envelope. It is JSON then, even for a boot file. */
   readonly isEmbedded?: boolean;
-  /** Is given the bookmark of the cached answer. */
-  readonly reply?: { bookmark: Bookmark | null };
+  readonly reply?: CacheNotes;
 }
 
 export type Asked = Omit<Question, 'host'>;

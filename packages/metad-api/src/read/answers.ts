@@ -76,8 +76,8 @@ export class Answers {
     this.#cache = newCache();
     feed.listenFirst((changes) => {
       for (const change of changes) {
+        stamps.follow(change);
         if (change.type === 'reset') this.#cache = newCache();
-        else stamps.follow(change);
       }
     });
   }

@@ -18,9 +18,14 @@ export type Slots = number | readonly number[];
  */
 export class ChangeStamps {
   readonly #versions = new Float64Array(SLOTS);
+  #resetAt = 0;
 
-  /** Must be called for each delivered change. A reset names nothing, so the caller must forget all that it has read. */
-  follow(change: Exclude<Change, { type: 'reset' }>): void {
+  /** Must be called for each delivered change. */
+  follow(change: Change): void {
+    if (change.type === 'reset') {
+      this.#resetAt = change.version;
+      return;
+    }
     if (change.type === 'data') {
       for (const path of change.paths) this.#stampPath(path, change.version);
       return;
@@ -29,11 +34,12 @@ export class ChangeStamps {
     for (const name of change.hosts) this.#versions[slotOf(kind, name)] = change.version;
   }
 
-  /** This is in the path of every read. */
-  hasChanged(slots: Slots, since: Version): boolean {
-    if (typeof slots === 'number') return (this.#versions[slots] ?? 0) > since;
-    for (const slot of slots) if ((this.#versions[slot] ?? 0) > since) return true;
-    return false;
+  /** The version of the last delivered change that may concern one of the slots. This is in the path of every read. */
+  lastChange(slots: Slots): number {
+    if (typeof slots === 'number') return Math.max(this.#resetAt, this.#versions[slots] ?? 0);
+    let last = this.#resetAt;
+    for (const slot of slots) last = Math.max(last, this.#versions[slot] ?? 0);
+    return last;
   }
 
   /** The hash of a path passes through those of its ancestors. */

@@ -89,19 +89,19 @@ export class PathEntry implements Manner {
     this.path = path;
   }
 
-  repeat(version: number, time: number, cached: Bookmark): void {
+  repeat(version: number, time: number, sameSince: number | null): void {
     this.version = version;
-    this.noteSent(version, cached);
+    this.noteSent(version, sameSince);
     this.time = time;
     this.count += 1;
   }
 
-  /** `cached` is the answer, if it came from the cache. */
-  noteSent(version: number, cached: Bookmark | null): void {
+  /** See `CacheNotes.sameSince`. */
+  noteSent(version: number, sameSince: number | null): void {
     const { sentVersion } = this;
     if (version <= sentVersion) return;
     this.sentVersion = version;
-    if (cached !== null && cached.sameSince <= sentVersion) return;
+    if (sameSince !== null && sameSince <= sentVersion) return;
     // Unlike a spread, this leaves no spare room in the list.
     if (sentVersion > 0)
       this.earlierVersions = this.earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(this.sameSince);
@@ -115,8 +115,13 @@ export class PathEntry implements Manner {
  */
 export interface Bookmark {
   entry: PathEntry | null;
-  /** The cached answer has not changed since this version. */
-  readonly sameSince: number;
+}
+
+/** What the cache of answers tells the log about a request. Null: its answer is not cached. */
+export interface CacheNotes {
+  bookmark: Bookmark | null;
+  /** The answer was the same at all versions from this one on. */
+  sameSince: number | null;
 }
 
 /** The last read that a client's record has lost. */

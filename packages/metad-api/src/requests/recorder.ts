@@ -12,7 +12,7 @@ import { FAVICON } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { noteClaim } from './claims.ts';
 import {
-  type Bookmark,
+  type CacheNotes,
   type ClientRecord,
   NEUTRON,
   type OpenRequest,
@@ -29,7 +29,7 @@ export const MAX_TEXT_CHARACTERS = 160;
 export const CUT = '…';
 
 /** A request to the metadata port, as far as it is known. */
-export interface Visit extends OpenRequest {
+export interface Visit extends OpenRequest, Readonly<CacheNotes> {
   readonly request: ApiRequest;
   readonly requestId: string;
   readonly caller: Caller | null;
@@ -38,8 +38,6 @@ export interface Visit extends OpenRequest {
   readonly claim: Claim | null;
   /** Set by the recorder if the request stays open. Null: there was no room for it. */
   entry: PathEntry | null | undefined;
-  /** That of the cached answer for this client and path. */
-  readonly bookmark: Bookmark | null;
 }
 
 /** One line of the access log. */
@@ -99,7 +97,7 @@ export class Recorder {
     if (!isPlain || bookmark === null || version === null || visit.claim !== null)
       this.#note(visit, answer, isWithdrawn);
     else if (bookmark.entry?.mayRepeat) {
-      bookmark.entry.repeat(version, this.#log.now(), bookmark);
+      bookmark.entry.repeat(version, this.#log.now(), visit.sameSince);
       if (noteManner(bookmark.entry, visit)) this.#parts.standings.noteProxy(visit);
       if (this.#parts.onAccess !== undefined)
         this.#tell(visit, { kind: 'read', status, version, reason: null });
@@ -136,7 +134,7 @@ export class Recorder {
       if (!isWithdrawn && showsState(visit, answer)) {
         // A long poll has made its claim when it began, and the guest may have made a newer one since.
         if (kind === 'read') this.#noteClaim(visit, entry, version);
-        entry.noteSent(version, visit.bookmark);
+        entry.noteSent(version, visit.sameSince);
       }
     }
     if (this.#parts.onAccess !== undefined) this.#tell(visit, { kind, status, version, reason });
