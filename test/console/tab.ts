@@ -55,7 +55,8 @@ export class Tab {
     await this.go('#/nowhere');
     const signOut = this.button('Sign out');
     await signOut.or(this.field('Token')).waitFor();
-    if (await signOut.isVisible()) await signOut.dispatchEvent('click');
+    // The stage revokes the previous token meanwhile, so the button may vanish at any time. `click` would wait for it.
+    await signOut.evaluateAll(([button]) => button?.dispatchEvent(new Event('click')));
     await this.signIn(token);
     await this.field('Mask values').uncheck();
   }
