@@ -20,6 +20,7 @@ export { addressOf, canonicalClient, EXPECTED_NETWORK, NETWORK_NAME } from './ht
 export { readExpiry } from './http/expiry.ts';
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange } from './http/node-http.ts';
+export { headerOf } from './http/node-request.ts';
 export { MALFORMED_ROUTE } from './http/observer.ts';
 export { isAmong, PrefixSet } from './http/prefix-set.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';

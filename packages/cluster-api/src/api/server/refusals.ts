@@ -7,6 +7,7 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import { dropRest, headersOf, type Problem, STATUS_OF, unavailable } from '@metad/metad-api';
+import { headerOf } from '@metad/metad-api/internal';
 
 /** After a malformed request, a connection is closed when it has sent nothing for this long. */
 const MAX_CLOSING_MS = 10_000;
@@ -64,7 +65,7 @@ export function maybeRefuseHostless(
   response: ServerResponse,
   onMalformed?: OnMalformed,
 ): boolean {
-  if (request.headers.host !== undefined || request.httpVersion !== '1.1') return false;
+  if (headerOf(request, 'host') !== undefined || request.httpVersion !== '1.1') return false;
   response.writeHead(400, ['Connection', 'close']).end();
   onMalformed?.(request.socket, {
     status: 400,
