@@ -2,7 +2,7 @@
  * Bundles metad and metadctl into `dist/`, so that Node.js loads a few files instead of 600. Each thread has its own entry,
  * as `startWorker` expects. The web console goes into `dist/console/`. The programs also run from the sources, without a bundle:
  *
- *     node packages/cluster-api/src/main.ts --help
+ *     node packages/cluster-api/src/server/main.ts --help
  */
 
 import { isBuiltin } from 'node:module';
@@ -19,12 +19,12 @@ const here = (path) => fileURLToPath(new URL(path, import.meta.url));
  * takes an eighth of a start.
  */
 const GROUPS = {
-  metad: { metad: here('src/main.ts') },
-  http: { 'http-worker': here('src/api/worker/http-worker.ts') },
-  metadctl: { metadctl: here('src/metadctl/main.ts') },
+  metad: { metad: here('src/server/main.ts') },
+  http: { 'http-worker': here('src/server/api/worker/http-worker.ts') },
+  metadctl: { metadctl: here('src/tools/metadctl/main.ts') },
   workers: {
-    'log-worker': here('src/base/process/log-worker.ts'),
-    'config-reader': here('src/daemon/reload/config-reader.ts'),
+    'log-worker': here('src/server/process/log-worker.ts'),
+    'config-reader': here('src/server/daemon/reload/config-reader.ts'),
     'checkpoint-worker': here('../kv-store/src/state/checkpoint-worker.ts'),
     'apply-worker': here('../kv-store/src/state/apply-worker.ts'),
     'snapshot-worker': here('../kv-store/src/snapshots/snapshot-worker.ts'),
@@ -85,12 +85,12 @@ export async function bundle({ dir = here('dist'), sourcemap = true } = {}) {
     .flatMap(({ output }) => output.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])));
 }
 
-/** The names of the files are fixed: see api/server/console-files.ts. */
+/** The names of the files are fixed: see server/api/ports/console-files.ts. */
 function bundleConsole(outDir) {
   return buildPage({
     configFile: false,
     envDir: false,
-    root: here('src/console'),
+    root: here('src/tools/console'),
     // Relative links work below the path of a proxy.
     base: './',
     logLevel: 'warn',

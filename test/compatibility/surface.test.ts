@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '@metad/cluster-api';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { buildProgram } from '../../packages/cluster-api/src/metadctl/program.ts';
+import { buildProgram } from '../../packages/cluster-api/src/tools/metadctl/program.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { readExports } from './exports.ts';
 import { ROOT, readReleases, type Surface } from './release.ts';

@@ -1,15 +1,19 @@
 import { MetadError, type ProblemDetails } from '@metad/metad-api/client';
 import { describe, expect, test } from 'vitest';
-import { valuesIn } from '../../packages/cluster-api/src/console/data/content.ts';
-import { errorText, labelOf, warningsIn } from '../../packages/cluster-api/src/console/state/wording.ts';
+import { valuesIn } from '../../packages/cluster-api/src/tools/console/data/content.ts';
+import {
+  errorText,
+  labelOf,
+  warningsIn,
+} from '../../packages/cluster-api/src/tools/console/state/wording.ts';
 import {
   type Difference,
   differencesIn,
   fileOf,
   isSecret,
   reversed,
-} from '../../packages/cluster-api/src/operator/differences.ts';
-import { differencesOf } from '../../packages/cluster-api/src/operator/values.ts';
+} from '../../packages/cluster-api/src/tools/shared/differences.ts';
+import { differencesOf } from '../../packages/cluster-api/src/tools/shared/values.ts';
 
 describe("the console's words", () => {
   test.for<[Partial<ProblemDetails>, string]>([

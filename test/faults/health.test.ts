@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Finding } from '../../packages/cluster-api/src/operator/health.ts';
+import type { Finding } from '../../packages/cluster-api/src/tools/shared/health.ts';
 import { type Cluster, useCluster } from '../harness/cluster.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { METAD, METADCTL, ScriptProcess } from '../harness/script-process.ts';

@@ -1,8 +1,8 @@
 import { MetadClient } from '@metad/metad-api/client';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { printedChanges } from '../../packages/cluster-api/src/metadctl/command/changes.ts';
-import { type Difference, differencesIn } from '../../packages/cluster-api/src/operator/differences.ts';
+import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/command/changes.ts';
+import { type Difference, differencesIn } from '../../packages/cluster-api/src/tools/shared/differences.ts';
 import { listening } from '../../packages/metad-api/test/listening.ts';
 import { isLong, seeds } from '../effort.ts';
 import { waitFor } from '../wait-for.ts';

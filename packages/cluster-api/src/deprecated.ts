@@ -4,20 +4,20 @@
 import type { IncomingMessage } from 'node:http';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
-import { formatAddress, isLoopback, type ListenAddress, parseDialAddress } from './base/config/address.ts';
-import { configurationPage } from './base/config/configuration-page.ts';
-import { readTokenFile } from './base/config/secrets.ts';
-import { reasonOf } from './base/process/reason.ts';
-import { SharedKeyError, type Ways } from './base/tls/connect.ts';
-import { sharedKeyOf } from './base/tls/shared-key.ts';
-import { backUp } from './metadctl/backups/backup.ts';
-import { CommandError, EXIT } from './metadctl/command/command-error.ts';
-import { ContextFile } from './metadctl/command/context-file.ts';
-import type { ProgramOptions } from './metadctl/command/manage-command.ts';
-import { formatTable } from './metadctl/command/output.ts';
-import { isDirectory, isUrl } from './metadctl/places/place.ts';
-import { formatBytes } from './operator/text.ts';
-import { readStart, sendRequest } from './peers/client-request.ts';
+import { reasonOf } from './common/process/reason.ts';
+import { formatAddress, isLoopback, type ListenAddress, parseDialAddress } from './common/values/address.ts';
+import { configurationPage } from './server/config/configuration-page.ts';
+import { readTokenFile } from './server/config/secrets.ts';
+import { readStart, sendRequest } from './server/peers/client-request.ts';
+import { SharedKeyError, type Ways } from './server/tls/connect.ts';
+import { sharedKeyOf } from './server/tls/shared-key.ts';
+import { backUp } from './tools/metadctl/backups/backup.ts';
+import { CommandError, EXIT } from './tools/metadctl/command/command-error.ts';
+import { ContextFile } from './tools/metadctl/command/context-file.ts';
+import type { ProgramOptions } from './tools/metadctl/command/manage-command.ts';
+import { formatTable } from './tools/metadctl/command/output.ts';
+import { isDirectory, isUrl } from './tools/metadctl/places/place.ts';
+import { formatBytes } from './tools/shared/text.ts';
 
 /** @deprecated Use `configurationPage`. */
 export function settingsMarkdown(): string {

@@ -1,6 +1,6 @@
-export { configurationPage } from './base/config/configuration-page.ts';
-export { type ConfigOutcome, loadConfig } from './base/config/load-config.ts';
-export type { LogLevel, NodeConfig, NodeLimits, Start } from './base/config/node-config.ts';
-export { createLogger } from './base/process/logger.ts';
-export { Daemon, type DaemonOptions } from './daemon/daemon.ts';
 export { settingsMarkdown } from './deprecated.ts';
+export { configurationPage } from './server/config/configuration-page.ts';
+export { type ConfigOutcome, loadConfig } from './server/config/load-config.ts';
+export type { LogLevel, NodeConfig, NodeLimits, Start } from './server/config/node-config.ts';
+export { Daemon, type DaemonOptions } from './server/daemon/daemon.ts';
+export { createLogger } from './server/process/logger.ts';

@@ -1,6 +1,6 @@
 import pino from 'pino';
 import { afterEach, expect, test, vi } from 'vitest';
-import { auditLog } from '../src/base/process/audit-log.ts';
+import { auditLog } from '../src/server/process/audit-log.ts';
 
 afterEach(() => {
   vi.useRealTimers();

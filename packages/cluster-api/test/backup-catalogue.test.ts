@@ -9,8 +9,8 @@ import {
   newestOf,
   readName,
   type StoredBackup,
-} from '../src/metadctl/backups/catalogue.ts';
-import { readS3Settings } from '../src/metadctl/places/s3-settings.ts';
+} from '../src/tools/metadctl/backups/catalogue.ts';
+import { readS3Settings } from '../src/tools/metadctl/places/s3-settings.ts';
 
 const HOUR = 3_600_000;
 const NOW = Date.parse('2027-01-31T12:30:00Z');

@@ -5,7 +5,7 @@ import { Store, verifyBackup } from '@metad/kv-store';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../test/wait-for.ts';
-import { type BackupOutcome, Backups, type OpenBackup } from '../src/api/routes/backups.ts';
+import { type BackupOutcome, Backups, type OpenBackup } from '../src/server/api/routes/backups.ts';
 
 /** Free disk space beyond the reserve. */
 const SPARE_BYTES = 2 ** 30;

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultCacheBytes } from '../src/base/config/cache-sizes.ts';
+import { defaultCacheBytes } from '../src/server/config/cache-sizes.ts';
 
 const MIB = 1024 ** 2;
 

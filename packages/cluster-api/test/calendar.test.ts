@@ -2,12 +2,12 @@ import type { Setting } from '@metad/kv-store';
 import { type SettingsReader, USES_SETTING } from '@metad/kv-store/internal';
 import { type Membership, nodeId } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
-import { dueExpiries, readCalendar } from '../src/api/routes/calendar.ts';
-import { issueAuthority, issueNode } from '../src/base/certificates/issue.ts';
-import type { Credentials } from '../src/base/certificates/sign.ts';
-import type { PortTls, TlsConfig } from '../src/base/config/tls.ts';
-import { invitationIdOf, KeyPair, newSecret } from '../src/base/invitations/key-pair.ts';
-import { type StoredInvitation, settingOfInvitation } from '../src/node/learners/invitations.ts';
+import { issueAuthority, issueNode } from '../src/common/certificates/issue.ts';
+import type { Credentials } from '../src/common/certificates/sign.ts';
+import { dueExpiries, readCalendar } from '../src/server/api/routes/calendar.ts';
+import type { PortTls, TlsConfig } from '../src/server/config/tls.ts';
+import { invitationIdOf, KeyPair, newSecret } from '../src/server/invitations/key-pair.ts';
+import { type StoredInvitation, settingOfInvitation } from '../src/server/node/learners/invitations.ts';
 
 const DAY_MS = 86_400_000;
 const START = Date.now();

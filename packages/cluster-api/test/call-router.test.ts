@@ -1,10 +1,10 @@
 import { version } from '@metad/kv-store';
 import { EMPTY_MEMBERSHIP, logIndex, type NodeId, nodeId, term } from '@metad/raft-core';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { CallRouter } from '../src/node/calls/call-router.ts';
-import type { NodeState } from '../src/node/consensus/node-state.ts';
-import { ConsensusMetrics } from '../src/node/metrics/consensus-metrics.ts';
-import type { Call, CallError, CallOutcome } from '../src/peers/wire/call.ts';
+import { CallRouter } from '../src/server/node/calls/call-router.ts';
+import type { NodeState } from '../src/server/node/consensus/node-state.ts';
+import { ConsensusMetrics } from '../src/server/node/metrics/consensus-metrics.ts';
+import type { Call, CallError, CallOutcome } from '../src/server/peers/wire/call.ts';
 
 const call: Call = { type: 'propose', command: new Uint8Array() };
 const logId = { term: term(1), leader: nodeId(1), index: logIndex(5) };

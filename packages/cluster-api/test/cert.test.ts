@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { nodeId } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { clientUri, nodeUri } from '../src/base/certificates/names.ts';
-import { buildProgram } from '../src/metadctl/program.ts';
+import { clientUri, nodeUri } from '../src/common/certificates/names.ts';
+import { buildProgram } from '../src/tools/metadctl/program.ts';
 import * as company from './own-authority.ts';
 
 const DAY_MS = 24 * 60 * 60_000;

@@ -15,15 +15,15 @@ import {
 } from '@metad/kv-store';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { AppliedVersion } from '../src/api/worker/applied-version.ts';
-import { ChannelReplica } from '../src/api/worker/channel-replica.ts';
-import type { ToConsensus, ToHttp } from '../src/api/worker/messages.ts';
+import { AppliedVersion } from '../src/server/api/worker/applied-version.ts';
+import { ChannelReplica } from '../src/server/api/worker/channel-replica.ts';
+import type { ToConsensus, ToHttp } from '../src/server/api/worker/messages.ts';
 import {
   type PackedBatch,
   type PackedProposals,
   packChange,
   unpackProposals,
-} from '../src/api/worker/packing.ts';
+} from '../src/server/api/worker/packing.ts';
 
 let dir: string;
 let store: Store;

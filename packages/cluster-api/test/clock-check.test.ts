@@ -1,7 +1,7 @@
 import { nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { ClockCheck } from '../src/node/checks/clock-check.ts';
+import { ClockCheck } from '../src/server/node/checks/clock-check.ts';
 
 const BEGIN = 1_700_000_000_000;
 const HOUR_MS = 3_600_000;

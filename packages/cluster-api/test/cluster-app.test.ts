@@ -18,13 +18,13 @@ import {
   settingOfToken,
   storedCredential,
 } from '../../metad-api/src/credentials/credential.ts';
-import type { BackupOutcome } from '../src/api/routes/backups.ts';
-import { createClusterApp } from '../src/api/routes/cluster-app.ts';
-import type { NodeStatus } from '../src/api/routes/status-schema.ts';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { WriteTrace } from '../src/node/metrics/write-trace.ts';
-import { ClusterToken } from '../src/peers/handshake/cluster-token.ts';
-import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
+import type { BackupOutcome } from '../src/server/api/routes/backups.ts';
+import { createClusterApp } from '../src/server/api/routes/cluster-app.ts';
+import type { NodeStatus } from '../src/server/api/routes/status-schema.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { WriteTrace } from '../src/server/node/metrics/write-trace.ts';
+import { ClusterToken } from '../src/server/peers/handshake/cluster-token.ts';
+import type { Call, CallOutcome } from '../src/server/peers/wire/call.ts';
 
 let dir: string;
 let store: Store;

@@ -1,7 +1,7 @@
 import { nodeId } from '@metad/raft-core';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ClusterClock } from '../src/node/checks/cluster-clock.ts';
+import { ClusterClock } from '../src/server/node/checks/cluster-clock.ts';
 
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;

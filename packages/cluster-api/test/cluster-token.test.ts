@@ -2,10 +2,10 @@ import { Duplex } from 'node:stream';
 import { nodeId } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { TlsConfig, TlsMode } from '../src/base/config/tls.ts';
-import { ClusterCredentials } from '../src/peers/handshake/cluster-credentials.ts';
-import { ClusterToken, SignedRequest, TokenGate } from '../src/peers/handshake/cluster-token.ts';
-import { acceptedProof } from '../src/peers/handshake/link-proof.ts';
+import type { TlsConfig, TlsMode } from '../src/server/config/tls.ts';
+import { ClusterCredentials } from '../src/server/peers/handshake/cluster-credentials.ts';
+import { ClusterToken, SignedRequest, TokenGate } from '../src/server/peers/handshake/cluster-token.ts';
+import { acceptedProof } from '../src/server/peers/handshake/link-proof.ts';
 
 const TOKEN = 'a-token';
 const HEADERS = { Upgrade: 'metad-peer/2', 'x-metad-node': '1', 'x-metad-instance': 'i', 'x-metad-to': '2' };

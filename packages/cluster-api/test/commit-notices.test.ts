@@ -1,6 +1,6 @@
 import { type AppendEntries, logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { CommitNotices } from '../src/node/consensus/commit-notices.ts';
+import { CommitNotices } from '../src/server/node/consensus/commit-notices.ts';
 
 let sent: Message[] = [];
 let notices: CommitNotices;

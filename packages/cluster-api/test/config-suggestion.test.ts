@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { editDistance, suggestionFor } from '../src/base/config/source.ts';
+import { editDistance, suggestionFor } from '../src/server/config/source.ts';
 
 test('counts inserted, deleted, replaced and swapped letters', () => {
   expect(editDistance('listen', 'listen')).toBe(0);

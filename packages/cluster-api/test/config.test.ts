@@ -3,11 +3,11 @@ import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { issueAuthority, issueNode } from '../src/base/certificates/issue.ts';
-import { loadConfig, USAGE_EXIT_CODE } from '../src/base/config/load-config.ts';
-import type { NodeConfig } from '../src/base/config/node-config.ts';
-import { SETTING_TABLE } from '../src/base/config/settings.ts';
-import { warnOfExpiryDaily } from '../src/base/config/tls.ts';
+import { issueAuthority, issueNode } from '../src/common/certificates/issue.ts';
+import { loadConfig, USAGE_EXIT_CODE } from '../src/server/config/load-config.ts';
+import type { NodeConfig } from '../src/server/config/node-config.ts';
+import { SETTING_TABLE } from '../src/server/config/settings.ts';
+import { warnOfExpiryDaily } from '../src/server/config/tls.ts';
 
 const STRONG_TOKEN = 'ab'.repeat(32);
 const directory = mkdtempSync(join(tmpdir(), 'metad-config-'));

@@ -2,8 +2,12 @@ import { logIndex, type Membership, nodeId, term } from '@metad/raft-core';
 import fc from 'fast-check';
 import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
-import { DigestCheck, MARK_INTERVAL_ENTRIES, partsUpToMarks } from '../src/node/checks/digest-check.ts';
-import type { DigestMark } from '../src/peers/wire/frame.ts';
+import {
+  DigestCheck,
+  MARK_INTERVAL_ENTRIES,
+  partsUpToMarks,
+} from '../src/server/node/checks/digest-check.ts';
+import type { DigestMark } from '../src/server/peers/wire/frame.ts';
 
 /** Nodes with invented digests. Their reports wait until they are delivered. */
 class World {

@@ -1,6 +1,6 @@
 import { type Membership, type NodeId, nodeId } from '@metad/raft-core';
 import { beforeEach, expect, test } from 'vitest';
-import { DiskReports } from '../src/node/disk/disk-watch.ts';
+import { DiskReports } from '../src/server/node/disk/disk-watch.ts';
 
 const [one, two, three, learner] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4)];
 const SHORT = 0;

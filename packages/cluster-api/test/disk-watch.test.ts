@@ -1,8 +1,8 @@
 import { nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { type DiskRoom, type FoundRoom, judge } from '../src/node/disk/disk-reserve.ts';
-import { DiskReports, DiskWatch } from '../src/node/disk/disk-watch.ts';
+import { type DiskRoom, type FoundRoom, judge } from '../src/server/node/disk/disk-reserve.ts';
+import { DiskReports, DiskWatch } from '../src/server/node/disk/disk-watch.ts';
 
 const MIB = 1024 ** 2;
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];

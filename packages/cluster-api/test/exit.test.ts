@@ -8,7 +8,7 @@ function exitAfter(statements: string) {
   const script = `
     import { pbkdf2 } from 'node:crypto';
     import { open, write } from 'node:fs';
-    import { exitNow } from '${new URL('../src/base/process/exit.ts', import.meta.url).href}';
+    import { exitNow } from '${new URL('../src/common/process/exit.ts', import.meta.url).href}';
     ${statements};
     exitNow(7);
   `;

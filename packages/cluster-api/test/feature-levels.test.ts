@@ -1,8 +1,8 @@
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, expect, test, vi } from 'vitest';
-import { FeatureLevels } from '../src/node/calls/feature-levels.ts';
-import { type SupportedLevels, supportedLevels } from '../src/peers/handshake/peer-identity.ts';
+import { FeatureLevels } from '../src/server/node/calls/feature-levels.ts';
+import { type SupportedLevels, supportedLevels } from '../src/server/peers/handshake/peer-identity.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
 
 // In this file the release knows three levels, whatever the real one knows.

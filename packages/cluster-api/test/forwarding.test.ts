@@ -5,11 +5,11 @@ import { logIndex, type NodeId, term } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { isLong, seeds } from '../../../test/effort.ts';
-import { CallRouter } from '../src/node/calls/call-router.ts';
-import { LeaderCalls } from '../src/node/calls/leader-calls.ts';
-import { StateQuota } from '../src/node/calls/state-quota.ts';
-import { ConsensusMetrics } from '../src/node/metrics/consensus-metrics.ts';
-import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
+import { CallRouter } from '../src/server/node/calls/call-router.ts';
+import { LeaderCalls } from '../src/server/node/calls/leader-calls.ts';
+import { StateQuota } from '../src/server/node/calls/state-quota.ts';
+import { ConsensusMetrics } from '../src/server/node/metrics/consensus-metrics.ts';
+import type { Call, CallOutcome } from '../src/server/peers/wire/call.ts';
 import { type Member, NodeCluster, type NodeClusterOptions } from './node-cluster.ts';
 import { withoutLearners } from './without-learners.ts';
 

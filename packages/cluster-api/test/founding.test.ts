@@ -5,16 +5,16 @@ import { pathToFileURL } from 'node:url';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
 import { isLong, seeds } from '../../../test/effort.ts';
-import { Founding, type Sight } from '../src/node/founding/founding.ts';
+import { Founding, type Sight } from '../src/server/node/founding/founding.ts';
 import {
   decodeFoundingView,
   encodeFoundingView,
   type FoundingView,
-} from '../src/peers/handshake/founding-view.ts';
+} from '../src/server/peers/handshake/founding-view.ts';
 import { FoundingWorld } from './founding-world.ts';
 
 const SEEDS = isLong ? 100_000 : 1_000;
-const SOURCE = new URL('../src/node/founding/founding.ts', import.meta.url);
+const SOURCE = new URL('../src/server/node/founding/founding.ts', import.meta.url);
 const MEMBERS = new Map([1, 2, 3].map((id) => [nodeId(id), `10.0.0.${id}:1`]));
 
 /** Returns the first seed that fails, with the reason, or null. */

@@ -1,7 +1,7 @@
 import { WireError } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FrameParser } from '../src/peers/wire/frame.ts';
+import { FrameParser } from '../src/server/peers/wire/frame.ts';
 
 const MAX_FRAME_BYTES = 1000;
 

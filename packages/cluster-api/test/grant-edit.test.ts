@@ -1,9 +1,9 @@
 import { Access } from '@metad/metad-api/internal/access';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Grant, NO_GRANT } from '../src/operator/grant.ts';
-import { editGrant, type GrantFlags } from '../src/operator/grant-edit.ts';
-import { ruleText } from '../src/operator/text.ts';
+import { type Grant, NO_GRANT } from '../src/tools/shared/grant.ts';
+import { editGrant, type GrantFlags } from '../src/tools/shared/grant-edit.ts';
+import { ruleText } from '../src/tools/shared/text.ts';
 
 const ROLE: GrantFlags = { path: [['/role', '/roles/web']] };
 const SECRETS: GrantFlags = { forbid: ['/roles/*/secret'] };

@@ -1,7 +1,7 @@
 import type { ClusterStatus, Silence } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
-import { viewOf } from '../src/operator/cluster-view.ts';
-import { testCluster, warningsOf } from '../src/operator/health.ts';
+import { viewOf } from '../src/tools/shared/cluster-view.ts';
+import { testCluster, warningsOf } from '../src/tools/shared/health.ts';
 
 // Each way in which a member can be unwell, and what health says. Node 1 leads, 2 and 3 follow, and 4 is a learner.
 // test/faults/health.test.ts checks that real nodes report these states.

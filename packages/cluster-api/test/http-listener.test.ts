@@ -4,9 +4,9 @@ import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../test/wait-for.ts';
-import { Connections } from '../src/api/server/connections.ts';
-import { listen } from '../src/api/server/listener.ts';
-import { ListenError, type ServerPort } from '../src/api/server/server-port.ts';
+import { Connections } from '../src/server/api/ports/connections.ts';
+import { listen } from '../src/server/api/ports/listener.ts';
+import { ListenError, type ServerPort } from '../src/server/api/ports/server-port.ts';
 
 const limits = { headerTimeoutMs: 9_000, requestTimeoutMs: 11_000 };
 const open: ServerPort[] = [];

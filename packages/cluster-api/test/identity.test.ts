@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { Store } from '@metad/kv-store';
 import { EMPTY_MEMBERSHIP, type LogId, logIndex, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import type { NodeConfig } from '../src/base/config/node-config.ts';
-import { admitPeer } from '../src/node/membership/admission.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import type { NodeConfig } from '../src/server/config/node-config.ts';
+import { admitPeer } from '../src/server/node/membership/admission.ts';
 import {
   describeIgnoredStart,
   establishIdentity,
   foundingMembers,
   IdentityError,
-} from '../src/node/membership/identity.ts';
+} from '../src/server/node/membership/identity.ts';
 
 let dir: string;
 

@@ -4,18 +4,18 @@ import { join } from 'node:path';
 import { PASS_SETTING, USES_SETTING } from '@metad/kv-store/internal';
 import { type NodeRecord, nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { formatInvitation, parseInvitation } from '../src/base/invitations/invitation-text.ts';
-import { invitationIdOf, KeyPair, learnerIdOf, newSecret } from '../src/base/invitations/key-pair.ts';
-import { followRosters, type Roster, signRoster } from '../src/base/invitations/roster.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { formatInvitation, parseInvitation } from '../src/server/invitations/invitation-text.ts';
+import { invitationIdOf, KeyPair, learnerIdOf, newSecret } from '../src/server/invitations/key-pair.ts';
+import { followRosters, type Roster, signRoster } from '../src/server/invitations/roster.ts';
 import {
   judgeClaim,
   MAX_INVITED_LEARNERS,
   type StoredInvitation,
   settingOfInvitation,
-} from '../src/node/learners/invitations.ts';
-import { describeNode } from '../src/node/membership/describe-node.ts';
-import { firstRoster, SavedRoster, withLearnerId } from '../src/node/membership/own-invitation.ts';
+} from '../src/server/node/learners/invitations.ts';
+import { describeNode } from '../src/server/node/membership/describe-node.ts';
+import { firstRoster, SavedRoster, withLearnerId } from '../src/server/node/membership/own-invitation.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'metad-invitations-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -1,10 +1,10 @@
 import type { ClusterStatus, Silence } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
-import { formatStatus } from '../src/metadctl/cluster/status-output.ts';
-import { type ClusterView, viewOf } from '../src/operator/cluster-view.ts';
-import { testCluster, warningsOf } from '../src/operator/health.ts';
-import { isCatchingUp } from '../src/operator/invited.ts';
-import { formatSpan } from '../src/operator/text.ts';
+import { formatStatus } from '../src/tools/metadctl/cluster/status-output.ts';
+import { type ClusterView, viewOf } from '../src/tools/shared/cluster-view.ts';
+import { testCluster, warningsOf } from '../src/tools/shared/health.ts';
+import { isCatchingUp } from '../src/tools/shared/invited.ts';
+import { formatSpan } from '../src/tools/shared/text.ts';
 
 // What operators see of invited learners. Node 1 leads, 2 and 3 follow, and 4 is a learner that was added by hand.
 

@@ -6,12 +6,12 @@ import { ADMIN, createPortApp, Observer, Transfers } from '@metad/metad-api';
 import { EMPTY_MEMBERSHIP, logIndex, nodeId, term } from '@metad/raft-core';
 import pino from 'pino';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { joinRoute } from '../src/api/routes/join-route.ts';
-import { clusterProblems } from '../src/api/routes/openraft-json.ts';
-import { JOIN, JoinLoop } from '../src/node/membership/join-loop.ts';
-import { PLAIN_LINKS } from '../src/peers/handshake/cluster-credentials.ts';
-import { ASK, CHALLENGE, ClusterToken, SignedRequest } from '../src/peers/handshake/cluster-token.ts';
-import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
+import { joinRoute } from '../src/server/api/routes/join-route.ts';
+import { clusterProblems } from '../src/server/api/routes/openraft-json.ts';
+import { JOIN, JoinLoop } from '../src/server/node/membership/join-loop.ts';
+import { PLAIN_LINKS } from '../src/server/peers/handshake/cluster-credentials.ts';
+import { ASK, CHALLENGE, ClusterToken, SignedRequest } from '../src/server/peers/handshake/cluster-token.ts';
+import type { Call, CallOutcome } from '../src/server/peers/wire/call.ts';
 
 const TOKEN = randomBytes(24).toString('hex');
 const PATIENCE = { timeout: 30_000 };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { parseKvKey } from '../src/api/routes/kv-routes.ts';
-import { kvKeyOf } from '../src/api/routes/read-all.ts';
+import { parseKvKey } from '../src/server/api/routes/kv-routes.ts';
+import { kvKeyOf } from '../src/server/api/routes/read-all.ts';
 
 const limits = { maxPathBytes: 20, maxPathDepth: 3 };
 

@@ -5,7 +5,7 @@ import { nodeId } from '@metad/raft-core';
 import { afterEach, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../test/wait-for.ts';
 import { giveOldLayout } from '../../kv-store/test/old-states.ts';
-import { hasTurn } from '../src/node/snapshots/layout-conversion.ts';
+import { hasTurn } from '../src/server/node/snapshots/layout-conversion.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
 
 let cluster: NodeCluster | undefined;

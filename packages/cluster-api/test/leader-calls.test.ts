@@ -1,10 +1,10 @@
 import { type Command, decodeCommand, encodeCommand, StateDatabase, writeOf } from '@metad/kv-store';
 import { type NodeId, nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { LeaderCalls } from '../src/node/calls/leader-calls.ts';
-import { StateQuota } from '../src/node/calls/state-quota.ts';
-import type { IdentifyOutcome } from '../src/peers/transport.ts';
-import type { Call, CallOutcome } from '../src/peers/wire/call.ts';
+import { LeaderCalls } from '../src/server/node/calls/leader-calls.ts';
+import { StateQuota } from '../src/server/node/calls/state-quota.ts';
+import type { IdentifyOutcome } from '../src/server/peers/transport.ts';
+import type { Call, CallOutcome } from '../src/server/peers/wire/call.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
 import { withoutLearners } from './without-learners.ts';
 

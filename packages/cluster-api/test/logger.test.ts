@@ -3,8 +3,8 @@ import { closeSync, openSync } from 'node:fs';
 import { nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
 import { LINUX_ONLY } from '../../../test/skips.ts';
-import type { LogLevel } from '../src/base/config/node-config.ts';
-import { coloured, createLogger } from '../src/base/process/logger.ts';
+import type { LogLevel } from '../src/server/config/node-config.ts';
+import { coloured, createLogger } from '../src/server/process/logger.ts';
 
 async function captureLines(options: { readonly pretty: boolean; readonly logLevel?: LogLevel }) {
   const lines: string[] = [];
@@ -64,7 +64,7 @@ const FULL = '/dev/full';
 
 test('a process continues when the disk of its log is full, and can exit', LINUX_ONLY, () => {
   const script = `
-    import { createLogger } from ${JSON.stringify(new URL('../src/base/process/logger.ts', import.meta.url).href)};
+    import { createLogger } from ${JSON.stringify(new URL('../src/server/process/logger.ts', import.meta.url).href)};
     const logger = createLogger({ id: 7, logLevel: 'info' });
     let lines = 0;
     const timer = setInterval(() => {

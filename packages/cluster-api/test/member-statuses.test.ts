@@ -1,8 +1,8 @@
 import { nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
 import { listening } from '../../metad-api/test/listening.ts';
-import { readMemberStatuses } from '../src/api/routes/member-statuses.ts';
-import { MEMBER_STATUS, type NodeStatus } from '../src/api/routes/status-schema.ts';
+import { readMemberStatuses } from '../src/server/api/routes/member-statuses.ts';
+import { MEMBER_STATUS, type NodeStatus } from '../src/server/api/routes/status-schema.ts';
 
 const logId = { leader_id: { term: 3, node_id: 1 }, index: 9 };
 /** All fields of release 0.1.0. */

@@ -1,7 +1,7 @@
 import { logIndex, type NodeId, nodeId, type RaftPlace, type StoredMembership, term } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { PeerList, reachesQuorum } from '../src/node/consensus/members.ts';
-import type { PeerIdentity } from '../src/peers/handshake/peer-identity.ts';
+import { PeerList, reachesQuorum } from '../src/server/node/consensus/members.ts';
+import type { PeerIdentity } from '../src/server/peers/handshake/peer-identity.ts';
 
 function stored(index: number, addresses: readonly string[]): StoredMembership {
   const nodes = new Map(addresses.map((addr, i): [NodeId, { addr: string }] => [nodeId(i + 1), { addr }]));

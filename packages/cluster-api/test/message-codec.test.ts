@@ -3,8 +3,8 @@ import { logIndex, type Message, nodeId, term } from '@metad/raft-core';
 import fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
-import { encodeFrame, FRAME_HEADER_BYTES } from '../src/peers/wire/frame.ts';
-import { messageBytesAtMost, readMessage, writeMessage } from '../src/peers/wire/message-codec.ts';
+import { encodeFrame, FRAME_HEADER_BYTES } from '../src/server/peers/wire/frame.ts';
+import { messageBytesAtMost, readMessage, writeMessage } from '../src/server/peers/wire/message-codec.ts';
 import { messages } from './peer-arbitraries.ts';
 
 function decode(bytes: Uint8Array): Message {

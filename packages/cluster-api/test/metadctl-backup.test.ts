@@ -15,7 +15,7 @@ import { buildSnapshot, Store } from '@metad/kv-store';
 import { MetadManageClient } from '@metad/metad-api/client';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { waitFor } from '../../../test/wait-for.ts';
-import { backUp } from '../src/metadctl/backups/backup.ts';
+import { backUp } from '../src/tools/metadctl/backups/backup.ts';
 
 // The node sends damaged or incomplete backups. Only a complete one may be stored under the requested name.
 

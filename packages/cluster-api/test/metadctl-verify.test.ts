@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { buildSnapshot, encodeCommand, Store, writeOf } from '@metad/kv-store';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { verify } from '../src/metadctl/backups/verify.ts';
+import { verify } from '../src/tools/metadctl/backups/verify.ts';
 
 // Compares backups of nodes that have applied the same log. A row that was changed outside of the log must be found.
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { planReload } from '../src/base/config/reload-plan.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { planReload } from '../src/server/config/reload-plan.ts';
 
 test.each([
   ['--network_listen', '127.0.0.1:81', 'expected NAME=HOST:PORT'],

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Membership, nodeId } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NewAddresses } from '../src/node/calls/moved-members.ts';
+import { NewAddresses } from '../src/server/node/calls/moved-members.ts';
 
 let dir: string;
 

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { Connections } from '../src/api/server/connections.ts';
-import { listen } from '../src/api/server/listener.ts';
-import { ListenError } from '../src/api/server/server-port.ts';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import type { NodeConfig } from '../src/base/config/node-config.ts';
-import { type BoundPorts, NodePorts } from '../src/daemon/node-ports.ts';
-import { ClusterCredentials } from '../src/peers/handshake/cluster-credentials.ts';
+import { Connections } from '../src/server/api/ports/connections.ts';
+import { listen } from '../src/server/api/ports/listener.ts';
+import { ListenError } from '../src/server/api/ports/server-port.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import type { NodeConfig } from '../src/server/config/node-config.ts';
+import { type BoundPorts, NodePorts } from '../src/server/daemon/node-ports.ts';
+import { ClusterCredentials } from '../src/server/peers/handshake/cluster-credentials.ts';
 
 /** A configuration with free ports, except for the given ones. */
 function config(given: Readonly<Record<string, number>> = {}): NodeConfig {

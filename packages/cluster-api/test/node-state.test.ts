@@ -9,7 +9,7 @@ import {
 } from '@metad/raft-core';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { Removal, StateTracker } from '../src/node/consensus/node-state.ts';
+import { Removal, StateTracker } from '../src/server/node/consensus/node-state.ts';
 
 const at = (index: number): LogId => ({ term: term(1), leader: nodeId(1), index: logIndex(index) });
 const place = (committed: LogId, leader: number | null = null) => ({

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { StateDatabase, Store } from '@metad/kv-store';
 import { logIndex, nodeId, type RaftStatus, term } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { statusOf } from '../src/api/routes/node-status.ts';
+import { statusOf } from '../src/server/api/routes/node-status.ts';
 import {
   callAnswer,
   clusterProblems,
   statusAnswer,
   stringifyBigJson,
-} from '../src/api/routes/openraft-json.ts';
-import { STATUS_ANSWER } from '../src/api/routes/status-schema.ts';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { problemOf } from '../src/node/calls/problem.ts';
-import { QuorumContact } from '../src/node/consensus/members.ts';
+} from '../src/server/api/routes/openraft-json.ts';
+import { STATUS_ANSWER } from '../src/server/api/routes/status-schema.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { problemOf } from '../src/server/node/calls/problem.ts';
+import { QuorumContact } from '../src/server/node/consensus/members.ts';
 
 const logId = { term: term(3), leader: nodeId(1), index: logIndex(9) };
 const membership = {

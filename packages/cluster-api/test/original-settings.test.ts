@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { parseConfigFile } from '../src/base/config/file.ts';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { checkOriginal } from '../src/base/config/original.ts';
+import { parseConfigFile } from '../src/server/config/file.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { checkOriginal } from '../src/server/config/original.ts';
 
 // The command line and the file of the original Metad.
 

@@ -1,11 +1,11 @@
 import { type AppliedBatch, type Change, version } from '@metad/kv-store';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { AppliedVersion } from '../src/api/worker/applied-version.ts';
-import { ChangeDemand, QUIET_MS } from '../src/api/worker/change-demand.ts';
-import type { ToHttp } from '../src/api/worker/messages.ts';
-import { Outbox } from '../src/api/worker/outbox.ts';
-import { unpackBatch } from '../src/api/worker/packing.ts';
+import { AppliedVersion } from '../src/server/api/worker/applied-version.ts';
+import { ChangeDemand, QUIET_MS } from '../src/server/api/worker/change-demand.ts';
+import type { ToHttp } from '../src/server/api/worker/messages.ts';
+import { Outbox } from '../src/server/api/worker/outbox.ts';
+import { unpackBatch } from '../src/server/api/worker/packing.ts';
 
 function change(at: number): Change {
   return { type: 'data', version: version(at), paths: [`/${at}`], appeared: 0 };

@@ -1,7 +1,7 @@
 import { nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { type PeerEvent, PeerEventLog } from '../src/peers/events.ts';
+import { type PeerEvent, PeerEventLog } from '../src/server/peers/events.ts';
 
 const failed = (reason: string, node = 2): PeerEvent => ({
   type: 'dialFailed',

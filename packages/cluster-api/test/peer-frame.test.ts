@@ -4,17 +4,17 @@ import { SIGNING_ALGORITHMS, WireError } from '@metad/kv-store/internal';
 import { type LogId, logIndex, type Membership, type Message, nodeId, term } from '@metad/raft-core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { CallError } from '../src/peers/wire/call.ts';
-import { frameForFirstProtocol } from '../src/peers/wire/first-protocol.ts';
+import type { CallError } from '../src/server/peers/wire/call.ts';
+import { frameForFirstProtocol } from '../src/server/peers/wire/first-protocol.ts';
 import {
   decodeFrame,
   encodeFrame,
   encodeFrameParts,
   FRAME_HEADER_BYTES,
   type PeerFrame,
-} from '../src/peers/wire/frame.ts';
-import { PEER_PROTOCOL_VERSION } from '../src/peers/wire/protocol.ts';
-import type { SnapshotFrame } from '../src/peers/wire/snapshot-frame.ts';
+} from '../src/server/peers/wire/frame.ts';
+import { PEER_PROTOCOL_VERSION } from '../src/server/peers/wire/protocol.ts';
+import type { SnapshotFrame } from '../src/server/peers/wire/snapshot-frame.ts';
 import { callOutcomes, calls, digestMarks, messages, snapshotFrames } from './peer-arbitraries.ts';
 
 const tokenOrders = fc.record({

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { type LogId, logIndex, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
-import { ASK, CHALLENGE, SignedRequest, TokenGate } from '../src/peers/handshake/cluster-token.ts';
+import { ASK, CHALLENGE, SignedRequest, TokenGate } from '../src/server/peers/handshake/cluster-token.ts';
 import {
   dialHeaders,
   judgeAnswer,
@@ -9,8 +9,8 @@ import {
   printable,
   readRefusal,
   type UpgradeVerdict,
-} from '../src/peers/handshake/handshake.ts';
-import { type PeerIdentity, readIdentity } from '../src/peers/handshake/peer-identity.ts';
+} from '../src/server/peers/handshake/handshake.ts';
+import { type PeerIdentity, readIdentity } from '../src/server/peers/handshake/peer-identity.ts';
 
 function membershipAt(index: number, inTerm = 2): LogId {
   return { term: term(inTerm), leader: nodeId(1), index: logIndex(index) };

@@ -3,11 +3,11 @@ import { duplexPair } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KEY_PROOF } from '../src/peers/invited/dialogue.ts';
-import { DEFAULT_PEER_LIMITS } from '../src/peers/limits.ts';
-import { type LinkHandlers, PeerLink } from '../src/peers/link.ts';
-import { PEER_PROTOCOL_VERSION } from '../src/peers/wire/protocol.ts';
-import { silent } from '../src/peers/wire/survey-call.ts';
+import { KEY_PROOF } from '../src/server/peers/invited/dialogue.ts';
+import { DEFAULT_PEER_LIMITS } from '../src/server/peers/limits.ts';
+import { type LinkHandlers, PeerLink } from '../src/server/peers/link.ts';
+import { PEER_PROTOCOL_VERSION } from '../src/server/peers/wire/protocol.ts';
+import { silent } from '../src/server/peers/wire/survey-call.ts';
 import { DONE, TestPeer, until } from './peer-harness.ts';
 
 const LONG_MS = 3_600_000;

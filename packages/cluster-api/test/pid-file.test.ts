@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { PidFile, PidFileError } from '../src/base/process/pid-file.ts';
+import { PidFile, PidFileError } from '../src/common/process/pid-file.ts';
 
 function scratch(): string {
   const directory = mkdtempSync(join(tmpdir(), 'metad-pid-'));

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ReadAhead } from '../src/node/snapshots/transfer.ts';
+import { ReadAhead } from '../src/server/node/snapshots/transfer.ts';
 
 const BYTES = new Uint8Array([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
 

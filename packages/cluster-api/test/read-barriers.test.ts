@@ -1,7 +1,7 @@
 import type { BarrierOutcome } from '@metad/metad-api';
 import { logIndex, type ReadId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { ReadBarriers } from '../src/node/consensus/read-barriers.ts';
+import { ReadBarriers } from '../src/server/node/consensus/read-barriers.ts';
 
 function barriers() {
   const asked: ReadId[] = [];

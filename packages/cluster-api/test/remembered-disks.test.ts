@@ -1,7 +1,7 @@
 import type { PeerDisks } from '@metad/kv-store';
 import { logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, expect, test, vi } from 'vitest';
-import { RememberedDisks } from '../src/node/checks/remembered-disks.ts';
+import { RememberedDisks } from '../src/server/node/checks/remembered-disks.ts';
 
 const TWO = { node: nodeId(2), instance: 'two' };
 const THREE = { node: nodeId(3), instance: 'three' };

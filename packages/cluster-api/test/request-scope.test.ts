@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 const script = `
   import { get } from 'node:http';
   import { assert } from '@metad/raft-core';
-  import { Connections } from '${new URL('../src/api/server/connections.ts', import.meta.url).href}';
-  import { listen } from '${new URL('../src/api/server/listener.ts', import.meta.url).href}';
-  import { failRequest } from '${new URL('../src/api/server/request-scope.ts', import.meta.url).href}';
+  import { Connections } from '${new URL('../src/server/api/ports/connections.ts', import.meta.url).href}';
+  import { listen } from '${new URL('../src/server/api/ports/listener.ts', import.meta.url).href}';
+  import { failRequest } from '${new URL('../src/server/api/ports/request-scope.ts', import.meta.url).href}';
 
   const handleException = (error) => {
     if (!failRequest(error)) process.exit(error.message === 'an invariant' ? 7 : 1);

@@ -1,6 +1,6 @@
 import type { RequestReport } from '@metad/metad-api';
 import { expect, test } from 'vitest';
-import { HttpMetrics, RequestMetrics } from '../src/api/server/metrics.ts';
+import { HttpMetrics, RequestMetrics } from '../src/server/api/ports/metrics.ts';
 
 function report(more: Partial<RequestReport> = {}): RequestReport {
   const own = { app: 'manage', method: 'PUT', route: '/v1/data', status: 200, seconds: 0.002 } as const;

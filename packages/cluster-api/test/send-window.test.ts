@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SendWindow } from '../src/node/snapshots/transfer.ts';
+import { SendWindow } from '../src/server/node/snapshots/transfer.ts';
 
 const LIMITS = { chunkBytes: 10, maxWindowBytes: 50, confirmMs: 20 };
 

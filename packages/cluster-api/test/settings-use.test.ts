@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import type { MetadSettings } from '@metad/metad-api';
 import { nodeId, type RaftConfig } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
-import { issueAuthority, issueNode } from '../src/base/certificates/issue.ts';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { metadSettings, type NodeConfig, raftConfig } from '../src/base/config/node-config.ts';
-import type { SettingName } from '../src/base/config/settings.ts';
-import { formatInvitation } from '../src/base/invitations/invitation-text.ts';
-import { newSecret } from '../src/base/invitations/key-pair.ts';
+import { issueAuthority, issueNode } from '../src/common/certificates/issue.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { metadSettings, type NodeConfig, raftConfig } from '../src/server/config/node-config.ts';
+import type { SettingName } from '../src/server/config/settings.ts';
+import { formatInvitation } from '../src/server/invitations/invitation-text.ts';
+import { newSecret } from '../src/server/invitations/key-pair.ts';
 
 // Checks that each setting reaches the configuration of the part that uses it. The effect on a running node is tested in
 // test/e2e/operation/settings*.test.ts.

@@ -10,10 +10,10 @@ import {
 } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { ConsensusMetrics } from '../src/node/metrics/consensus-metrics.ts';
-import { DEFAULT_SNAPSHOT_LIMITS } from '../src/node/snapshots/limits.ts';
-import { SnapshotSender } from '../src/node/snapshots/sender.ts';
-import type { SnapshotChannel } from '../src/peers/transport.ts';
+import { ConsensusMetrics } from '../src/server/node/metrics/consensus-metrics.ts';
+import { DEFAULT_SNAPSHOT_LIMITS } from '../src/server/node/snapshots/limits.ts';
+import { SnapshotSender } from '../src/server/node/snapshots/sender.ts';
+import type { SnapshotChannel } from '../src/server/peers/transport.ts';
 
 // In which order the peers of a leader get their snapshots. Nodes 1 to 5 vote, and the others are invited learners.
 

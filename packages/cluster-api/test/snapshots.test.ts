@@ -3,7 +3,7 @@ import { encodeCommand, StateDatabase } from '@metad/kv-store';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { afterEach, expect, test } from 'vitest';
 import { waitFor } from '../../../test/wait-for.ts';
-import type { SnapshotFrame } from '../src/peers/wire/snapshot-frame.ts';
+import type { SnapshotFrame } from '../src/server/peers/wire/snapshot-frame.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
 
 let cluster: NodeCluster;

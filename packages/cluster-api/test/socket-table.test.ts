@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { SocketTable } from '../src/api/server/socket-table.ts';
+import { SocketTable } from '../src/server/api/ports/socket-table.ts';
 
 test('a table of sockets acts like a Map', () => {
   const step = fc.record({ which: fc.nat(5), value: fc.option(fc.nat()) });

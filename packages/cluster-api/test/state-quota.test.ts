@@ -1,6 +1,6 @@
 import { encodeCommand } from '@metad/kv-store';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { StateQuota } from '../src/node/calls/state-quota.ts';
+import { StateQuota } from '../src/server/node/calls/state-quota.ts';
 
 const PUT = encodeCommand({ type: 'merge', tree: 'data', leaves: [['/a', 'x'.repeat(100)]] });
 const GIB = 1024 ** 3;

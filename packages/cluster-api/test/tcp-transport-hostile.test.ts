@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { logIndex, type Message, nodeId, term } from '@metad/raft-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { decodeFrame, encodeFrame, FrameParser, type PeerFrame } from '../src/peers/wire/frame.ts';
+import { decodeFrame, encodeFrame, FrameParser, type PeerFrame } from '../src/server/peers/wire/frame.ts';
 import { heartbeat, TestPeer, until, upgradeRaw } from './peer-harness.ts';
 
 /** Returns the data that arrives until the other end closes the connection. */

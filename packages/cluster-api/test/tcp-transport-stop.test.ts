@@ -1,7 +1,7 @@
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { ClusterToken } from '../src/peers/handshake/cluster-token.ts';
-import { createTcpTransport } from '../src/peers/tcp-transport.ts';
+import { ClusterToken } from '../src/server/peers/handshake/cluster-token.ts';
+import { createTcpTransport } from '../src/server/peers/tcp-transport.ts';
 import { heartbeat, TestPeer, until } from './peer-harness.ts';
 
 // This test must be the first in its file, and the file runs in its own process. So everything that is open belongs

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { logIndex, nodeId } from '@metad/raft-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { ProtocolRange } from '../src/peers/wire/protocol.ts';
+import type { ProtocolRange } from '../src/server/peers/wire/protocol.ts';
 import { heartbeat, membershipAt, rounds, TestPeer, until, upgradeRaw } from './peer-harness.ts';
 
 test('three nodes that know each other exchange messages, in order', async () => {

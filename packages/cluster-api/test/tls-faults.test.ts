@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { type ConfigOutcome, loadConfig } from '../src/base/config/load-config.ts';
-import { planReload } from '../src/base/config/reload-plan.ts';
-import { verifyStart } from '../src/base/config/verify-start.ts';
+import { type ConfigOutcome, loadConfig } from '../src/server/config/load-config.ts';
+import { planReload } from '../src/server/config/reload-plan.ts';
+import { verifyStart } from '../src/server/config/verify-start.ts';
 import { authority, DAY_MS, leaf, type Profile } from './own-authority.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'metad-tls-'));

@@ -6,9 +6,9 @@ import { hostOf } from '../../../examples/learner-capacity/fleet.ts';
 import { reservePorts } from '../../../test/harness/ports.ts';
 import { recordStatements } from '../../../test/statements.ts';
 import { waitFor } from '../../../test/wait-for.ts';
-import { HttpThread } from '../src/api/worker/http-thread.ts';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { WriteTrace } from '../src/node/metrics/write-trace.ts';
+import { HttpThread } from '../src/server/api/worker/http-thread.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { WriteTrace } from '../src/server/node/metrics/write-trace.ts';
 import { type Member, NodeCluster } from './node-cluster.ts';
 
 // What a request costs three nodes besides its work on the state, which metad-api's costs.test.ts counts. Raise a count

@@ -8,11 +8,11 @@ import { StateDatabase, Store, version, type WriteResult } from '@metad/kv-store
 import { continueOnRead, Transfers } from '@metad/metad-api';
 import { EMPTY_MEMBERSHIP, logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { createClusterApp } from '../src/api/routes/cluster-app.ts';
-import { loadConfig } from '../src/base/config/load-config.ts';
-import { WriteTrace } from '../src/node/metrics/write-trace.ts';
-import { ClusterToken } from '../src/peers/handshake/cluster-token.ts';
-import type { CallOutcome } from '../src/peers/wire/call.ts';
+import { createClusterApp } from '../src/server/api/routes/cluster-app.ts';
+import { loadConfig } from '../src/server/config/load-config.ts';
+import { WriteTrace } from '../src/server/node/metrics/write-trace.ts';
+import { ClusterToken } from '../src/server/peers/handshake/cluster-token.ts';
+import type { CallOutcome } from '../src/server/peers/wire/call.ts';
 
 interface Answer {
   readonly status: number | undefined;

@@ -1,7 +1,7 @@
 import { type Entry, type LogId, logIndex, nodeId, term } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { MetricRegistry } from '../src/node/metrics/metric-registry.ts';
-import { WRITE_STAGES, WriteTrace } from '../src/node/metrics/write-trace.ts';
+import { MetricRegistry } from '../src/server/node/metrics/metric-registry.ts';
+import { WRITE_STAGES, WriteTrace } from '../src/server/node/metrics/write-trace.ts';
 
 const command = (byte: number) => new Uint8Array([byte]);
 

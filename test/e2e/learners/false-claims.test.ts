@@ -1,13 +1,13 @@
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { z } from 'zod';
-import { KeyPair, newSecret } from '../../../packages/cluster-api/src/base/invitations/key-pair.ts';
+import { KeyPair, newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
 import {
   Dialogue,
   type LEARNER,
   QUESTION,
   VERDICT,
   VOTER,
-} from '../../../packages/cluster-api/src/peers/invited/dialogue.ts';
+} from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';

@@ -3,21 +3,21 @@ import http from 'node:http';
 import { nodeId } from '@metad/raft-core';
 import { expect, onTestFinished, test } from 'vitest';
 import type { z } from 'zod';
-import { formatInvitation } from '../../../packages/cluster-api/src/base/invitations/invitation-text.ts';
-import { KeyPair, newSecret } from '../../../packages/cluster-api/src/base/invitations/key-pair.ts';
+import { formatInvitation } from '../../../packages/cluster-api/src/server/invitations/invitation-text.ts';
+import { KeyPair, newSecret } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
 import {
   type Roster,
   type SignedRoster,
   signRoster,
-} from '../../../packages/cluster-api/src/base/invitations/roster.ts';
+} from '../../../packages/cluster-api/src/server/invitations/roster.ts';
 import {
   Dialogue,
   LEARNER,
   QUESTION,
   VERDICT,
   VOTER,
-} from '../../../packages/cluster-api/src/peers/invited/dialogue.ts';
-import { acceptEncrypted } from '../../../packages/cluster-api/src/peers/invited/encrypt.ts';
+} from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
+import { acceptEncrypted } from '../../../packages/cluster-api/src/server/peers/invited/encrypt.ts';
 import { releasePorts, reservePorts } from '../../harness/ports.ts';
 import { LEVELS, TestLearner } from './test-learner.ts';
 

@@ -6,23 +6,29 @@ import type { NodeId } from '@metad/raft-core';
 import {
   type Invitation,
   parseInvitation,
-} from '../../../packages/cluster-api/src/base/invitations/invitation-text.ts';
+} from '../../../packages/cluster-api/src/server/invitations/invitation-text.ts';
 import {
   KeyPair,
   learnerIdOf,
   newSecret,
-} from '../../../packages/cluster-api/src/base/invitations/key-pair.ts';
-import type { Roster } from '../../../packages/cluster-api/src/base/invitations/roster.ts';
-import type { Verdict } from '../../../packages/cluster-api/src/peers/invited/dialogue.ts';
-import { dialEncrypted, type Encrypted } from '../../../packages/cluster-api/src/peers/invited/encrypt.ts';
-import { greetVoter, type Trust } from '../../../packages/cluster-api/src/peers/invited/greet-voter.ts';
-import type { Call, CallOutcome } from '../../../packages/cluster-api/src/peers/wire/call.ts';
+} from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
+import type { Roster } from '../../../packages/cluster-api/src/server/invitations/roster.ts';
+import type { Verdict } from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
+import {
+  dialEncrypted,
+  type Encrypted,
+} from '../../../packages/cluster-api/src/server/peers/invited/encrypt.ts';
+import {
+  greetVoter,
+  type Trust,
+} from '../../../packages/cluster-api/src/server/peers/invited/greet-voter.ts';
+import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import {
   decodeFrame,
   encodeFrame,
   FrameParser,
   type PeerFrame,
-} from '../../../packages/cluster-api/src/peers/wire/frame.ts';
+} from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
 
 export const LEVELS = { known: MAX_FEATURE_LEVEL, allowed: MAX_FEATURE_LEVEL };
 const PING_INTERVAL_MS = 1_000;

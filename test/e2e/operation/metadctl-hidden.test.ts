@@ -4,7 +4,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { planChanges } from '../../../packages/cluster-api/src/metadctl/data/data-changes.ts';
+import { planChanges } from '../../../packages/cluster-api/src/tools/metadctl/data/data-changes.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';
 import type { Ran } from '../../harness/metadctl.ts';

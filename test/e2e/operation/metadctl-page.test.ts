@@ -4,7 +4,7 @@ import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
-import { buildProgram } from '../../../packages/cluster-api/src/metadctl/program.ts';
+import { buildProgram } from '../../../packages/cluster-api/src/tools/metadctl/program.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';

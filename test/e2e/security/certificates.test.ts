@@ -11,8 +11,8 @@ import {
   issueAuthority,
   issueClient,
   issueNode,
-} from '../../../packages/cluster-api/src/base/certificates/issue.ts';
-import type { Credentials } from '../../../packages/cluster-api/src/base/certificates/sign.ts';
+} from '../../../packages/cluster-api/src/common/certificates/issue.ts';
+import type { Credentials } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';

@@ -9,10 +9,10 @@ import {
   issueAuthority,
   issueClient,
   issueNode,
-} from '../../../packages/cluster-api/src/base/certificates/issue.ts';
-import type { Credentials } from '../../../packages/cluster-api/src/base/certificates/sign.ts';
-import { connect } from '../../../packages/cluster-api/src/base/tls/connect.ts';
-import { sharedKeyOf } from '../../../packages/cluster-api/src/base/tls/shared-key.ts';
+} from '../../../packages/cluster-api/src/common/certificates/issue.ts';
+import type { Credentials } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
+import { connect } from '../../../packages/cluster-api/src/server/tls/connect.ts';
+import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 

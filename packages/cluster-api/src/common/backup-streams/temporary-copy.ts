@@ -1,0 +1,78 @@
+import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { StoreError } from '@metad/kv-store';
+import { isRunning } from '../process/pid-file.ts';
+import { reasonOf } from '../process/reason.ts';
+
+export interface TemporaryCopy {
+  /** Errors about the content use this name instead of the temporary one. */
+  readonly name: string;
+  /** Default: `TMPDIR`. */
+  readonly parent?: string | undefined;
+}
+
+/** Gives `use` a path in a new private directory, and removes that afterwards. SQLite reads a backup only from a file. */
+export async function withTemporaryCopy<T>(
+  { name, parent }: TemporaryCopy,
+  use: (file: string) => Promise<T>,
+): Promise<T> {
+  const directory = createPrivateDirectory(parent);
+  const file = join(directory, 'backup');
+  const remove = (): void => rmSync(directory, { recursive: true, force: true });
+  process.once('exit', remove);
+  try {
+    return await use(file);
+  } catch (error) {
+    if (error instanceof StoreError && error.code !== 'io')
+      error.message = error.message.split(file).join(name);
+    throw error;
+  } finally {
+    process.off('exit', remove);
+    remove();
+  }
+}
+
+/** A process id means something only on its own machine, and a folder may be shared. */
+const BEGINNING = `metad-backup-${encodeURIComponent(hostname())}-`;
+
+function createPrivateDirectory(parent: string | undefined): string {
+  try {
+    removeAbandonedCopies(parent);
+    return mkdtempSync(join(parent ?? tmpdir(), `${BEGINNING}${process.pid}-${startOf(process.pid)}-`));
+  } catch (error) {
+    const advice = parent === undefined ? '; set TMPDIR to a writable directory' : '';
+    throw new StoreError('io', `cannot make a temporary copy of the backup: ${reasonOf(error)}${advice}`);
+  }
+}
+
+/** Removes the copies of this user's processes that were killed before they could do that. */
+export function removeAbandonedCopies(parent = tmpdir()): void {
+  for (const name of namesIn(parent)) {
+    const [, pid, start] =
+      (name.startsWith(BEGINNING) && /^(\d{1,9})-(\d+)-\w{6}$/.exec(name.slice(BEGINNING.length))) || [];
+    if (pid === undefined || (isRunning(Number(pid)) && startOf(Number(pid)) === start)) continue;
+    const stats = lstatSync(join(parent, name), { throwIfNoEntry: false });
+    if (stats?.isDirectory() && stats.uid === process.getuid?.())
+      rmSync(join(parent, name), { recursive: true, force: true });
+  }
+}
+
+/** When a process began, in clock ticks since the boot. After a reboot, or in a new container, its id is another's. */
+function startOf(pid: number): string {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    return stat.slice(stat.lastIndexOf(')')).split(' ')[20] ?? '0';
+  } catch {
+    return '0';
+  }
+}
+
+/** A directory may allow writing, but not listing. */
+function namesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,157 @@
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import {
+  type BudgetsInUse,
+  type BudgetUse,
+  isHeldRoute,
+  type ReadsWithoutToken,
+  type RequestReport,
+  type TransfersInUse,
+} from '@metad/metad-api';
+import { MALFORMED_ROUTE } from '@metad/metad-api/internal';
+import { Counter, Histogram } from 'prom-client';
+import type { TlsConfig } from '../../config/tls.ts';
+import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
+
+/** The two threads need different prefixes, because their metrics appear on the same page. */
+type Prefix = 'metad_http' | 'metad_cluster_http';
+
+/** The connections of a port. */
+type PortUse = { readonly budget: BudgetUse; readonly pipelined: { readonly size: number } };
+
+type Labels = { readonly port?: string };
+
+const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 60];
+
+const BATCH_REQUESTS = 256;
+
+/**
+ * Counts and times answered requests. prom-client gets them in batches, and before each scrape. Calling it after each
+ * request took 5 µs, a tenth of a metadata read; in a loop it takes 0.7 µs.
+ */
+export class RequestMetrics extends MetricRegistry {
+  readonly #count: Counter<'app' | 'route' | 'method' | 'status'>;
+  readonly #seconds: Histogram<'app' | 'route'>;
+  readonly #batch: RequestReport[] = [];
+
+  constructor(prefix: Prefix) {
+    super();
+    const common = { registers: [this], collect: () => this.#flush() };
+    this.#count = new Counter({
+      name: `${prefix}_requests_total`,
+      help: 'Answered requests.',
+      labelNames: ['app', 'route', 'method', 'status'],
+      ...common,
+    });
+    this.#seconds = new Histogram({
+      name: `${prefix}_request_seconds`,
+      help: 'Time from a request to its answer, without waits and streams.',
+      labelNames: ['app', 'route'],
+      buckets: BUCKETS_SECONDS,
+      ...common,
+    });
+  }
+
+  observe(report: RequestReport): void {
+    if (this.#batch.push(report) >= BATCH_REQUESTS) this.#flush();
+  }
+
+  #flush(): void {
+    const reports = this.#batch.splice(0);
+    let alike = 0;
+    for (const [i, { app, route, method, status, seconds }] of reports.entries()) {
+      const next = reports[i + 1];
+      alike += 1;
+      if (next?.route !== route || next.status !== status || next.method !== method || next.app !== app) {
+        this.#count.inc({ app, route, method, status }, alike);
+        alike = 0;
+      }
+      // The time of a wait or a stream depends on the client, not on this node.
+      if (!isHeldRoute(route) && route !== MALFORMED_ROUTE) this.#seconds.observe({ app, route }, seconds);
+    }
+  }
+}
+
+/** The metrics of the HTTP thread. */
+export class HttpMetrics extends RequestMetrics {
+  readonly ignoredForwards = this.counter(
+    'metad_forwarded_for_ignored_total',
+    'Requests whose X-Forwarded-For was ignored under --xff, because the sender is not in --trusted_proxies.',
+  );
+  readonly ignoredWaits = this.counter(
+    'metad_wait_ignored_total',
+    'Metadata reads that were answered at once, because their parameter wait is neither true nor false.',
+  );
+  readonly #lag = this.gauge(
+    'metad_http_thread_eventloop_lag_seconds',
+    'Event loop delay of the HTTP thread: 99th percentile since the last scrape.',
+  );
+  readonly #delay = monitorEventLoopDelay();
+
+  constructor() {
+    super('metad_http');
+    this.#delay.enable();
+  }
+
+  text(
+    { waits, queue, transfers }: BudgetsInUse,
+    connections: Readonly<Record<'metadata' | 'manage', PortUse>>,
+    readsWithoutToken: ReadsWithoutToken,
+  ): Promise<string> {
+    this.#lag.set(this.#delay.percentile(99) / 1e9);
+    this.#delay.reset();
+    const sample = new MetricRegistry();
+    budget(sample, 'metad_waiters', 'Waits and streams that are open.').set(waits);
+    budget(sample, 'metad_large_answers_queued', 'Requests that wait until a large answer can begin.').set(
+      queue,
+    );
+    sampleHttpBudgets(sample, 'metad_http', transfers, [
+      [{ port: 'metadata' }, connections.metadata],
+      [{ port: 'manage' }, connections.manage],
+    ]);
+    const help = 'Reads without a valid session token, by mode.';
+    const reads = sample.counter('metad_reads_without_token_total', help, ['mode']);
+    for (const [mode, count] of Object.entries(readsWithoutToken)) reads.inc({ mode }, count);
+    return metricsText(this, sample);
+  }
+}
+
+/** Adds the times at which the certificates of the ports expire. */
+export function sampleExpiries(sample: MetricRegistry, { ports }: Pick<TlsConfig, 'ports'>): void {
+  const help = 'When the certificate of a port expires, in seconds since 1970.';
+  const expiry = sample.gauge('metad_tls_certificate_expiry_timestamp_seconds', help, ['port']);
+  for (const [port, { mode, certificate }] of Object.entries(ports))
+    if (mode !== 'off' && certificate !== null) expiry.set({ port }, certificate.expiresAt / 1000);
+}
+
+/** Adds the limits of request bodies, answers and connections, and their use. */
+export function sampleHttpBudgets(
+  sample: MetricRegistry,
+  prefix: Prefix,
+  { received, sent }: TransfersInUse,
+  ports: readonly (readonly [Labels, PortUse])[],
+): void {
+  budget(sample, `${prefix}_request_body_bytes`, 'Bytes of large request bodies in progress.').set(received);
+  budget(sample, `${prefix}_answer_body_bytes`, 'Bytes of large answers that clients have not read yet.').set(
+    sent,
+  );
+  const open = budget(sample, `${prefix}_connections`, 'Open connections.');
+  const help = 'Connections with pipelined requests, which wait for an earlier answer.';
+  const ahead = sample.gauge(`${prefix}_connections_ahead`, help, ['port']);
+  for (const [labels, port] of ports) {
+    open.set(port.budget, labels);
+    ahead.set(labels, port.pipelined.size);
+  }
+}
+
+/** A gauge with the used part of a budget, and a gauge with its limit. */
+function budget(sample: MetricRegistry, name: string, help: string) {
+  const used = sample.gauge(name, help, ['port']);
+  // The unit must be the last part of a name.
+  const limit = sample.gauge(name.replace(/(?=_bytes$)|$/, '_limit'), `Limit of ${name}.`, ['port']);
+  return {
+    set(use: BudgetUse, labels: Labels = {}): void {
+      used.set(labels, use.used);
+      limit.set(labels, use.limit);
+    },
+  };
+}

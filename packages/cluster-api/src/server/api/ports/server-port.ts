@@ -1,0 +1,176 @@
+import type { Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { formatAddress, type ListenAddress } from '../../../common/values/address.ts';
+import type { SecureConnections, ServerTls } from '../../tls/server.ts';
+import type { Connections } from './connections.ts';
+
+/** How often a closing port closes idle connections. */
+const IDLE_CHECK_MS = 50;
+/** How long a closing port waits for the first request of a connection. */
+const SILENCE_MS = 250;
+/** Maximum time that a closing port continues to accept connections. */
+const ACCEPTING_MS = 500;
+/** How often a closing port checks for new connections. */
+const ACCEPT_CHECK_MS = 5;
+/** After this number of checks without a new connection, none is waiting to be accepted. */
+const QUIET_CHECKS = 4;
+
+/** A port can't be opened. The message has the address and its setting. */
+export class ListenError extends Error {
+  override readonly name = 'ListenError';
+}
+
+/** The setting with the address of a port. */
+export type ListenSetting = 'listen' | 'network_listen' | 'listen_manage' | 'listen_cluster';
+
+/** One HTTP port of a node. `listen` in listener.ts creates it. */
+export class ServerPort {
+  readonly server: Server;
+  readonly #setting: ListenSetting;
+  readonly #host: string | null;
+  readonly #connections: Connections;
+  readonly #secure: SecureConnections | null;
+  #number: number;
+  #isAccepting = false;
+  #isDraining = false;
+  #isClosing = false;
+  #delayed: (() => void)[] | null = null;
+
+  constructor(
+    server: Server,
+    options: {
+      readonly setting: ListenSetting;
+      readonly address: ListenAddress;
+      readonly connections: Connections;
+      /** null: this port has no TLS. */
+      readonly secure: SecureConnections | null;
+    },
+  ) {
+    this.server = server;
+    this.#setting = options.setting;
+    this.#host = options.address.host;
+    this.#number = options.address.port;
+    this.#connections = options.connections;
+    this.#secure = options.secure;
+  }
+
+  /** The port number. With 0 in the setting, the system chooses one when the port opens. */
+  get number(): number {
+    return this.#number;
+  }
+
+  /** Whether to close each connection after its next answer. */
+  get isDraining(): boolean {
+    return this.#isDraining;
+  }
+
+  /** Requests that wait until the port has accepted all connections. Null: a request can begin at once. */
+  get delayed(): (() => void)[] | null {
+    return this.#delayed;
+  }
+
+  /**
+   * Accepts or refuses new connections from now on. Open connections stay. Rejects with a ListenError when the address can't
+   * be used. Does nothing once the port is being closed.
+   */
+  async accept(isWanted: boolean): Promise<void> {
+    if (this.#isClosing || this.#isAccepting === isWanted) return;
+    this.#isAccepting = isWanted;
+    if (isWanted) await this.#listen();
+    else this.server.close();
+  }
+
+  /** Applies new certificates and keys, also to open connections. A port without TLS stays without. */
+  reload(tls: ServerTls): void {
+    this.#secure?.set(tls);
+  }
+
+  drain(): void {
+    this.#isDraining = true;
+  }
+
+  /**
+   * Closes the port. Open requests have `graceMs` to end. Each connection is closed after its next answer, or when it is
+   * idle.
+   */
+  async close(graceMs: number): Promise<void> {
+    this.#isClosing = true;
+    this.drain();
+    await this.#acceptAll(Math.min(ACCEPTING_MS, graceMs));
+    const { server } = this;
+    const idle = setInterval(() => server.closeIdleConnections(), IDLE_CHECK_MS);
+    const grace = setTimeout(() => server.closeAllConnections(), graceMs);
+    // The first request of a new connection may still arrive.
+    const silence = setTimeout(() => this.#connections.closeSilent(), Math.min(SILENCE_MS, graceMs));
+    this.#isAccepting = false;
+    await new Promise<void>((resolve) => {
+      server.close(() => resolve());
+      this.#beginDelayed();
+    });
+    clearInterval(idle);
+    clearTimeout(grace);
+    clearTimeout(silence);
+  }
+
+  #listen(): Promise<void> {
+    const { server } = this;
+    const address = { port: this.#number, ...(this.#host === null ? {} : { host: this.#host }) };
+    return new Promise((resolve, reject) => {
+      const fail = (error: NodeJS.ErrnoException): void => {
+        const where = `${formatAddress({ host: this.#host, port: this.#number })} (--${this.#setting})`;
+        reject(new ListenError(explainListenError(where, error)));
+      };
+      server.once('error', fail);
+      server.listen(address, () => {
+        server.off('error', fail);
+        this.#number = (server.address() as AddressInfo).port;
+        // `accept(false)` may have been called in the meantime.
+        if (!this.#isAccepting) server.close();
+        resolve();
+      });
+    });
+  }
+
+  /**
+   * Waits until no connection is waiting to be accepted: the system would reset it when the port closes. Clients that
+   * reconnect after each answer would never let that happen, so new requests are delayed until then.
+   */
+  async #acceptAll(maxMs: number): Promise<void> {
+    const deadline = performance.now() + maxMs;
+    // Counts checks instead of time: a blocked thread accepts no connections.
+    let quietChecks = 0;
+    const onConnection = (): void => {
+      quietChecks = 0;
+    };
+    this.#delayed = [];
+    this.server.on('connection', onConnection);
+    await new Promise<void>((resolve) => {
+      const timer = setInterval(() => {
+        quietChecks += 1;
+        if (quietChecks <= QUIET_CHECKS && performance.now() < deadline) return;
+        clearInterval(timer);
+        resolve();
+      }, ACCEPT_CHECK_MS);
+    });
+    this.server.off('connection', onConnection);
+  }
+
+  #beginDelayed(): void {
+    const delayed = this.#delayed ?? [];
+    this.#delayed = null;
+    for (const begin of delayed) begin();
+  }
+}
+
+function explainListenError(where: string, error: NodeJS.ErrnoException): string {
+  switch (error.code) {
+    case 'EADDRINUSE':
+      return `cannot listen on ${where}: the port is already in use`;
+    case 'EACCES':
+      return `cannot listen on ${where}: this user has no permission to open the port`;
+    case 'EADDRNOTAVAIL':
+      return `cannot listen on ${where}: this machine does not have that address`;
+    default:
+      return `cannot listen on ${where}: ${error.message}`;
+  }
+}

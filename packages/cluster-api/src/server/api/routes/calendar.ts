@@ -1,0 +1,162 @@
+import type { X509Certificate } from 'node:crypto';
+import type { SettingsReader } from '@metad/kv-store/internal';
+import type { Expiry } from '@metad/metad-api/client';
+import { credentialsIn, settingOfCertificate } from '@metad/metad-api/internal';
+import type { Membership } from '@metad/raft-core';
+import { quoteName } from '../../certificates/causes.ts';
+import { findCertificatesInUse } from '../../certificates/in-use.ts';
+import type { TlsConfig } from '../../config/tls.ts';
+import { invitationIdOf } from '../../invitations/key-pair.ts';
+import { INVITATION_SETTING, type StoredInvitation, stateOf } from '../../node/learners/invitations.ts';
+import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
+import { EXPIRY } from './status-schema.ts';
+
+// The calendar has everything whose expiry would stop service. Signing keys are missing: voters replace them by themselves.
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const NOTICE_MS = 30 * DAY_MS;
+/** The rotation of an authority involves every client. */
+const AUTHORITY_NOTICE_MS = 90 * DAY_MS;
+/** Tools renew a certificate after two thirds of its life. So one that is renewed regularly is never due. */
+const NOTICE_SHARE = 1 / 4;
+/** Of each kind, in a status. */
+const MAX_LISTED = 20;
+const MAX_NAME_CHARACTERS = 200;
+
+const KINDS = EXPIRY.shape.kind.options;
+
+/** Something that expires. Times are in ms since 1970. */
+interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {
+  readonly from: number;
+  readonly until: number;
+  /** Whether something is known to depend on it. Otherwise it leaves the calendar some time after its expiry. */
+  readonly isNeeded: boolean;
+}
+
+export interface CalendarEntry extends Lifetime {
+  /** Whether it is time to replace it. */
+  readonly isDue: boolean;
+}
+
+export interface CalendarSources {
+  readonly tls: TlsConfig;
+  /** Null on an invited learner, which tells only about its own certificates. */
+  readonly stored: SettingsReader | null;
+  readonly membership: Membership;
+  /** The cluster's time. */
+  readonly now: number;
+}
+
+/** The earliest expiry first. */
+export function readCalendar({ tls, stored, membership, now }: CalendarSources): CalendarEntry[] {
+  const replicated = stored === null ? [] : [...invitations(stored, membership, now), ...credentials(stored)];
+  return [...certificates(tls), ...replicated]
+    .filter((one) => one.isNeeded || now < one.until + reminderMs(one))
+    .map((one) => ({ ...one, isDue: now >= one.until - noticeMs(one) }))
+    .sort((a, b) => a.until - b.until);
+}
+
+function noticeMs({ kind, from, until }: Lifetime): number {
+  return Math.min((until - from) * NOTICE_SHARE, kind === 'authority' ? AUTHORITY_NOTICE_MS : NOTICE_MS);
+}
+
+function reminderMs({ from, until }: Lifetime): number {
+  return Math.min(Math.max(until - from, HOUR_MS), NOTICE_MS);
+}
+
+/** The entries that are due, for the status of a node. */
+export function dueExpiries(calendar: readonly CalendarEntry[], now: number): Expiry[] {
+  return KINDS.flatMap((kind) =>
+    calendar
+      .filter((one) => one.kind === kind && one.isDue)
+      .slice(0, MAX_LISTED)
+      .map(({ name, until }) => ({ kind, name, left_ms: Math.round(until - now) })),
+  );
+}
+
+export function sampleCalendar(sample: MetricRegistry, calendar: readonly CalendarEntry[]): void {
+  const due = sample.gauge(
+    'metad_expiries_due',
+    'Things that expire soon or have expired, and must be replaced, by kind: certificate, authority, invitation, credential.',
+    ['kind'],
+  );
+  const help = 'The first expiry that would stop service, by kind, in seconds since 1970.';
+  const first = sample.gauge('metad_expiry_timestamp_seconds', help, ['kind']);
+  for (const kind of KINDS) {
+    const entries = calendar.filter((one) => one.kind === kind);
+    due.set({ kind }, entries.filter(({ isDue }) => isDue).length);
+    if (entries[0] !== undefined) first.set({ kind }, entries[0].until / 1000);
+  }
+}
+
+/** Following a chain verifies signatures, which is too slow for each status. */
+const known = new WeakMap<TlsConfig, readonly Lifetime[]>();
+
+function certificates(tls: TlsConfig): readonly Lifetime[] {
+  const lifetimes = known.get(tls) ?? readCertificateLifetimes(tls);
+  known.set(tls, lifetimes);
+  return lifetimes;
+}
+
+function readCertificateLifetimes({ ports, ca }: TlsConfig): Lifetime[] {
+  const files = Object.values(ports).flatMap(
+    ({ mode, certificate }) => (mode !== 'off' && certificate) || [],
+  );
+  if (files.length === 0) return [];
+  const { own, issuers, trusted } = findCertificatesInUse(files, ca ?? '');
+  const datesOf = ({ validFromDate, validToDate }: X509Certificate) => ({
+    from: validFromDate.getTime(),
+    until: validToDate.getTime(),
+  });
+  return [
+    ...[...own].map(
+      ([name, one]): Lifetime => ({ kind: 'certificate', name, ...datesOf(one), isNeeded: true }),
+    ),
+    ...[...issuers, ...trusted].map(
+      (one): Lifetime => ({
+        kind: 'authority',
+        name: quoteName(one.subject?.slice(0, MAX_NAME_CHARACTERS)),
+        ...datesOf(one),
+        isNeeded: issuers.includes(one),
+      }),
+    ),
+  ];
+}
+
+/**
+ * The invitations for groups. Nothing says which group uses one, so a later one may be another group's. It counts as a
+ * replacement only once the earlier one has no members.
+ */
+function invitations(stored: SettingsReader, { nodes }: Membership, now: number): Lifetime[] {
+  const withMembers = new Set([...nodes.values()].map(({ invitation }) => invitation));
+  const reusable = stored
+    .settings(INVITATION_SETTING)
+    .map(([, text]): StoredInvitation => JSON.parse(text))
+    // At the time 0 nothing has expired, so this drops those that are revoked or used up.
+    .filter((one) => one.uses !== 1 && stateOf(stored, one, 0) === 'valid');
+  return reusable.flatMap(({ key, createdAt: from, expiresAt: until }) => {
+    if (until === null) return [];
+    const name = invitationIdOf(key);
+    const hasSuccessor = reusable.some(
+      ({ createdAt, expiresAt }) => createdAt > from && (expiresAt ?? Infinity) > Math.max(until, now),
+    );
+    if (hasSuccessor && !withMembers.has(name)) return [];
+    // An invitation for a day or less was made for one batch of learners.
+    const isNeeded = withMembers.has(name) && !hasSuccessor && until - from > DAY_MS;
+    return { kind: 'invitation', name, from, until, isNeeded };
+  });
+}
+
+/** Of the tokens of a name, the last to expire counts. A credential for a day or less is meant to run out. */
+function credentials(stored: SettingsReader): Lifetime[] {
+  const last = new Map<string, Lifetime>();
+  for (const { setting, credential } of credentialsIn(stored)) {
+    const { name, createdAt: from = 0 } = credential;
+    const until = credential.expiresAt ?? Infinity;
+    const holder = setting === settingOfCertificate(name) ? setting : name;
+    if (until > (last.get(holder)?.until ?? 0))
+      last.set(holder, { kind: 'credential', name, from, until, isNeeded: false });
+  }
+  return [...last.values()].filter(({ from, until }) => until < Infinity && until - from > DAY_MS);
+}

@@ -1,0 +1,149 @@
+import type { RequestListener } from 'node:http';
+import { isFull, StoreError } from '@metad/kv-store';
+import { type Result, Transfers } from '@metad/metad-api';
+import type { Logger } from 'pino';
+import { GUARDED_PORTS } from '../../config/exposures.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
+import { auditLog } from '../../process/audit-log.ts';
+import type { Connections } from '../ports/connections.ts';
+import { RequestMetrics, sampleHttpBudgets } from '../ports/metrics.ts';
+import type { ClusterParts } from './cluster-app.ts';
+import type { InvitationDesk, InvitationTask } from './invitation-tasks.ts';
+import type { NodeTask } from './operator-routes.ts';
+
+export interface ClusterApiParts
+  extends Omit<
+      ClusterParts,
+      'currentConfig' | 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'
+    >,
+    Omit<InvitationDesk, 'node'> {
+  readonly config: NodeConfig;
+  readonly logger: Logger;
+  /** The state can't be read. The process must end with this reason. */
+  readonly onFault: (error: unknown) => void;
+}
+
+/** The KV and cluster API of a running node. Loading its code takes a third of a start, so that happens later. */
+export class ClusterApi {
+  readonly #parts: ClusterApiParts & Pick<ClusterParts, 'currentConfig'>;
+  readonly #transfers: Transfers;
+  readonly requests = new RequestMetrics('metad_cluster_http');
+  readonly #listener = new LazyListener(() => this.#open());
+  #config: NodeConfig;
+
+  constructor(parts: ClusterApiParts) {
+    this.#config = parts.config;
+    this.#parts = { ...parts, currentConfig: () => this.#config };
+    this.#transfers = new Transfers({ maxReceivedBytes: parts.config.limits.maxUncommittedBytes });
+  }
+
+  get handle(): RequestListener {
+    return this.#listener.handle;
+  }
+
+  /** Keeps the exposures in the status true. A port that has started without TLS stays without. */
+  reload({
+    manageTokens,
+    clusterTokens,
+    tls,
+  }: Pick<NodeConfig, 'manageTokens' | 'clusterTokens' | 'tls'>): void {
+    const started = this.#parts.config;
+    const ports = { ...tls.ports };
+    for (const port of GUARDED_PORTS)
+      if (started.tls.ports[port].mode === 'off') ports[port] = started.tls.ports[port];
+    this.#config = { ...started, manageTokens, clusterTokens, tls: { ...tls, ports } };
+  }
+
+  /** Loads the code now. Otherwise the first request does. */
+  load(): void {
+    void this.#listener.load();
+  }
+
+  /** Adds the limits of the cluster port, and their use. */
+  sampleBudgets(sample: MetricRegistry, connections: Connections): void {
+    sampleHttpBudgets(sample, 'metad_cluster_http', this.#transfers, [[{}, connections]]);
+  }
+
+  /** Adds the things that expire, and the last backup. */
+  async sampleCalendar(sample: MetricRegistry): Promise<void> {
+    const [{ calendarOf }, { sampleCalendar }, { readLastBackup, sampleLastBackup }] = await Promise.all([
+      import('./node-status.ts'),
+      import('./calendar.ts'),
+      import('./last-backup.ts'),
+    ]);
+    const { node, now, state } = this.#parts;
+    if (node.isStopped) return;
+    const time = now() ?? Date.now();
+    sampleCalendar(sample, calendarOf(this.#parts, time));
+    sampleLastBackup(
+      sample,
+      state.read((view) => readLastBackup(view, time, this.#parts.identity().cluster)),
+    );
+  }
+
+  /** Carries out a task that came through the manage port. */
+  async runTask(task: NodeTask | InvitationTask, signal?: AbortSignal): Promise<Result> {
+    if (task.type === 'invitations') {
+      const { runInvitationTask } = await import('./invitation-tasks.ts');
+      return runInvitationTask(task, this.#parts);
+    }
+    const [{ nodeTaskDepsOf }, { runNodeTask }] = await Promise.all([
+      import('./cluster-app.ts'),
+      import('./node-tasks.ts'),
+    ]);
+    return runNodeTask(task, nodeTaskDepsOf(this.#parts), signal);
+  }
+
+  /** The status of this node as JSON. It loads little code, because voters ask all their learners at once. */
+  async statusText(): Promise<string> {
+    const [{ statusOf }, { statusAnswer, stringifyBigJson }] = await Promise.all([
+      import('./node-status.ts'),
+      import('./openraft-json.ts'),
+    ]);
+    return this.#parts.node.isStopped ? '' : stringifyBigJson(statusAnswer(statusOf(this.#parts)));
+  }
+
+  async #open(): Promise<RequestListener> {
+    const { clusterAppOf } = await import('./cluster-app.ts');
+    const { node, config, logger, onFault } = this.#parts;
+    const allowedHosts = new Set(config.allowedHosts);
+    const { listener } = clusterAppOf({
+      ...this.#parts,
+      transfers: this.#transfers,
+      isOwnName: (name) => allowedHosts.has(name) || node.memberHosts.has(name),
+      onRequest: (request) => this.requests.observe(request),
+      onAudit: auditLog(logger),
+      onError: (err, requestId) => {
+        if (err instanceof StoreError && !isFull(err)) onFault(err);
+        else logger.error({ err, requestId }, 'a request on the cluster port failed');
+      },
+    });
+    return listener;
+  }
+}
+
+/** A request listener whose code is loaded when it is first needed. */
+class LazyListener {
+  readonly #open: () => Promise<RequestListener>;
+  #listener: RequestListener | null = null;
+  #opening: Promise<RequestListener> | null = null;
+
+  /** `open` loads the code and creates the listener. It is called once. If it rejects, the process ends. */
+  constructor(open: () => Promise<RequestListener>) {
+    this.#open = open;
+  }
+
+  load(): Promise<RequestListener> {
+    this.#opening ??= this.#open().then((listener) => {
+      this.#listener = listener;
+      return listener;
+    });
+    return this.#opening;
+  }
+
+  readonly handle: RequestListener = (request, response) => {
+    if (this.#listener !== null) this.#listener(request, response);
+    else void this.load().then((listener) => listener(request, response));
+  };
+}

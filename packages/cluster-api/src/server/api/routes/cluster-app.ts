@@ -1,0 +1,163 @@
+import type { RequestListener } from 'node:http';
+import type { NodeIdentity, Store } from '@metad/kv-store';
+import {
+  type AuditEntry,
+  createGuard,
+  createPortApp,
+  nodeListener,
+  Observer,
+  type PortApp,
+  type PortOptions,
+  type RequestReport,
+  respond,
+  storedCredentials,
+  type Transfers,
+  unavailable,
+} from '@metad/metad-api';
+import { addRoute, HEALTH, UP } from '@metad/metad-api/internal';
+import type { NodeConfig } from '../../config/node-config.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
+import type { DiskReports } from '../../node/disk/disk-watch.ts';
+import type { SyncProbe } from '../../node/disk/sync-probe.ts';
+import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
+import type { Snapshots } from '../../node/snapshots/snapshots.ts';
+import type { Strays } from '../../peers/strays.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
+import { stuckThreads } from '../../process/vitals.ts';
+import { clientNameOf } from '../../tls/server.ts';
+import { withFastWrite } from './fast-write.ts';
+import { type JoinDeps, joinRoute } from './join-route.ts';
+import { type KvDeps, kvRoutes } from './kv-routes.ts';
+import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
+import { statusOf } from './node-status.ts';
+import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
+import { clusterProblems } from './openraft-json.ts';
+import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
+
+export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>, NodeTaskDeps {
+  readonly node: KvDeps['node'];
+  readonly transfers: Transfers;
+  readonly addressOf: (node: number) => string | null;
+  /** The cluster's time, by which credentials expire. Null or absent: this node's clock counts. */
+  readonly now?: () => number | null;
+  /** Whether a host name in a request is one of this node. */
+  readonly isOwnName: (name: string) => boolean;
+  /** Called for each answered request. */
+  readonly onRequest: (report: RequestReport) => void;
+  /** Called for each refused request, and for each one that changes the cluster or takes a backup. */
+  readonly onAudit?: (entry: AuditEntry) => void;
+  /** Called when a request fails because of a bug or a fault. The client only gets "Internal error". */
+  readonly onError: (error: unknown, requestId: string) => void;
+}
+
+export interface ClusterApp {
+  readonly app: PortApp;
+  readonly listener: RequestListener;
+}
+
+/** The KV and cluster API, on the cluster port. */
+export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
+  const credentials = storedCredentials({ state: deps.state, now: () => deps.now?.() ?? Date.now() });
+  const { hasCredentials } = credentials;
+  const run: RunTask = (task, signal) => runNodeTask(task, deps, signal);
+  const port: PortOptions = {
+    name: 'cluster',
+    observer: new Observer(deps),
+    limits: deps.limits,
+    transfers: deps.transfers,
+    problems: clusterProblems(deps.addressOf),
+    guard: createGuard({
+      port: 'cluster',
+      tokens: () => deps.clusterToken.accepted,
+      ...credentials,
+      certificateOf: ({ socket }) => clientNameOf(socket),
+      isOwnName: deps.isOwnName,
+    }),
+  };
+  const app = createPortApp(port);
+  // This also speaks for the HTTP thread, whose own ports are silent while it is stuck.
+  addRoute(app, HEALTH, (c) => {
+    const [stuck] = stuckThreads();
+    const health = stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`);
+    return respond(c, health);
+  });
+  kvRoutes(app, deps);
+  joinRoute(app, { ...deps, hasCredentials });
+  statusRoute(app, '/metrics', run);
+  app.route('/', operatorRoutes(run));
+  return { app, listener: withFastWrite(nodeListener(app), port, deps) };
+}
+
+type PassedDeps = Pick<
+  ClusterAppDeps,
+  | 'transfers'
+  | 'router'
+  | 'trace'
+  | 'state'
+  | 'backups'
+  | 'clusterToken'
+  | 'moved'
+  | 'allowFounding'
+  | 'now'
+  | 'isOwnName'
+  | 'onRequest'
+  | 'onAudit'
+  | 'onError'
+>;
+
+/** The parts of a running node that the API needs. */
+export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'security'> {
+  readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
+  readonly node: Node;
+  readonly store: Store;
+  readonly identity: () => NodeIdentity;
+  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly snapshots: Pick<Snapshots, 'take' | 'rewrites'>;
+  readonly config: Pick<NodeConfig, 'limits'>;
+  /** The settings in effect, after reloads. */
+  readonly currentConfig: () => NodeConfig;
+  /** The highest feature level that this node allows. */
+  readonly maxFeatureLevel: number;
+  readonly disk: Pick<DiskReserve, 'room'>;
+  readonly diskReports: Pick<DiskReports, 'writableBytes'>;
+  readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  readonly strays: Pick<Strays, 'list'>;
+  /** The cluster's time; null if it is not known yet. */
+  readonly now: () => number | null;
+}
+
+/** Creates the app for a running node. */
+export function clusterAppOf(parts: ClusterParts): ClusterApp {
+  const { node, config } = parts;
+  return createClusterApp({
+    ...parts,
+    ...nodeTaskDepsOf(parts),
+    limits: config.limits,
+    addressOf: (id) => addressOf(node, id),
+  });
+}
+
+type TaskParts = Omit<ClusterParts, 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'>;
+
+/** Returns what a running node needs to carry out the tasks of operators. */
+export function nodeTaskDepsOf(parts: TaskParts): NodeTaskDeps {
+  return {
+    ...parts,
+    status: () => statusOf(parts),
+    memberStatuses: (own) => readMemberStatuses(parts, own),
+    takeSnapshot: () => parts.snapshots.take(),
+    shrink: () => shrink(parts),
+  };
+}
+
+async function shrink({ snapshots, store }: TaskParts): ReturnType<NodeTaskDeps['shrink']> {
+  const fileBytes = () => store.log.size().fileBytes + store.state.usedBytes + store.state.room.reusableBytes;
+  const before = fileBytes();
+  return (await snapshots.rewrites.run()) ?? { before, after: fileBytes() };
+}
+
+function addressOf(node: Node, id: number): string | null {
+  const { nodes } = node.status().membership.membership;
+  return [...nodes].find(([other]) => other === id)?.[1].addr ?? null;
+}

@@ -1,0 +1,139 @@
+import type { Setting } from '@metad/kv-store';
+import { INVITATIONS_LEVEL, readUses, type SettingsReader, USES_SETTING } from '@metad/kv-store/internal';
+import { badRequest, type Problem, type Result, unavailable } from '@metad/metad-api';
+import type { Invitation } from '@metad/metad-api/client';
+import { readExpiry } from '@metad/metad-api/internal';
+import { formatInvitation } from '../../invitations/invitation-text.ts';
+import { invitationIdOf, KeyPair, newSecret } from '../../invitations/key-pair.ts';
+import { problemOf } from '../../node/calls/problem.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import {
+  INVITATION_SETTING,
+  readInvitation,
+  type StoredInvitation,
+  settingOfInvitation,
+  stateOf,
+} from '../../node/learners/invitations.ts';
+import { type Replicated, write } from '../../node/learners/replicated.ts';
+import type { Rosters } from '../../node/learners/rosters.ts';
+import { jsonAnswer } from './openraft-json.ts';
+
+type Terms = Pick<StoredInvitation, 'uses' | 'removeAfterMs' | 'reports' | 'tokens'> & {
+  readonly expires: string | null;
+};
+
+/** A request about invitations. The route has passed a read barrier. */
+export type InvitationTask = { readonly type: 'invitations' } & (
+  | { readonly action: 'list' }
+  | { readonly action: 'make'; readonly terms: Terms; readonly author: string }
+  | { readonly action: 'revoke'; readonly id: string; readonly author: string }
+);
+
+export interface InvitationDesk {
+  readonly node: Pick<Node, 'until'>;
+  readonly replicated: Replicated;
+  readonly rosters: Pick<Rosters, 'last'>;
+  readonly tickMs: number;
+}
+
+/** Each list reads them all. */
+const MAX_INVITATIONS = 1000;
+/** Of the invitations that have ended and have no member, this many are kept to tell a learner why it is refused. */
+const KEPT_ENDED = 100;
+const ROSTER_WAIT_MS = 5_000;
+
+export async function runInvitationTask(task: InvitationTask, desk: InvitationDesk): Promise<Result> {
+  const { replicated } = desk;
+  if (replicated.read((view) => view.featureLevel()) < INVITATIONS_LEVEL)
+    return conflict(
+      `invitations need feature level ${INVITATIONS_LEVEL}: upgrade all nodes, and see metadctl status`,
+    );
+  if (task.action === 'list') return jsonAnswer({ Ok: list(replicated) });
+  if (task.action === 'make') return await make(task.terms, task.author, desk);
+  const found = replicated.read((stored) => readInvitation(stored, task.id));
+  if (found === null) return { reason: 'notFound', message: `there is no invitation ${task.id}` };
+  const revoked = { ...found, isRevoked: true };
+  const problem = await store([settingOfInvitation(revoked)], task.author, replicated);
+  return problem ?? jsonAnswer({ Ok: replicated.read((stored) => describe(revoked, stored, replicated)) });
+}
+
+async function make({ expires, ...terms }: Terms, author: string, desk: InvitationDesk): Promise<Result> {
+  const { node, replicated, rosters, tickMs } = desk;
+  const createdAt = replicated.now();
+  const expiresAt = expires === null ? null : readExpiry(expires, createdAt);
+  if (expiresAt !== null && expiresAt <= createdAt)
+    return badRequest(`expires: ${JSON.stringify(expires)} is in the past`);
+  const present = list(replicated);
+  const dropped = present
+    .filter(({ state, learners }) => state !== 'valid' && learners.length === 0)
+    .slice(0, -KEPT_ENDED);
+  if (present.length - dropped.length >= MAX_INVITATIONS)
+    return conflict(
+      `there are ${MAX_INVITATIONS} invitations already; revoke some with metadctl member revoke`,
+    );
+  const secret = newSecret();
+  const made = {
+    ...terms,
+    key: new KeyPair(secret).publicKey,
+    author,
+    createdAt,
+    expiresAt,
+    isRevoked: false,
+  };
+  const removals = dropped.flatMap(({ id }) =>
+    [INVITATION_SETTING, USES_SETTING].map((kind): Setting => [`${kind}${id}`, '']),
+  );
+  const problem = await store([settingOfInvitation(made), ...removals], author, replicated);
+  if (problem !== null) return problem;
+  // The leader writes the first roster when it sees the first invitation.
+  await node.until(() => rosters.last !== undefined, Math.ceil(ROSTER_WAIT_MS / tickMs));
+  const roster = rosters.last;
+  if (roster === undefined)
+    return unavailable("the leader has not published the voters' keys yet: try again");
+  const described = replicated.read((stored) => describe(made, stored, replicated));
+  const addresses = roster.voters.map(({ addr }) => addr);
+  return jsonAnswer({ Ok: { ...described, invitation: formatInvitation({ secret, roster }), addresses } });
+}
+
+async function store(
+  settings: readonly Setting[],
+  author: string,
+  replicated: Replicated,
+): Promise<Problem | null> {
+  const outcome = await write(replicated, [{ type: 'setSettings', settings }], author);
+  return outcome.type === 'done' ? null : problemOf(outcome);
+}
+
+/** The oldest first. */
+function list(replicated: Replicated): Invitation[] {
+  return replicated.read((stored) =>
+    stored
+      .settings(INVITATION_SETTING)
+      .map(([, text]): StoredInvitation => JSON.parse(text))
+      .sort((a, b) => a.createdAt - b.createdAt)
+      .map((invitation) => describe(invitation, stored, replicated)),
+  );
+}
+
+function describe(invitation: StoredInvitation, stored: SettingsReader, replicated: Replicated): Invitation {
+  const { key, author, createdAt, expiresAt, uses, removeAfterMs, reports, tokens } = invitation;
+  const id = invitationIdOf(key);
+  const { nodes } = replicated.membership().membership;
+  return {
+    id,
+    state: stateOf(stored, invitation, replicated.now()),
+    author,
+    created: new Date(createdAt).toISOString(),
+    expires: expiresAt === null ? null : new Date(expiresAt).toISOString(),
+    uses,
+    used: readUses(stored, id),
+    removeAfterSeconds: removeAfterMs === null ? null : removeAfterMs / 1000,
+    reports,
+    tokens,
+    learners: [...nodes].flatMap(([node, record]) => (record.invitation === id ? [node] : [])),
+  };
+}
+
+function conflict(message: string): Problem {
+  return { reason: 'conflict', message };
+}

@@ -1,0 +1,260 @@
+import { createRoute } from '@hono/zod-openapi';
+import {
+  type ContentCommand,
+  encodeCommand,
+  type StateDatabase,
+  type Version,
+  type WriteResult,
+  writeOf,
+} from '@metad/kv-store';
+import {
+  type Answer,
+  authorOf,
+  badRequest,
+  type Checked,
+  CONSISTENCY,
+  describePathExcess,
+  findLack,
+  findPathExcess,
+  needs,
+  ok,
+  type PathLimits,
+  type PortApp,
+  type Problem,
+  refuse,
+  respond,
+  tooLarge,
+  unavailable,
+} from '@metad/metad-api';
+import {
+  addRoute,
+  admitWrite,
+  FEW_VALUES,
+  jsonBody,
+  queryOf,
+  type RequestVariables,
+  response,
+  WRITE_HEADERS,
+} from '@metad/metad-api/internal';
+import { assert, unreachable } from '@metad/raft-core';
+import { z } from 'zod';
+import type { NodeLimits } from '../../config/node-config.ts';
+import type { CallRouter } from '../../node/calls/call-router.ts';
+import { problemOf } from '../../node/calls/problem.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import type { WriteTrace } from '../../node/metrics/write-trace.ts';
+import { jsonAnswer, WRITE_PATH } from './openraft-json.ts';
+import { ReadAll } from './read-all.ts';
+
+export interface KvDeps {
+  readonly node: Pick<Node, 'readBarrier' | 'state'>;
+  readonly state: StateDatabase;
+  readonly router: Pick<CallRouter, 'execute'>;
+  readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
+  readonly limits: NodeLimits;
+}
+
+/** The pattern is for the OpenAPI document. `parseKvKey` checks the key and explains what is wrong. */
+const KV_KEY = z
+  .string('expected a key as a JSON string')
+  .meta({ pattern: '^/?(?!\\.{1,2}(?:/|$))[^/]+(?:/(?!\\.{1,2}(?:/|$))[^/]+)*$' });
+export const WRITE = z.union(
+  [
+    z.strictObject({ Put: z.strictObject({ key: KV_KEY, value: z.string() }) }),
+    z.strictObject({ Del: z.strictObject({ key: KV_KEY }) }),
+  ],
+  'expected {"Put":{"key":"...","value":"..."}} or {"Del":{"key":"..."}}',
+);
+
+export const READ_QUERY = z.object({ consistency: CONSISTENCY.default('linearizable') });
+
+/** The KV API: all values of the tree as a flat list of keys. */
+export function kvRoutes(app: PortApp, deps: KvDeps): void {
+  writeRoute(app, deps);
+  readRoute(app, deps);
+  readAllRoute(app, deps);
+}
+
+function writeRoute(app: PortApp, deps: KvDeps): void {
+  const route = createRoute({
+    method: 'post',
+    path: WRITE_PATH,
+    operationId: 'writeKey',
+    tags: ['kv'],
+    summary: 'Put or delete one key',
+    ...needs(['write'], { byPath: true }),
+    request: { headers: WRITE_HEADERS.pick({ 'idempotency-key': true }), body: jsonBody(WRITE) },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('Done', { 'application/json': z.literal('OK') }) },
+  });
+  addRoute(app, route, async (c) => {
+    const result = await writeKey(deps, c.var, c.req.valid('json'), c.req.valid('header')['idempotency-key']);
+    return respond(c, result);
+  });
+}
+
+function readRoute(app: PortApp, { limits, node, state }: KvDeps): void {
+  const route = createRoute({
+    method: 'post',
+    path: '/read',
+    operationId: 'readKey',
+    tags: ['kv'],
+    summary: 'Read one key. The value of a missing key is ""',
+    ...needs(['read'], { byPath: true }),
+    request: { query: queryOf(READ_QUERY), body: jsonBody(KV_KEY) },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('The value', { 'application/json': z.object({ OK: z.string() }) }) },
+  });
+  addRoute(app, route, async (c) => {
+    const { identity, findWithdrawal } = c.var;
+    const query = c.req.valid('query');
+    const body = c.req.valid('json');
+    const path = parseKvKey(body, limits);
+    if (path.type === 'problem') return respond(c, path.problem);
+    const lack = findLack(identity, { scopes: ['read'], path: path.value });
+    if (lack !== null) return respond(c, lack);
+    const problem = (await findStaleness(query, node)) ?? findWithdrawal();
+    if (problem !== null) return respond(c, problem);
+    const answer = state.read((view) =>
+      jsonAnswer({ OK: view.value('data', path.value) ?? '' }, { version: view.version() }),
+    );
+    return respond(c, answer);
+  });
+}
+
+function readAllRoute(app: PortApp, { node, state }: KvDeps): void {
+  const readAll = new ReadAll(state);
+  const route = createRoute({
+    method: 'get',
+    path: '/read-all',
+    operationId: 'readAll',
+    tags: ['kv'],
+    summary: 'Read all keys and values of one version',
+    ...needs(['read']),
+    request: { query: queryOf(READ_QUERY) },
+    responses: { 200: response('Keys and values', { 'application/json': ALL_KEYS }) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http } = c.var;
+    const query = c.req.valid('query');
+    const problem = await findStaleness(query, node);
+    if (problem !== null) return respond(c, problem);
+    if (http.method === 'HEAD')
+      return respond(
+        c,
+        state.read((view) => jsonAnswer('', { version: view.version() })),
+      );
+    const all = readAll.open();
+    if (all === null)
+      return respond(c, unavailable('too many clients are reading all keys: try again later'));
+    const headers = { 'Content-Type': 'application/json', 'X-Metad-Version': String(all.version) };
+    return respond(c, { headers, stream: all.body });
+  });
+}
+
+const ALL_KEYS = z.object({ OK: z.array(z.object({ k: z.string(), v: z.string() })) });
+
+export async function writeKey(
+  deps: KvDeps,
+  {
+    http,
+    identity,
+    exchange,
+    findWithdrawal,
+  }: Pick<RequestVariables, 'http' | 'identity' | 'exchange' | 'findWithdrawal'>,
+  body: z.output<typeof WRITE>,
+  sentKey = '',
+): Promise<Answer | Problem> {
+  const { limits, node, state } = deps;
+  const path = parseKvKey('Put' in body ? body.Put.key : body.Del.key, limits);
+  if (path.type === 'problem') return path.problem;
+  const lack = findLack(identity, { scopes: ['write'], path: path.value });
+  if (lack !== null) return lack;
+  const operation = operationOf(body, path.value, limits);
+  if (operation.type === 'problem') return operation.problem;
+  const author = authorOf({ identity, http });
+  const operations = [operation.value];
+  let idempotencyKey = sentKey;
+  if (identity.name !== null) {
+    // Another node may have revoked the credential.
+    const refusal = (await findStaleness({ consistency: 'linearizable' }, node)) ?? findWithdrawal();
+    if (refusal !== null) return refusal;
+    const key = state.read((view) => admitWrite(view, identity, { operations, idempotencyKey }));
+    if (key.type === 'problem') return key.problem;
+    idempotencyKey = key.value;
+  }
+  const command = encodeCommand(writeOf(operations, { author, idempotencyKey }));
+  deps.trace.begin(command, { stage: 'http', since: exchange.startedAt });
+  return deps.router.execute({ type: 'propose', command }).then((outcome) => {
+    deps.trace.answered(command);
+    return outcome.type === 'done' ? writeAnswer(outcome.result) : problemOf(outcome);
+  });
+}
+
+function operationOf(
+  write: z.infer<typeof WRITE>,
+  path: string,
+  limits: NodeLimits,
+): Checked<ContentCommand> {
+  if ('Del' in write) return ok({ type: 'deleteValue', tree: 'data', path });
+  const { value } = write.Put;
+  if (!value.isWellFormed()) return refuse(badRequest('the value is not well-formed Unicode'));
+  if (Buffer.byteLength(value) > limits.maxValueBytes) {
+    return refuse(tooLarge(`the value is longer than ${limits.maxValueBytes} bytes`));
+  }
+  return ok({ type: 'merge', tree: 'data', leaves: [[path, value]] });
+}
+
+/** Turns a key of the KV API into a path. `nodes/1/ip` and `/nodes/1/ip` mean the same path. */
+export function parseKvKey(key: string, limits: PathLimits): Checked<string> {
+  const path = key.startsWith('/') ? key : `/${key}`;
+  if (path === '/') return refuse(badRequest('the key is empty'));
+  if (!key.isWellFormed()) return refuse(badRequest('the key is not well-formed Unicode'));
+  if (path.includes('//') || path.endsWith('/')) return refuse(badRequest('the key has an empty segment'));
+  if (/\/\.{1,2}(?:\/|$)/.test(path)) return refuse(badRequest('the key has a dot segment'));
+  const excess = findPathExcess(path, limits);
+  return excess === null
+    ? ok(path)
+    : refuse(badRequest(`invalid key: ${describePathExcess(excess, limits)}`));
+}
+
+function writeAnswer(result: WriteResult): Answer | Problem {
+  assert(
+    result.type !== 'undoRefused' && result.type !== 'hostConflict',
+    'the KV API has no undo and no hosts',
+  );
+  switch (result.type) {
+    case 'applied':
+      return confirmation(result.version, result.isFinal ? { 'X-Metad-Undo': 'none' } : {});
+    case 'repeated':
+      return confirmation(result.version, { 'Idempotency-Replayed': 'true' });
+    case 'keyReused':
+    case 'preconditionFailed':
+      return {
+        reason: result.type,
+        message:
+          result.type === 'keyReused'
+            ? 'this Idempotency-Key belongs to another request: nothing was written'
+            : 'the precondition does not hold',
+        headers: { 'X-Metad-Version': String(result.version) },
+      };
+    default:
+      return unreachable(result);
+  }
+}
+
+function confirmation(version: Version, headers: Readonly<Record<string, string>>): Answer {
+  return jsonAnswer('OK', { version, headers });
+}
+
+/** Waits until this node can answer a read with the requested consistency. Returns a problem when it can't, else null. */
+export async function findStaleness(
+  { consistency }: z.output<typeof READ_QUERY>,
+  node: KvDeps['node'],
+): Promise<Problem | null> {
+  if (consistency === 'local') {
+    return node.state.caughtUp ? null : unavailable('this node has not caught up since its start');
+  }
+  const barrier = await node.readBarrier();
+  return barrier.type === 'ready' ? null : unavailable(barrier.message);
+}

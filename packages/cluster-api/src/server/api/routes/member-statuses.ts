@@ -1,0 +1,167 @@
+import { FIRST_FEATURE_LEVEL } from '@metad/kv-store';
+import type { Silence } from '@metad/metad-api/client';
+import { isVoter, type NodeId, type NodeRecord } from '@metad/raft-core';
+import { reasonOf } from '../../../common/process/reason.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
+import { HeadersTimeoutError, readStart, sendRequest } from '../../peers/client-request.ts';
+import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts';
+import type { ClusterToken } from '../../peers/handshake/cluster-token.ts';
+import { printable, TOKEN_ADVICE } from '../../peers/handshake/handshake.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
+import { readLearnerStatus } from './learner-status.ts';
+import type { MemberStatus, NodeStatus } from './status-schema.ts';
+
+/** A member that takes longer is shown without its own status. */
+const PATIENCE_MS = 1_500;
+/** Longer than the status of a member in a very large cluster. */
+const MAX_STATUS_BYTES = 256 * 1024;
+
+/** Errors of a connection to an address at which nothing runs. */
+const DOWN: ReadonlySet<unknown> = new Set([
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'ENOTFOUND',
+]);
+
+type Answer = { readonly status: MemberStatus } | Silence;
+
+/** The fields that members of release 0.1.0 don't report. */
+const FIRST_RELEASE = {
+  version: null,
+  release: '0.1.0',
+  links: {},
+  fault_tolerance: null,
+  waits_for: null,
+  disk_free_bytes: null,
+  disk_short: false,
+  writable_bytes: {},
+} satisfies Partial<MemberStatus>;
+
+export interface MemberStatusesParts {
+  readonly node: Pick<Node, 'id' | 'state' | 'status'>;
+  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly clusterToken: Pick<ClusterToken, 'value'>;
+  readonly security: Pick<LinkSecurity, 'waysTo'>;
+  readonly learners: Pick<InvitedLearners, 'links'>;
+}
+
+/**
+ * Returns `own`, which is the status of this node, and then that of each member that answers. `silent` in the first says why
+ * the others are missing. Members without a link are asked too: a node in quarantine has none, but can say so.
+ */
+export async function readMemberStatuses(
+  parts: MemberStatusesParts,
+  own: NodeStatus,
+): Promise<MemberStatus[]> {
+  const { node, transport, clusterToken } = parts;
+  const ask = async (id: NodeId, { addr, invitation }: NodeRecord): Promise<Answer> => {
+    if (invitation !== undefined) return await askLearner(id, own, parts);
+    const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
+    if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, own, parts);
+    const answer = await readStatus(id, addr, parts);
+    return ('status' in answer ? findImpostor(answer.status, id, own) : null) ?? answer;
+  };
+  const others = [...node.status().membership.membership.nodes].filter(([id]) => id !== node.id);
+  const answers = await Promise.all(others.map(async ([id, record]) => [id, await ask(id, record)] as const));
+  const silent = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, answer] as const]));
+  const statuses = answers.flatMap(([, answer]) => ('status' in answer ? [answer.status] : []));
+  return [{ ...own, silent: Object.fromEntries(silent) }, ...statuses];
+}
+
+async function askLearner(
+  id: NodeId,
+  own: NodeStatus,
+  { node, learners }: MemberStatusesParts,
+): Promise<Answer> {
+  const text = await learners.links.linkTo(id)?.askStatus(PATIENCE_MS);
+  if (typeof text !== 'string') return { cause: text === null ? 'timeout' : 'noLink' };
+  const status = readLearnerStatus(text, { id, own, membership: node.status().membership.membership });
+  return status === null ? { cause: 'failed', detail: 'its status is malformed' } : { status };
+}
+
+/** Returns why the node that has answered at the address of a member is not that member, or null. */
+function findImpostor(found: MemberStatus, id: NodeId, own: NodeStatus): Silence | null {
+  if (found.cluster && own.cluster && found.cluster !== own.cluster) return { cause: 'otherCluster' };
+  if (found.id !== id) return { cause: 'otherNode', detail: printable(String(found.id)) };
+  const recorded = own.instances[id];
+  // A later membership may have recorded its new data directory.
+  const isSame =
+    !recorded || recorded === found.instance || membershipIndexOf(found) > membershipIndexOf(own);
+  return isSame ? null : { cause: 'otherDisk' };
+}
+
+function membershipIndexOf({ membership_config: config }: MemberStatus): number {
+  return config.log_id?.index ?? 0;
+}
+
+/**
+ * Release 0.1.0 has no TLS, so asking it would reveal the token. This node knows the member's role, but not its progress. The log
+ * of this node stands for that of the leader, which is true only after this node has caught up.
+ */
+function inferStatus(id: NodeId, own: NodeStatus, { node }: MemberStatusesParts): Answer {
+  if (!node.state.caughtUp) return { cause: 'noTls' };
+  const { leader, membership } = node.status();
+  const role = isVoter(membership.membership, id) ? 'Follower' : 'Learner';
+  const status: MemberStatus = {
+    ...Object.fromEntries(Object.keys(own).map((name) => [name, null])),
+    // These are equal on all members that have caught up.
+    cluster: own.cluster,
+    current_term: own.current_term,
+    current_leader: own.current_leader,
+    last_log_index: own.last_log_index,
+    membership_config: own.membership_config,
+    feature_level: own.feature_level,
+    removed: own.removed,
+
+    last_applied: null,
+    replication: null,
+    ...FIRST_RELEASE,
+    id,
+    inferred: true,
+    state: leader === id ? 'Leader' : role,
+    max_feature_level: FIRST_FEATURE_LEVEL,
+  };
+  return { status };
+}
+
+async function readStatus(
+  id: NodeId,
+  addr: string,
+  { clusterToken, security }: MemberStatusesParts,
+): Promise<Answer> {
+  const token = clusterToken.value;
+  // Another program may listen there. It gets the token only after it has proved itself.
+  const ways = security.waysTo(id).filter((way) => way !== null || token === null);
+  if (ways.length === 0) return { cause: 'noTls' };
+  const signal = AbortSignal.timeout(2 * PATIENCE_MS);
+  try {
+    const answer = await sendRequest(new URL(`http://${addr}/metrics`), {
+      method: 'GET',
+      headers: token === null ? {} : { authorization: `Bearer ${token}` },
+      headersTimeoutMs: PATIENCE_MS,
+      silenceTimeoutMs: PATIENCE_MS,
+      signal,
+      ways,
+    });
+    const text = await readStart(answer, MAX_STATUS_BYTES);
+    if (answer.statusCode === 401)
+      return token === null ? { cause: 'noToken' } : { cause: 'failed', detail: TOKEN_ADVICE };
+    const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
+    return isStatus(status)
+      ? { status: { ...FIRST_RELEASE, ...status } }
+      : { cause: 'failed', detail: `its address answers HTTP ${answer.statusCode}, and no status` };
+  } catch (error) {
+    if (error instanceof HeadersTimeoutError || signal.aborted) return { cause: 'timeout' };
+    const isDown = error instanceof Error && 'code' in error && DOWN.has(error.code);
+    return isDown ? { cause: 'down' } : { cause: 'failed', detail: printable(reasonOf(error)) };
+  }
+}
+
+/** A member may run any release, so its fields are passed on unchecked. */
+function isStatus(found: unknown): found is MemberStatus {
+  const config: unknown = Object(found).membership_config;
+  return typeof config === 'object' && config !== null && !Array.isArray(config);
+}

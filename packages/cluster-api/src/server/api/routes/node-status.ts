@@ -1,0 +1,161 @@
+import { storedCredentials } from '@metad/metad-api';
+import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
+import { PACKAGE_VERSION } from '../../../common/process/program.ts';
+import { formatAddress, hostNameIn, isWildcard } from '../../../common/values/address.ts';
+import { findExposures } from '../../config/exposures.ts';
+import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
+import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
+import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
+import { type CalendarEntry, dueExpiries, readCalendar } from './calendar.ts';
+import type { ClusterParts } from './cluster-app.ts';
+import { readLastBackup } from './last-backup.ts';
+import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
+import type { NodeStatus } from './status-schema.ts';
+
+type StatusParts = Pick<
+  ClusterParts,
+  | 'node'
+  | 'store'
+  | 'identity'
+  | 'transport'
+  | 'maxFeatureLevel'
+  | 'disk'
+  | 'diskReports'
+  | 'currentConfig'
+  | 'state'
+  | 'snapshots'
+  | 'syncProbe'
+  | 'strays'
+  | 'learners'
+  | 'now'
+>;
+
+const STATE_OF: Readonly<Record<Role, NodeStatus['state']>> = {
+  leader: 'Leader',
+  follower: 'Follower',
+  learner: 'Learner',
+  preCandidate: 'Candidate',
+  candidate: 'Candidate',
+};
+
+/** The status of this node: the fields of openraft's RaftMetrics, then our own. */
+export function statusOf(parts: StatusParts): NodeStatus {
+  const { node, store, disk } = parts;
+  const { log, state } = store;
+  const status = node.status();
+  const { membership } = status.membership;
+  const links = linksOf(status, parts.transport);
+  const { cluster, instance } = parts.identity();
+  const { heartbeat, replication, ...raft } = raftMetricsOf(status, parts);
+  return {
+    ...raft,
+    cluster,
+    instance,
+    instances: nodesJson(membership.nodes, (record) => record.instance ?? null),
+    links: Object.fromEntries(links),
+    fault_tolerance: faultTolerance(status, links),
+    removed: node.state.isRemoved,
+    waits_for: node.state.waitsFor,
+    feature_level: state.featureLevel,
+    max_feature_level: parts.maxFeatureLevel,
+    disk_free_bytes: disk.room.freeBytes,
+    disk_short: disk.room.isShort,
+    writable_bytes: Object.fromEntries(parts.diskReports.writableBytes),
+    version: node.version,
+    erased_version: state.erasedVersion,
+    cleared_version: log.clearedVersion,
+    rewrite: parts.snapshots.rewrites.progress,
+    release: PACKAGE_VERSION,
+    console_url: consoleUrlOf(parts.currentConfig()),
+    ...healthOf(membership, parts),
+    heartbeat,
+    replication,
+  };
+}
+
+/** A port on all interfaces has the name by which the other members know this node. */
+function consoleUrlOf({
+  console: isServed = true,
+  listenManage,
+  advertiseCluster,
+  tls,
+}: NodeConfig): string | null {
+  const host = isWildcard(listenManage) ? hostNameIn(advertiseCluster ?? '') : listenManage.host;
+  if (!isServed || !host || listenManage.port === 0) return null;
+  const scheme = tls.ports.manage.mode === 'off' ? 'http' : 'https';
+  return `${scheme}://${formatAddress({ host, port: listenManage.port })}/console/`;
+}
+
+/** Only the leader knows the heartbeats and the replication. A quarantined node has no role, whatever `status` says. */
+function raftMetricsOf(status: RaftStatus, { node, store: { log, state, snapshots } }: StatusParts) {
+  const { id, term, leader, votedFor } = status;
+  const { logId, membership } = status.membership;
+  const isQuarantined = node.state.quarantine !== null;
+  const leads = status.role === 'leader' && !isQuarantined;
+  const acked = leads ? node.contact.lastQuorumAcked(id, membership) : null;
+  const entryAt = (index: LogIndex) => {
+    const found = index === log.compacted.index ? log.compacted : log.logId(index);
+    return found === undefined ? null : logIdJson(found);
+  };
+  return {
+    running_state: { Ok: null },
+    id,
+    current_term: term,
+    vote: { leader_id: { term, node_id: leader ?? votedFor }, committed: leader !== null },
+    last_log_index: status.lastLog.index,
+    last_applied: optionalLogIdJson(state.applied),
+    snapshot: optionalLogIdJson(snapshots.newest?.last),
+    purged: optionalLogIdJson(status.compacted),
+    state: isQuarantined ? 'Shutdown' : STATE_OF[status.role],
+    current_leader: isQuarantined ? null : leader,
+    millis_since_quorum_ack: acked === null ? null : Number((wallClockNanos() - acked) / 1_000_000n),
+    last_quorum_acked: acked,
+    membership_config: { log_id: optionalLogIdJson(logId), membership: membershipJson(membership) },
+    heartbeat: leads ? Object.fromEntries(node.contact.heartbeats(id, membership)) : null,
+    replication: leads ? nodesJson(status.peers, ({ matched }) => entryAt(matched)) : null,
+  } satisfies Partial<NodeStatus>;
+}
+
+function optionalLogIdJson(logId: LogId | undefined): NodeStatus['last_applied'] {
+  return logId === undefined || logId.index === 0 ? null : logIdJson(logId);
+}
+
+/** The fields for `metadctl check health`. */
+function healthOf(membership: Membership, parts: StatusParts) {
+  const { node, learners } = parts;
+  const config = parts.currentConfig();
+  const clusterTime = parts.now();
+  const time = clusterTime ?? Date.now();
+  const exposures = findExposures(config, {
+    hasCredentials: storedCredentials({ state: parts.state }).hasCredentials(),
+    hasPeers: trustedNodes(membership).size > 1,
+  });
+  return {
+    stuck_threads: [...stuckThreads()],
+    dropped_log_lines: droppedLogLines(),
+    exposures: exposures.map(({ fault, remedy }) => ({ fault, remedy })),
+    // The same barriers and the same bound as in `/current`.
+    stale: !node.state.caughtUp || node.proofAgeMs > staleAfterMs(config),
+    sync_fault: parts.syncProbe.fault,
+    state_bytes: parts.store.state.bytes,
+    max_state_bytes: config.limits.maxStateBytes,
+    clock_skew_ms: clusterTime === null ? null : Date.now() - clusterTime,
+    left_behind: node.isLeftBehind,
+    strays: parts.strays.list(),
+    invited: learners.describe(),
+    refused_learners: learners.links.refused.list(),
+    expiries: dueExpiries(calendarOf(parts, time), time),
+    last_backup: parts.state.read((view) => readLastBackup(view, time, parts.identity().cluster)),
+  } satisfies Partial<NodeStatus>;
+}
+
+export function calendarOf(
+  { node, state, currentConfig }: Pick<StatusParts, 'node' | 'state' | 'currentConfig'>,
+  now: number,
+): CalendarEntry[] {
+  const { tls, start } = currentConfig();
+  const { membership } = node.status().membership;
+  return state.read((view) =>
+    readCalendar({ tls, stored: start.type === 'invited' ? null : view, membership, now }),
+  );
+}

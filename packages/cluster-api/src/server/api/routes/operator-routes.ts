@@ -1,0 +1,214 @@
+import { createRoute, OpenAPIHono } from '@hono/zod-openapi';
+import { CONSISTENCY, needs, type PortApp, type Result, respond } from '@metad/metad-api';
+import type { BackupRecord } from '@metad/metad-api/client';
+import { addRoute, FEW_VALUES, jsonBody, queryOf, response } from '@metad/metad-api/internal';
+import { type NodeId, nodeId } from '@metad/raft-core';
+import { z } from 'zod';
+import { readNodeAddress } from '../../../common/values/address.ts';
+import type { Call } from '../../peers/wire/call.ts';
+import { MEMBERSHIP_CHANGED, SNAPSHOT } from './openraft-json.ts';
+import { STATUS_ANSWER } from './status-schema.ts';
+
+/** A request of an operator. Only the consensus thread can carry it out. */
+export type NodeTask =
+  | { readonly type: 'status' }
+  /** Asks for the status of this node and of all members that answer it. */
+  | { readonly type: 'members' }
+  /** Sends a call to the leader. */
+  | { readonly type: 'call'; readonly call: Call }
+  | { readonly type: 'moved'; readonly addresses: readonly (readonly [NodeId, string])[] }
+  | { readonly type: 'found'; readonly without: readonly NodeId[] }
+  | { readonly type: 'snapshot' }
+  | { readonly type: 'shrink' }
+  | { readonly type: 'lastBackup' }
+  | { readonly type: 'recordBackup'; readonly record: BackupRecord }
+  | { readonly type: 'backup'; readonly consistency: 'local' | 'linearizable' };
+
+/** Carries out a task. The signal of a long one is aborted when its client has disconnected. */
+export type RunTask = (task: NodeTask, signal?: AbortSignal) => Promise<Result>;
+
+const NODE_ID = z
+  .int('a node id is a positive integer')
+  .min(1, 'a node id is a positive integer')
+  .transform(nodeId);
+const ADDRESS = z
+  .string()
+  .refine((text) => readNodeAddress(text) !== null, 'an address is HOST:PORT, one that other nodes can reach')
+  .describe('HOST:PORT');
+export const LEARNER = z.union(
+  [
+    z.tuple([NODE_ID, ADDRESS]),
+    z.object({ node_id: NODE_ID, addr: ADDRESS }).transform(({ node_id, addr }) => [node_id, addr] as const),
+  ],
+  'expected [ID, "HOST:PORT"]',
+);
+const VOTERS = z.array(NODE_ID, 'expected a list of node ids: [1, 2, 3]').meta({ minItems: 1 });
+
+const MOVED_FORM = 'expected a list of [ID, "HOST:PORT"]';
+const MOVED = z.array(LEARNER, MOVED_FORM).min(1, MOVED_FORM);
+const WITHOUT = z.preprocess(
+  (text) => (typeof text === 'string' ? text.split(',').map(Number) : text),
+  z.array(NODE_ID, 'expected node ids: 3,4').optional(),
+);
+const ACCEPTED = { 'application/json': z.object({ Ok: z.null() }) };
+
+export const BACKUP_TYPE = 'application/vnd.sqlite3';
+
+/** Routes with which operators manage the cluster and its nodes. The cluster and the manage port have them. */
+export function operatorRoutes(run: RunTask): PortApp {
+  const app: PortApp = new OpenAPIHono();
+  callRoutes(app, run);
+  foundingRoutes(app, run);
+  copyRoutes(app, run);
+  return app;
+}
+
+/** Routes whose body becomes a call to the leader. */
+function callRoutes(app: PortApp, run: RunTask): void {
+  const add = <Body extends z.ZodType>(
+    path: string,
+    summary: string,
+    body: Body,
+    toCall: (body: z.output<Body>) => Call,
+  ): void => {
+    const route = createRoute({
+      method: 'post',
+      path,
+      operationId: path.slice(1).replace(/-(.)/, (_, letter: string) => letter.toUpperCase()),
+      tags: ['members'],
+      summary,
+      ...needs(['membership']),
+      request: {
+        body: jsonBody<z.ZodType<Call>>(body.transform(toCall), { required: !body.safeParse(null).success }),
+      },
+      'x-max-body-values': FEW_VALUES,
+      responses: MEMBERSHIP_CHANGED,
+    });
+    addRoute(app, route, async (c) => respond(c, await run({ type: 'call', call: c.req.valid('json') })));
+  };
+  add('/add-learner', 'Add a node that receives the log but does not vote', LEARNER, ([node, addr]) => ({
+    type: 'addLearner',
+    node,
+    addr,
+  }));
+  add('/remove-learner', 'Remove a node that does not vote', NODE_ID, (node) => ({
+    type: 'removeLearner',
+    node,
+  }));
+  add('/change-membership', 'Set the nodes that vote', VOTERS, (voters) => ({
+    type: 'changeMembership',
+    voters,
+  }));
+  const successor = z
+    .union([NODE_ID, z.null()], 'expected a node id or null')
+    .meta({ type: 'integer', description: 'Without a body, or with null, the leader chooses' });
+  add('/transfer-leader', 'Make another node the leader', successor, (to) => ({
+    type: 'transferLeader',
+    to,
+  }));
+}
+
+function foundingRoutes(app: PortApp, run: RunTask): void {
+  // This works without a leader: when all nodes have new addresses, there can't be one.
+  const moved = createRoute({
+    method: 'post',
+    path: '/moved',
+    operationId: 'moveMembers',
+    tags: ['members'],
+    summary: 'Tell this node new addresses of members. The leader records them, as soon as there is one',
+    ...needs(['membership']),
+    request: { body: jsonBody(MOVED) },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('Accepted', ACCEPTED) },
+  });
+  addRoute(app, moved, async (c) => respond(c, await run({ type: 'moved', addresses: c.req.valid('json') })));
+  const found = createRoute({
+    method: 'post',
+    path: '/found',
+    operationId: 'found',
+    tags: ['members'],
+    summary: 'Let the members in initial_cluster found their cluster. Leave out the members in "without"',
+    ...needs(['membership']),
+    request: { query: queryOf(z.object({ without: WITHOUT })) },
+    responses: { 200: response('Allowed. They found it as soon as all of them answer', ACCEPTED) },
+  });
+  addRoute(app, found, async (c) =>
+    respond(c, await run({ type: 'found', without: c.req.valid('query').without ?? [] })),
+  );
+}
+
+function copyRoutes(app: PortApp, run: RunTask): void {
+  const snapshot = createRoute({
+    method: 'post',
+    path: '/snapshot',
+    operationId: 'takeSnapshot',
+    tags: ['node'],
+    summary: 'Take a snapshot of the state of this node',
+    ...needs(['membership']),
+    responses: { 200: response('The position and size of the snapshot', { 'application/json': SNAPSHOT }) },
+  });
+  addRoute(app, snapshot, async (c) => respond(c, await run({ type: 'snapshot' })));
+  const shrink = createRoute({
+    ...snapshot,
+    path: '/shrink',
+    operationId: 'shrink',
+    summary: 'Rewrite the files of this node, to give their free pages back to the disk',
+    responses: {
+      200: response('The size of the state and the log, before and after', {
+        'application/json': z.object({ Ok: z.object({ bytes_before: z.int(), bytes: z.int() }) }),
+      }),
+    },
+  });
+  addRoute(app, shrink, async (c) => respond(c, await run({ type: 'shrink' })));
+  const backup = createRoute({
+    method: 'get',
+    path: '/backup',
+    operationId: 'getBackup',
+    tags: ['node'],
+    summary:
+      'Download a backup. With consistency=local, the state of this node as it is, which needs no quorum',
+    ...needs(['backup']),
+    request: { query: queryOf(z.object({ consistency: CONSISTENCY.default('linearizable') })) },
+    responses: {
+      200: response('A backup for metadctl restore', {
+        [BACKUP_TYPE]: z.string().meta({ format: 'binary' }),
+      }),
+    },
+  });
+  addRoute(app, backup, async (c) => {
+    const { http } = c.var;
+    const query = c.req.valid('query');
+    // Without a body there is no need to copy the state.
+    if (http.method === 'HEAD')
+      return respond(c, {
+        status: 200,
+        contentType: BACKUP_TYPE,
+        body: '',
+        length: 0,
+        version: null,
+        headers: {},
+      });
+    const client = new AbortController();
+    const unsubscribe = http.onGone(() => client.abort());
+    const result = await run({ type: 'backup', consistency: query.consistency }, client.signal).finally(
+      unsubscribe,
+    );
+    return respond(c, result);
+  });
+}
+
+/** Shows the status of a node. The cluster port has it as `/metrics`. */
+export function statusRoute(app: PortApp, path: string, run: RunTask): void {
+  const route = createRoute({
+    method: 'get',
+    path,
+    operationId: 'getStatus',
+    tags: ['node'],
+    summary: 'Show the status of this node and its view of the cluster, in the form of openraft',
+    ...needs(['metrics']),
+    responses: {
+      200: response('Metrics', { 'application/json': STATUS_ANSWER }),
+    },
+  });
+  addRoute(app, route, async (c) => respond(c, await run({ type: 'status' })));
+}

@@ -1,0 +1,342 @@
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
+import {
+  type AppliedBatch,
+  encodeCommand,
+  type StateCursor,
+  type StateDatabase,
+  type StateSource,
+  type StateView,
+  type Version,
+  version,
+  type WriteCommand,
+} from '@metad/kv-store';
+import type { PreviewOptions } from '@metad/kv-store/internal';
+import type {
+  BarrierOutcome,
+  PreviewOutcome,
+  ProposeOutcome,
+  Replica,
+  ReplicaStatus,
+  Result,
+} from '@metad/metad-api';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
+import { ThreadWatch } from '../../process/vitals.ts';
+import type { InvitationTask } from '../routes/invitation-tasks.ts';
+import type { NodeTask } from '../routes/operator-routes.ts';
+import type { AppliedVersion } from './applied-version.ts';
+import {
+  type PackedOutcomes,
+  type Reloaded,
+  sharedMonotonicMs,
+  type ToConsensus,
+  type ToHttp,
+} from './messages.ts';
+import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
+import { SurveyChannel } from './survey-channel.ts';
+
+/** The replica in the HTTP thread. It reads the state itself, and sends everything else to the consensus thread. */
+export class ChannelReplica implements Replica {
+  readonly state: StateSource = {
+    read: (look) => this.#read(look),
+    openCursor: () => this.#openCursor(),
+  };
+  /** Takes the request of another node for an identity token. */
+  onTokenOrder = (_order: TokenOrder, answer: (outcome: TokenOutcome) => void): void =>
+    answer(unsigned('this node signs no tokens'));
+  readonly surveys = new SurveyChannel((message) => this.#post(message));
+  readonly #database: StateDatabase;
+  readonly #channel: MessagePort;
+  readonly #maxEntryBytes: number;
+  readonly #appliedVersion: AppliedVersion;
+  readonly #onStatus: () => void;
+  readonly #onDrain: () => void;
+  readonly #onStop: () => void;
+  readonly #onReload: (settings: Reloaded) => void;
+  readonly #listeners = new Set<(batch: AppliedBatch) => void>();
+  readonly #proposals = new Map<number, (outcome: ProposeOutcome) => void>();
+  readonly #previews = new Map<number, (outcome: PreviewOutcome) => void>();
+  readonly #barriers = new Map<number, (outcome: BarrierOutcome) => void>();
+  readonly #metrics = new Map<number, (text: string) => void>();
+  readonly #tasks = new Map<number, (result: Result | Error) => void>();
+  readonly #tokens = new Map<number, (outcome: TokenOutcome) => void>();
+  readonly #watch = new ThreadWatch('consensus', () => this.#post({ type: 'ping' }));
+  #openBarrier: Promise<BarrierOutcome> | null = null;
+  /** The commands of this turn of the event loop. `#lastProposal` is the id of the last one. */
+  #commands: Uint8Array[] = [];
+  #lastProposal = 0;
+  #status: ReplicaStatus;
+  #isStopping = false;
+  #lastId = 0;
+  #clockOffsetMs: number | null = null;
+  #batchVersion: Version;
+  /** How often this thread has opened a replaced file. */
+  #replacements = 0n;
+  #isTakingReplacement = false;
+
+  constructor(options: {
+    channel: MessagePort;
+    state: StateDatabase;
+    status: ReplicaStatus;
+    appliedVersion: AppliedVersion;
+    maxEntryBytes: number;
+    onStatus: () => void;
+    onDrain: () => void;
+    onStop: () => void;
+    onReload: (settings: Reloaded) => void;
+  }) {
+    this.#database = options.state;
+    this.#channel = options.channel;
+    this.#status = options.status;
+    this.#maxEntryBytes = options.maxEntryBytes;
+    this.#appliedVersion = options.appliedVersion;
+    this.#batchVersion = this.version();
+    this.#onStatus = options.onStatus;
+    this.#onDrain = options.onDrain;
+    this.#onStop = options.onStop;
+    this.#onReload = options.onReload;
+  }
+
+  /** Handles a message of the consensus thread. */
+  receive(message: ToHttp): void {
+    // It may tell of a write that has made no version.
+    this.#database.renewTurn();
+    switch (message.type) {
+      case 'ping':
+        this.#post({ type: 'pong' });
+        return;
+      case 'pong':
+        this.#watch.noteAnswer();
+        return;
+      case 'stop':
+        this.#watch.stop();
+        this.surveys.stop();
+        this.#onStop();
+        return;
+      case 'applied':
+        this.#takeBatch(message.batch);
+        return;
+      case 'status':
+        this.#status = { ...message.status, isStopping: this.#isStopping };
+        this.#onStatus();
+        return;
+      case 'drain':
+        this.#isStopping = true;
+        this.#status = { ...this.#status, isStopping: true };
+        this.#onDrain();
+        return;
+      case 'reload':
+        this.#onReload(message);
+        return;
+      case 'outcomes':
+        if (message.batch !== null) this.#takeBatch(message.batch);
+        this.#takeOutcomes(message);
+        return;
+      case 'barrier':
+        this.#clockOffsetMs = message.clockOffsetMs ?? this.#clockOffsetMs;
+        settle(this.#barriers, message.id, message.outcome);
+        return;
+      case 'previewed':
+        settle(this.#previews, message.id, message.outcome);
+        return;
+      case 'tokenDone':
+        settle(this.#tokens, message.id, message.outcome);
+        return;
+      case 'signToken':
+        this.onTokenOrder(message.order, (outcome) =>
+          this.#post({ type: 'tokenDone', id: message.id, outcome }),
+        );
+        return;
+      case 'survey':
+      case 'surveyed':
+        this.surveys.receive(message);
+        return;
+      case 'metrics':
+        settle(this.#metrics, message.id, message.text);
+        return;
+      case 'taskDone':
+        settle(this.#tasks, message.id, message.result);
+        return;
+    }
+  }
+
+  /** Sends all writes of one turn of the event loop in one message. */
+  propose(write: WriteCommand): Promise<ProposeOutcome> {
+    const bytes = encodeCommand(write);
+    if (bytes.byteLength > this.#maxEntryBytes) return this.#refuseSize(bytes);
+    return new Promise((resolve) => {
+      this.#lastProposal += 1;
+      this.#proposals.set(this.#lastProposal, resolve);
+      this.#commands.push(bytes);
+      if (this.#commands.length === 1) setImmediate(() => this.#flush());
+    });
+  }
+
+  preview(write: WriteCommand, options: PreviewOptions = {}): Promise<PreviewOutcome> {
+    const bytes = encodeCommand(write);
+    if (bytes.byteLength > this.#maxEntryBytes) return this.#refuseSize(bytes);
+    // The bytes may be a view of a larger buffer, and postMessage would copy all of that.
+    return this.#ask(this.#previews, (id) => ({
+      type: 'preview',
+      id,
+      command: new Uint8Array(bytes),
+      options,
+    }));
+  }
+
+  #refuseSize({ byteLength }: Uint8Array): Promise<Extract<ProposeOutcome, { type: 'refused' }>> {
+    const message = `the request needs ${byteLength} bytes in the log; the maximum is ${this.#maxEntryBytes}`;
+    return Promise.resolve({ type: 'refused', reason: 'tooLarge', message });
+  }
+
+  version(): Version {
+    return this.#appliedVersion.get();
+  }
+
+  /** Whether the state has changes that subscribers were not told of. */
+  get isAheadOfBatches(): boolean {
+    return this.version() > this.#batchVersion;
+  }
+
+  /** Delivers those changes now. The event loop would first handle many more requests. */
+  takeChanges(): void {
+    this.#receiveWhile(() => this.isAheadOfBatches);
+  }
+
+  /** All calls of one turn of the event loop share one barrier, which begins after the last of them. */
+  readBarrier(): Promise<BarrierOutcome> {
+    this.#openBarrier ??= new Promise((resolve) => {
+      setImmediate(() => {
+        this.#openBarrier = null;
+        resolve(this.#ask(this.#barriers, (id) => ({ type: 'barrier', id })));
+      });
+    });
+    return this.#openBarrier;
+  }
+
+  clusterTime(): number {
+    return this.#clockOffsetMs === null ? Date.now() : sharedMonotonicMs() + this.#clockOffsetMs;
+  }
+
+  /** Lets another node sign an identity token. */
+  forwardToken(to: number, order: TokenOrder): Promise<TokenOutcome> {
+    return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, order }));
+  }
+
+  survey(node: number, question: string): Promise<SurveyOutcome> {
+    return this.surveys.ask(node, question);
+  }
+
+  /** Returns the metrics of the consensus thread, in the text format of Prometheus. */
+  consensusMetrics(): Promise<string> {
+    return this.#ask(this.#metrics, (id) => ({ type: 'metrics', id }));
+  }
+
+  /** Lets the consensus thread carry out a task. Rejects when it fails because of a bug or a fault. */
+  async runTask(task: NodeTask | InvitationTask, signal?: AbortSignal): Promise<Result> {
+    const result = await this.#ask(this.#tasks, (id) => {
+      signal?.addEventListener('abort', () => this.#post({ type: 'abortTask', id }));
+      return { type: 'task', id, task };
+    });
+    if (result instanceof Error) throw result;
+    return result;
+  }
+
+  subscribe(listener: (batch: AppliedBatch) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  status(): ReplicaStatus {
+    return this.#watch.isStuck ? { ...this.#status, isStuck: true } : this.#status;
+  }
+
+  /** Tells the consensus thread whether this thread needs each change at once. */
+  setWatched(isWatched: boolean): void {
+    this.#appliedVersion.setWatched(isWatched);
+    if (isWatched) this.#post({ type: 'watching' });
+  }
+
+  #read<T>(look: (view: StateView) => T): T {
+    if (this.#replacements !== this.#appliedVersion.replacements) this.#takeReplacement();
+    return this.#database.readInTurn(this.version(), look);
+  }
+
+  #openCursor(): StateCursor {
+    if (this.#replacements !== this.#appliedVersion.replacements) this.#takeReplacement();
+    return this.#database.openCursor();
+  }
+
+  /**
+   * Opens a replaced state file before the next read: the other thread may already have confirmed a write that only the new
+   * file has. The batch with its name is still in the channel, so this handles all messages before it.
+   */
+  #takeReplacement(): void {
+    // A listener of a batch may read as well. It gets the state of that batch, and is called again for the next one.
+    if (this.#isTakingReplacement) return;
+    this.#isTakingReplacement = true;
+    try {
+      this.#receiveWhile(() => this.#replacements !== this.#appliedVersion.replacements);
+    } finally {
+      this.#isTakingReplacement = false;
+    }
+  }
+
+  #receiveWhile(isBehind: () => boolean): void {
+    while (isBehind()) {
+      const next: { message: ToHttp } | undefined = receiveMessageOnPort(this.#channel);
+      if (next === undefined) return;
+      this.receive(next.message);
+    }
+  }
+
+  #takeBatch(packed: PackedBatch): void {
+    if (packed.stateFile !== undefined) this.#reopen(packed.stateFile);
+    const batch = unpackBatch(packed);
+    this.#batchVersion = batch.version;
+    for (const listener of this.#listeners) listener(batch);
+  }
+
+  #takeOutcomes({ applied, others }: PackedOutcomes): void {
+    for (let i = 0; i + 1 < applied.length; i += 2) {
+      const outcome = { type: 'applied', version: version(applied[i + 1] ?? 0), repeated: false } as const;
+      settle(this.#proposals, applied[i] ?? 0, outcome);
+    }
+    for (const { id, outcome } of others) settle(this.#proposals, id, outcome);
+  }
+
+  #reopen(file: string): void {
+    this.#database.reopen(file);
+    this.#replacements += 1n;
+    this.#post({ type: 'reopened' });
+  }
+
+  #flush(): void {
+    const proposals = packProposals(this.#lastProposal - this.#commands.length + 1, this.#commands);
+    this.#commands = [];
+    this.#post({ type: 'propose', proposals, postedAt: performance.timeOrigin + performance.now() });
+  }
+
+  #ask<T>(waiting: Map<number, (answer: T) => void>, message: (id: number) => ToConsensus): Promise<T> {
+    return new Promise((resolve) => {
+      const id = this.#nextId();
+      waiting.set(id, resolve);
+      this.#post(message(id));
+    });
+  }
+
+  #post(message: ToConsensus): void {
+    this.#channel.postMessage(message);
+  }
+
+  #nextId(): number {
+    this.#lastId += 1;
+    return this.#lastId;
+  }
+}
+
+function settle<T>(waiting: Map<number, (answer: T) => void>, id: number, answer: T): void {
+  const resolve = waiting.get(id);
+  waiting.delete(id);
+  resolve?.(answer);
+}

@@ -1,0 +1,364 @@
+import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
+import { type AppliedBatch, StoreError, startWorker, type Version, type WriteResult } from '@metad/kv-store';
+import type { ProposeOutcome, ReplicaStatus } from '@metad/metad-api';
+import type { SurveyOutcome, TokenOrder } from '@metad/metad-api/internal';
+import { assert, isVoter, type NodeId, nodeId, unreachable } from '@metad/raft-core';
+import type { NodeConfig } from '../../config/node-config.ts';
+import type { CallRouter } from '../../node/calls/call-router.ts';
+import type { Previews } from '../../node/calls/previews.ts';
+import { problemOf } from '../../node/calls/problem.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import { removalMessage } from '../../node/consensus/node-state.ts';
+import type { WriteTrace } from '../../node/metrics/write-trace.ts';
+import { OpenCalls } from '../../peers/open-calls.ts';
+import type { TcpTransport } from '../../peers/tcp-transport.ts';
+import type { CallOutcome } from '../../peers/wire/call.ts';
+import { silent } from '../../peers/wire/survey-call.ts';
+import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
+import { HTTP_THREAD_HEAP } from '../../process/heap.ts';
+import { startLogThread } from '../../process/log-output.ts';
+import { ThreadWatch } from '../../process/vitals.ts';
+import { ListenError } from '../ports/server-port.ts';
+import type { ClusterApi } from '../routes/cluster-api.ts';
+import type { InvitationTask } from '../routes/invitation-tasks.ts';
+import type { NodeTask } from '../routes/operator-routes.ts';
+import { AppliedVersion } from './applied-version.ts';
+import {
+  type HttpPorts,
+  type HttpThreadData,
+  type Reloaded,
+  type Serve,
+  sharedMonotonicMs,
+  type ToConsensus,
+} from './messages.ts';
+import { Outbox } from './outbox.ts';
+import { unpackProposals } from './packing.ts';
+import { SURVEY_TIMEOUT_MS, SurveyChannel } from './survey-channel.ts';
+
+/** How long a voter may take to sign a token. It may have to wait for an election. */
+const TOKEN_TIMEOUT_MS = 2500;
+
+export interface HttpThreadOptions {
+  readonly config: NodeConfig;
+  /** The thread has ended, or reports a fault. The process must end with this reason. */
+  readonly onFault: (error: unknown) => void;
+}
+
+/** The parts of a node that the thread needs to serve clients. */
+export interface ServedNode {
+  readonly node: Node;
+  readonly stateFile: string;
+  readonly router: CallRouter;
+  readonly previews: Pick<Previews, 'run'>;
+  readonly transport: Pick<TcpTransport, 'signToken' | 'survey'>;
+  /** How long a member has had no link with this node; null or 0 if it has one. */
+  readonly awayMs: (member: NodeId) => number | null;
+  /** The cluster's time; null if it is not known yet. */
+  readonly now: () => number | null;
+  readonly metrics: () => Promise<string>;
+  readonly clusterApi: Pick<ClusterApi, 'runTask'>;
+  readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
+  /** A snapshot has replaced the state file, but the HTTP thread still reads the old one. */
+  readonly onBehind: () => void;
+  /** The HTTP thread has opened the new state file. */
+  readonly onReopened: () => void;
+}
+
+/**
+ * Starts the HTTP thread and represents it in the consensus thread. Sends it all applied batches, and executes its proposals
+ * and read barriers.
+ */
+export class HttpThread {
+  readonly #options: HttpThreadOptions;
+  readonly #worker: Worker;
+  readonly #channel: MessagePort;
+  readonly #appliedVersion = new AppliedVersion();
+  readonly #outbox: Outbox;
+  readonly #tasks = new Map<number, AbortController>();
+  readonly #tokenCalls = new OpenCalls(unsigned);
+  readonly #surveys = new SurveyChannel((message) => this.#outbox.post(message));
+  #served: ServedNode | null = null;
+  #watch: ThreadWatch | null = null;
+  #opened: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
+  #onServing = (): void => undefined;
+  #stopping = false;
+  readonly #exited: Promise<void>;
+
+  /** Starts the thread, which opens its ports at once. */
+  constructor(options: HttpThreadOptions) {
+    this.#options = options;
+    const { port1, port2 } = new MessageChannel();
+    this.#channel = port1;
+    this.#outbox = new Outbox(port1, this.#appliedVersion);
+    this.#channel.on('message', (message: ToConsensus) => this.#receive(message));
+    const data: HttpThreadData = { config: options.config, appliedVersion: this.#appliedVersion.buffer };
+    // Otherwise the HTTP thread might start the log thread, which must outlive it.
+    startLogThread();
+    this.#worker = startWorker(import.meta.url, 'http-worker', {
+      workerData: { ...data, channel: port2 },
+      transferList: [port2],
+      resourceLimits: HTTP_THREAD_HEAP,
+    });
+    this.#worker.on('error', (error) => this.#fail(error));
+    this.#exited = new Promise((resolve) => {
+      this.#worker.on('exit', (code) => {
+        this.#watch?.stop();
+        this.#tokenCalls.abandon('this node is stopping');
+        this.#surveys.stop();
+        if (!this.#stopping) this.#fail(new Error(`the HTTP thread ended with code ${code}`));
+        resolve();
+      });
+    });
+  }
+
+  /** Resolves when both ports are open. Rejects with a ListenError when one can't be opened. */
+  listening(): Promise<HttpPorts> {
+    return new Promise((resolve, reject) => {
+      this.#opened = { done: resolve, failed: reject };
+    });
+  }
+
+  /** Starts to serve this node on both ports. Resolves when they answer requests. */
+  serve(served: ServedNode): Promise<void> {
+    const { node, stateFile } = served;
+    this.#served = served;
+    this.#appliedVersion.set(node.version);
+    this.#surveys.answer = async (to, question) => {
+      const outcome = await served.transport.survey(nodeId(to), question, SURVEY_TIMEOUT_MS);
+      const awayMs = served.awayMs(nodeId(to));
+      return outcome.type === 'silent' && awayMs ? { ...outcome, awayMs } : outcome;
+    };
+    const serve: Serve = {
+      type: 'serve',
+      stateFile,
+      status: replicaStatus(node),
+      isRestart: node.version > 0,
+    };
+    this.#channel.postMessage(serve);
+    this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));
+    node.onApplied((batch) => this.#postBatch(batch));
+    const postStatus = () => this.#outbox.post({ type: 'status', status: replicaStatus(node) });
+    node.onMembership(postStatus);
+    node.onState((state, last) => {
+      postStatus();
+      // A removed node gets no more changes. This makes every waiting request read again, and fail.
+      if (state.isRemoved && !last.isRemoved) this.#outbox.postBatch(node.resetBatch());
+    });
+    return new Promise((resolve) => {
+      this.#onServing = resolve;
+    });
+  }
+
+  /** Lets the thread sign an identity token for another node. */
+  signToken(order: TokenOrder): Promise<TokenOutcome> {
+    if (this.#served === null || this.#stopping) return Promise.resolve(unsigned('this node is not serving'));
+    const { id, outcome } = this.#tokenCalls.expect(TOKEN_TIMEOUT_MS);
+    this.#outbox.post({ type: 'signToken', id, order });
+    return outcome;
+  }
+
+  /** Lets the thread answer a member's question about its request log. */
+  survey(question: string): Promise<SurveyOutcome> {
+    if (this.#served === null || this.#stopping) return Promise.resolve(silent('it is not serving'));
+    return this.#surveys.ask(this.#served.node.id, question);
+  }
+
+  /** Goes on serving, but closes each connection after its next answer. */
+  drain(): void {
+    this.#outbox.post({ type: 'drain' });
+  }
+
+  reload({ logLevel, manageTokens, neutronSecrets, tls }: Reloaded): void {
+    this.#outbox.post({ type: 'reload', logLevel, manageTokens, neutronSecrets, tls });
+  }
+
+  /** Answers all open requests, waits included, and closes the ports. Resolves when the thread has ended. */
+  async stop(): Promise<void> {
+    this.#stopping = true;
+    this.#outbox.post({ type: 'stop' });
+    await this.#exited;
+    this.#channel.close();
+  }
+
+  get #service(): ServedNode {
+    assert(this.#served !== null, 'the HTTP thread sends no requests before it serves a node');
+    return this.#served;
+  }
+
+  #postBatch(batch: AppliedBatch): void {
+    if (batch.stateFile === undefined) this.#appliedVersion.set(batch.version);
+    this.#outbox.postBatch(batch);
+    if (batch.stateFile !== undefined) this.#noteReplacement(batch.version);
+  }
+
+  #noteReplacement(version: Version): void {
+    this.#service.onBehind();
+    // Set the version last: a thread that sees it must also see the replacement.
+    this.#appliedVersion.noteReplacement();
+    this.#appliedVersion.set(version);
+  }
+
+  #receive(message: ToConsensus): void {
+    switch (message.type) {
+      case 'propose':
+        unpackProposals(message.proposals, (id, command) => this.#propose(id, command, message.postedAt));
+        return;
+      case 'preview':
+        void this.#service.previews
+          .run(message.command, message.options)
+          .then((outcome) => this.#outbox.post({ type: 'previewed', id: message.id, outcome }));
+        return;
+      case 'ping':
+        this.#channel.postMessage({ type: 'pong' });
+        return;
+      case 'pong':
+        this.#watch?.noteAnswer();
+        return;
+      case 'watching':
+        this.#outbox.flush();
+        return;
+      case 'barrier':
+        void this.#passBarrier(message.id);
+        return;
+      case 'forwardToken':
+        void this.#service.transport
+          .signToken(nodeId(message.to), message.order, TOKEN_TIMEOUT_MS)
+          .then((outcome) => this.#outbox.post({ type: 'tokenDone', id: message.id, outcome }));
+        return;
+      case 'tokenDone':
+        this.#tokenCalls.settle(message.id, message.outcome);
+        return;
+      case 'survey':
+      case 'surveyed':
+        this.#surveys.receive(message);
+        return;
+      case 'metrics':
+        this.#service.metrics().then(
+          (text) => this.#outbox.post({ type: 'metrics', id: message.id, text }),
+          (error: unknown) => this.#fail(error),
+        );
+        return;
+      case 'reopened':
+        this.#service.onReopened();
+        return;
+      case 'listening':
+        this.#opened?.done(message.ports);
+        this.#opened = null;
+        return;
+      case 'task':
+        void this.#runTask(message.id, message.task);
+        return;
+      case 'abortTask':
+        this.#tasks.get(message.id)?.abort();
+        return;
+      case 'serving':
+        this.#onServing();
+        return;
+      case 'notListening':
+        this.#refuseToListen(new ListenError(message.message));
+        return;
+      case 'fault':
+        this.#fail(new StoreError('damaged', message.message));
+        return;
+      default:
+        unreachable(message);
+    }
+  }
+
+  async #passBarrier(id: number): Promise<void> {
+    const outcome = await this.#service.node.readBarrier();
+    const now = this.#service.now();
+    this.#outbox.post({
+      type: 'barrier',
+      id,
+      outcome,
+      ...(now !== null && { clockOffsetMs: now - sharedMonotonicMs() }),
+    });
+  }
+
+  async #runTask(id: number, task: NodeTask | InvitationTask): Promise<void> {
+    const client = new AbortController();
+    this.#tasks.set(id, client);
+    const result = await this.#service.clusterApi
+      .runTask(task, client.signal)
+      .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))));
+    this.#tasks.delete(id);
+    this.#outbox.post({ type: 'taskDone', id, result }, 'stream' in result ? [result.stream] : []);
+  }
+
+  #propose(id: number, command: Uint8Array, postedAt: number): void {
+    const { trace, router } = this.#service;
+    trace.begin(command, { stage: 'hop', since: postedAt - performance.timeOrigin });
+    void router.execute({ type: 'propose', command }).then((outcome) => {
+      trace.answered(command);
+      this.#outbox.postOutcome(id, proposeOutcome(outcome));
+    });
+  }
+
+  /** A port can't be opened, either at the start or after it refused clients for a while. */
+  #refuseToListen(error: ListenError): void {
+    if (this.#opened === null) {
+      this.#fail(error);
+      return;
+    }
+    this.#stopping = true;
+    this.#opened.failed(error);
+  }
+
+  #fail(error: unknown): void {
+    if (this.#stopping) return;
+    this.#stopping = true;
+    this.#options.onFault(error);
+  }
+}
+
+function replicaStatus(node: Node): ReplicaStatus {
+  const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfRoom, quarantine } = node.state;
+  const removal = isRemoved ? (node.state.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
+  const memberHosts = [...node.memberHosts];
+  const hasLeader = leader !== null;
+  const { membership } = node.status().membership;
+  const votes = isVoter(membership, node.id);
+  return {
+    caughtUp,
+    showsLastState,
+    hasLeader,
+    isVoter: votes,
+    removal,
+    waitsFor,
+    lackOfRoom,
+    quarantine,
+    memberHosts,
+    id: node.id,
+    members: [...membership.nodes.keys()],
+  };
+}
+
+function proposeOutcome(outcome: CallOutcome): ProposeOutcome {
+  switch (outcome.type) {
+    case 'done':
+      return resultOutcome(outcome.result);
+    case 'unknown':
+      return outcome;
+    case 'refused':
+      return { type: 'refused', ...problemOf(outcome) };
+    default:
+      return unreachable(outcome);
+  }
+}
+
+function resultOutcome(result: WriteResult): ProposeOutcome {
+  switch (result.type) {
+    case 'applied':
+      return { ...result, repeated: false };
+    case 'repeated':
+      return { type: 'applied', version: result.version, repeated: true };
+    case 'preconditionFailed':
+    case 'keyReused':
+    case 'hostConflict':
+    case 'undoRefused':
+      return result;
+    default:
+      return unreachable(result);
+  }
+}

@@ -1,0 +1,345 @@
+import type { RequestListener } from 'node:http';
+import { type MessagePort, workerData } from 'node:worker_threads';
+import { isFull, StateDatabase, StoreError } from '@metad/kv-store';
+import {
+  type Claimants,
+  claimantAt,
+  createMetadApps,
+  findServingProblem,
+  type MetadApps,
+} from '@metad/metad-api';
+import { saveCompiledCode } from '../../../common/process/program.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { cacheSizes } from '../../config/cache-sizes.ts';
+import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
+import type { TlsConfig } from '../../config/tls.ts';
+import { entryBytesLimit } from '../../config/wire-limits.ts';
+import { Signer } from '../../node/signing/signer.ts';
+import { unsigned } from '../../peers/wire/token-call.ts';
+import { auditLog } from '../../process/audit-log.ts';
+import { createLogger, type Logger } from '../../process/logger.ts';
+import { clientNameOf, type ServerTls } from '../../tls/server.ts';
+import { ClientMistakes } from '../ports/client-mistakes.ts';
+import { Connections } from '../ports/connections.ts';
+import { withConsole } from '../ports/console-files.ts';
+import { MONITOR, onlyMonitoring } from '../ports/learner-port.ts';
+import { listen, type PortOptions } from '../ports/listener.ts';
+import { HttpMetrics } from '../ports/metrics.ts';
+import { answerStarting, type OnMalformed, resetWhileStarting } from '../ports/refusals.ts';
+import { failRequest, outsideRequest } from '../ports/request-scope.ts';
+import type { ServerPort } from '../ports/server-port.ts';
+import { AppliedVersion } from './applied-version.ts';
+import { cacheMetrics } from './cache-metrics.ts';
+import { ChangeDemand } from './change-demand.ts';
+import { ChannelReplica } from './channel-replica.ts';
+import { clusterRoutes } from './cluster-routes.ts';
+import { GuestMetrics } from './guest-metrics.ts';
+import { invitationRoutes } from './invitation-routes.ts';
+import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
+import { accessLog, answerSurveys } from './request-log.ts';
+import { logStaleness, stalenessMetrics } from './staleness.ts';
+
+/** Each new connection has a turn of the event loop to itself. Within this time, its read can share the transaction of others. */
+const READ_TURN_MS = 5;
+
+/** How long open requests may take to end when the node stops. */
+const STOP_GRACE_MS = 5_000;
+
+interface WorkerData extends HttpThreadData {
+  /** Connects this thread with the consensus thread. */
+  readonly channel: MessagePort;
+}
+
+/** The metadata ports and the manage port. */
+interface Ports {
+  readonly open: Readonly<Record<'metadata' | 'manage', ServerPort[]>>;
+  readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
+}
+
+/** Serves the node on both ports. Exists from the message `serve` on. */
+interface Service {
+  readonly metadata: RequestListener;
+  /** The metadata API for each network that has a listener. */
+  readonly networks: ReadonlyMap<string, RequestListener>;
+  readonly manage: RequestListener;
+  readonly claimants: Claimants;
+  readonly noteMalformed: MetadApps['noteMalformed'];
+  readonly receive: (message: ToHttp) => void;
+}
+
+/** The HTTP thread. It serves the metadata and the manage port, and reads the node's state through its own connection. */
+async function run(data: WorkerData): Promise<void> {
+  const { config, channel } = data;
+  const logger = createLogger(config).child({ thread: 'http' });
+  const post = (message: ToConsensus) => channel.postMessage(message);
+  let service: Service | null = null;
+  const { metadata, manage } = config.limits.connections;
+  const claimantOf = (address: string, network?: string) =>
+    service?.claimants.ofConnection(address, network) ?? claimantAt(address);
+  const ports: Ports = {
+    open: { metadata: [], manage: [] },
+    connections: { metadata: new Connections(metadata, claimantOf), manage: new Connections(manage) },
+  };
+  channel.on('message', (message: Serve | ToHttp) => {
+    if (message.type === 'serve') service = serveNode(data, message, { ports, logger });
+    else if (service !== null) service.receive(message);
+    else if (message.type === 'stop') void closeAll(ports, channel);
+  });
+  // An exception in the code of a request fails only this request. Any other exception ends the process.
+  const handleException = (error: unknown): void => {
+    if (failRequest(error)) logger.error({ err: error }, 'a request failed');
+    else post(faultOf(error));
+  };
+  process.on('uncaughtException', handleException);
+  process.on('unhandledRejection', handleException);
+  try {
+    post({ type: 'listening', ports: await openAll(config, ports, () => service) });
+  } catch (error) {
+    post({ type: 'notListening', message: reasonOf(error) });
+  }
+}
+
+function faultOf(error: unknown): ToConsensus {
+  return { type: 'fault', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
+}
+
+async function openAll(config: NodeConfig, ports: Ports, service: () => Service | null): Promise<HttpPorts> {
+  const open = async (
+    kind: keyof HttpPorts,
+    options: Omit<PortOptions, 'limits' | 'connections'>,
+  ): Promise<number> => {
+    const shared = {
+      limits: config.limits,
+      connections: ports.connections[kind],
+      tls: serverTls(config.tls, kind),
+    };
+    const port = await listen({ ...options, ...shared });
+    ports.open[kind].push(port);
+    return port.number;
+  };
+  const noting =
+    (network?: string): OnMalformed =>
+    (socket, refusal) =>
+      service()?.noteMalformed({ peerAddress: socket.remoteAddress, network, ...refusal });
+  const metadata = await open('metadata', {
+    onMalformed: noting(),
+    setting: 'listen',
+    address: config.listen,
+    handler: (request, response) => (service()?.metadata ?? resetWhileStarting)(request, response),
+  });
+  for (const { network, address } of config.networkListen ?? []) {
+    const handler: RequestListener = (request, response) =>
+      (service()?.networks.get(network) ?? resetWhileStarting)(request, response);
+    await open('metadata', {
+      setting: 'network_listen',
+      network,
+      address,
+      handler,
+      onMalformed: noting(network),
+    });
+  }
+  const manage = await open('manage', {
+    setting: 'listen_manage',
+    address: config.listenManage,
+    handler: (request, response) => (service()?.manage ?? answerStarting)(request, response),
+  });
+  // Now it is certain that the addresses are free. The ports refuse clients until this node can answer them.
+  for (const port of ports.open.metadata) await port.accept(false);
+  return { metadata, manage };
+}
+
+/** Clients of the manage port may show a certificate. Those of the metadata port have none. */
+function serverTls({ ports, ca }: TlsConfig, port: 'metadata' | 'manage'): ServerTls {
+  return { ...ports[port], ca: port === 'manage' ? ca : null, sharedKeys: [] };
+}
+
+interface ServiceOptions {
+  readonly ports: Ports;
+  readonly logger: Logger;
+}
+
+function serveNode(
+  { config, channel, ...data }: WorkerData,
+  { stateFile, status, isRestart }: Serve,
+  { ports, logger }: ServiceOptions,
+): Service {
+  const post = (message: ToConsensus) => channel.postMessage(message);
+  const state = StateDatabase.open(stateFile, {
+    cacheBytes: cacheSizes(config.limits).readerBytes,
+    turnMs: READ_TURN_MS,
+  });
+  const replica = new ChannelReplica({
+    channel,
+    state,
+    status,
+    appliedVersion: new AppliedVersion(data.appliedVersion),
+    maxEntryBytes: entryBytesLimit(config),
+    onStatus: () => followStatus(),
+    onDrain: () => {
+      for (const port of Object.values(ports.open).flat()) port.drain();
+    },
+    onStop: () => {
+      demand.stop();
+      signer.stop();
+      apps.stop();
+      void closeAll(ports, channel).then(() => state.close());
+    },
+    onReload: ({ logLevel, manageTokens, neutronSecrets, tls }) => {
+      logger.level = logLevel;
+      for (const port of ports.open.metadata) port.reload(serverTls(tls, 'metadata'));
+      for (const port of ports.open.manage) port.reload(serverTls(tls, 'manage'));
+      apps.manage.setTokens(manageTokens);
+      if (neutronSecrets !== undefined) apps.setNeutronSecrets(neutronSecrets);
+    },
+  });
+  const onError = (err: unknown, requestId?: string): void => {
+    if (err instanceof StoreError && !isFull(err)) post({ type: 'fault', message: err.message });
+    else logger.error({ err, requestId }, 'a request failed');
+  };
+  const signer = startSigner(replica, { config, logger, onError });
+  const apps = createApps(replica, { config, ports, logger, signer, onError, isRestart });
+  const demand = new ChangeDemand({
+    waiting: () => apps.waiters(),
+    onChange: (isWatched) => replica.setWatched(isWatched),
+  });
+  /** Clients may take any answer of the metadata port for data. So it refuses connections while the node can't serve. */
+  const followStatus = (): void => {
+    apps.observations.followStatus();
+    const isServing = findServingProblem(replica.status()) === null;
+    for (const port of ports.open.metadata)
+      port
+        .accept(isServing)
+        .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
+    // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
+    if (replica.status().quarantine) apps.stop();
+  };
+  /** Cached answers count only while all changes are delivered. */
+  const takeChanges = (): void => {
+    try {
+      replica.takeChanges();
+    } catch (error) {
+      post(faultOf(error));
+    }
+  };
+  const reading = (listener: RequestListener): RequestListener =>
+    demand.noting((request, response) => {
+      if (replica.isAheadOfBatches) outsideRequest(takeChanges);
+      listener(request, response);
+    });
+  followStatus();
+  post({ type: 'serving' });
+  return {
+    metadata: reading(apps.metadataListener),
+    networks: new Map(
+      config.networkListen?.map(({ network }) => [network, reading(apps.networkListener(network))]),
+    ),
+    manage: demand.noting(manageListener(apps, replica, config)),
+    claimants: apps.claimants,
+    noteMalformed: apps.noteMalformed,
+    receive: (message) => replica.receive(message),
+  };
+}
+
+function manageListener({ manage }: MetadApps, replica: ChannelReplica, config: NodeConfig): RequestListener {
+  if (config.start.type === 'invited') return onlyMonitoring(manage.listener, replica);
+  return config.console === false ? manage.listener : withConsole(manage.listener);
+}
+
+function startSigner(
+  replica: ChannelReplica,
+  {
+    config,
+    logger,
+    onError,
+  }: { readonly config: NodeConfig; readonly logger: Logger; readonly onError: (error: unknown) => void },
+): Signer {
+  const forward = replica.forwardToken.bind(replica);
+  const signer = new Signer({ node: config.id, dataDir: config.dataDir, replica, forward, logger, onError });
+  replica.onTokenOrder = (order, answer) => {
+    signer.signForPeer(order).then(answer, (error: unknown) => {
+      onError(error);
+      answer(unsigned('this node has failed to sign'));
+    });
+  };
+  signer.start();
+  return signer;
+}
+
+/** Creates the metadata API and the manage API, with their metrics. */
+function createApps(
+  replica: ChannelReplica,
+  {
+    config,
+    ports,
+    logger,
+    signer,
+    onError,
+    isRestart,
+  }: ServiceOptions & {
+    readonly isRestart: boolean;
+    readonly config: NodeConfig;
+    readonly signer: Signer;
+    readonly onError: (error: unknown, requestId?: string) => void;
+  },
+): MetadApps {
+  const metrics = new HttpMetrics();
+  const mistakes = new ClientMistakes(logger);
+  // The metrics of an invited learner need no token, so they must name no network.
+  const guests =
+    config.start.type === 'invited' ? null : new GuestMetrics(() => apps.observations.countGuests(), onError);
+  const apps: MetadApps = createMetadApps({
+    replica,
+    signer,
+    settings: metadSettings(config),
+    staleAfterMs: staleAfterMs(config),
+    metrics: async () => {
+      const own = await metrics.text(apps.budgets(), ports.connections, apps.readsWithoutToken());
+      const parts = [
+        await replica.consensusMetrics(),
+        own,
+        await stalenessMetrics(apps.staleness),
+        await cacheMetrics(apps),
+        await signer.metricsText(),
+        (await guests?.text()) ?? '',
+      ];
+      return { contentType: metrics.contentType, body: parts.join('') };
+    },
+    guard: config.start.type === 'invited' ? () => MONITOR : undefined,
+    certificateOf: ({ socket }) => clientNameOf(socket),
+    onRequest: (request) => {
+      metrics.observe(request);
+      logger.debug(request, 'request');
+    },
+    onUntrustedProxy: (peer) => {
+      metrics.ignoredForwards.inc();
+      mistakes.noteUntrustedProxy(peer);
+    },
+    onIgnoredWait: (client, value) => {
+      metrics.ignoredWaits.inc();
+      mistakes.noteIgnoredWait(client, value);
+    },
+    onUnidentified: (peer, reason) => mistakes.noteUnidentified(peer, reason),
+    onAudit: auditLog(logger),
+    onAccess: config.accessLog ? accessLog(logger) : undefined,
+    isRestart,
+    onError,
+  });
+  answerSurveys(replica.surveys, apps, onError);
+  logStaleness(apps.staleness, { replica, config, logger });
+  clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
+  invitationRoutes(apps.manage.app, replica);
+  return apps;
+}
+
+/** Answers all open requests and closes the ports. Then nothing keeps the thread running. */
+async function closeAll({ open }: Ports, channel: MessagePort): Promise<void> {
+  await Promise.all(
+    Object.values(open)
+      .flat()
+      .map((port) => port.close(STOP_GRACE_MS)),
+  );
+  channel.close();
+}
+
+saveCompiledCode();
+await run(workerData);

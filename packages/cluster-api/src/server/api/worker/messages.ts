@@ -1,0 +1,119 @@
+import type { PreviewOptions } from '@metad/kv-store/internal';
+import type { BarrierOutcome, PreviewOutcome, ProposeOutcome, ReplicaStatus, Result } from '@metad/metad-api';
+import type { TokenOrder } from '@metad/metad-api/internal';
+import type { NodeConfig } from '../../config/node-config.ts';
+import type { TokenOutcome } from '../../peers/wire/token-call.ts';
+import type { InvitationTask } from '../routes/invitation-tasks.ts';
+import type { NodeTask } from '../routes/operator-routes.ts';
+import type { PackedBatch, PackedProposals } from './packing.ts';
+import type { SurveyMessage } from './survey-channel.ts';
+
+/** The HTTP thread starts with this. It can open its ports, but not serve yet. */
+export interface HttpThreadData {
+  readonly config: NodeConfig;
+  /** See AppliedVersion. */
+  readonly appliedVersion: SharedArrayBuffer;
+}
+
+/** Consensus thread → HTTP thread: begin to serve. This is the first message, except for a possible `stop`. */
+export interface Serve {
+  readonly type: 'serve';
+  /** The database of the state. The HTTP thread opens its own connection. */
+  readonly stateFile: string;
+  readonly status: ReplicaStatus;
+  /** Whether the node had a state when it started. */
+  readonly isRestart: boolean;
+}
+
+/** Each thread answers a `ping` of the other with a `pong`. See ThreadWatch. */
+type Liveness = { readonly type: 'ping' } | { readonly type: 'pong' };
+
+/** The answer to `forwardToken` and to `signToken`. */
+type TokenDone = { readonly type: 'tokenDone'; readonly id: number; readonly outcome: TokenOutcome };
+
+/** HTTP thread → consensus thread. The answer to a request has the same `id`. */
+export type ToConsensus =
+  | Liveness
+  | SurveyMessage
+  | {
+      readonly type: 'propose';
+      readonly proposals: PackedProposals;
+      /** Milliseconds since 1970. */
+      readonly postedAt: number;
+    }
+  | {
+      readonly type: 'preview';
+      readonly id: number;
+      readonly command: Uint8Array;
+      readonly options: PreviewOptions;
+    }
+  | { readonly type: 'barrier'; readonly id: number }
+  | { readonly type: 'metrics'; readonly id: number }
+  | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask }
+  /** Lets another node sign an identity token. */
+  | { readonly type: 'forwardToken'; readonly id: number; readonly to: number; readonly order: TokenOrder }
+  | TokenDone
+  /** The client of the task has disconnected. */
+  | { readonly type: 'abortTask'; readonly id: number }
+  /** A client needs changes: send the held batches. */
+  | { readonly type: 'watching' }
+  /** The HTTP thread now reads the file of the last snapshot. */
+  | { readonly type: 'reopened' }
+  /** Both ports are open. They refuse clients until the thread serves. */
+  | { readonly type: 'listening'; readonly ports: HttpPorts }
+  /** Both ports answer requests. */
+  | { readonly type: 'serving' }
+  /** A port can't be opened. The process must end with this message. */
+  | { readonly type: 'notListening'; readonly message: string }
+  /** A bug, or an error of the database. The process must end with this message. */
+  | { readonly type: 'fault'; readonly message: string };
+
+/** The port numbers in use. They differ from the settings where a setting has port 0. */
+export interface HttpPorts {
+  readonly metadata: number;
+  readonly manage: number;
+}
+
+/**
+ * Consensus thread → HTTP thread. Messages arrive in order, so a batch arrives before the outcomes and barriers that depend on
+ * it.
+ */
+export type ToHttp =
+  | Liveness
+  | SurveyMessage
+  | { readonly type: 'applied'; readonly batch: PackedBatch }
+  | { readonly type: 'status'; readonly status: ReplicaStatus }
+  /** Outcomes of proposals. `batch` has the changes that were applied before. */
+  | ({ readonly type: 'outcomes'; readonly batch: PackedBatch | null } & PackedOutcomes)
+  /** `clockOffsetMs`: how far the cluster's time is ahead of `sharedMonotonicMs`. */
+  | {
+      readonly type: 'barrier';
+      readonly id: number;
+      readonly outcome: BarrierOutcome;
+      readonly clockOffsetMs?: number;
+    }
+  | { readonly type: 'previewed'; readonly id: number; readonly outcome: PreviewOutcome }
+  /** Another node asks for an identity token. */
+  | { readonly type: 'signToken'; readonly id: number; readonly order: TokenOrder }
+  | TokenDone
+  | { readonly type: 'metrics'; readonly id: number; readonly text: string }
+  /** An error means that the task failed because of a bug or a fault. */
+  | { readonly type: 'taskDone'; readonly id: number; readonly result: Result | Error }
+  /** The node will stop soon: close each connection after its next answer. */
+  | { readonly type: 'drain' }
+  | ({ readonly type: 'reload' } & Reloaded)
+  | { readonly type: 'stop' };
+
+/** The settings that can change while a node runs. */
+export type Reloaded = Pick<NodeConfig, 'logLevel' | 'manageTokens' | 'neutronSecrets' | 'tls'>;
+
+export interface PackedOutcomes {
+  /** Pairs of id and version, in a flat list: writes that were applied for the first time. These are nearly all writes. */
+  readonly applied: readonly number[];
+  readonly others: readonly { readonly id: number; readonly outcome: ProposeOutcome }[];
+}
+
+/** A monotonic clock that is the same in all threads. Unlike the wall clock, nobody can set it. */
+export function sharedMonotonicMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n);
+}

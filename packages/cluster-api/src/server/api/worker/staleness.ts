@@ -1,0 +1,47 @@
+import type { MetadApps, Replica, ReplicaStatus } from '@metad/metad-api';
+import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
+import { MetricRegistry } from '../../node/metrics/metric-registry.ts';
+import type { Logger } from '../../process/logger.ts';
+
+const LOOK_INTERVAL_MS = 500;
+
+/** Warns when this node becomes stale, and when the cause changes. In the HTTP thread, it also notices a stuck consensus thread. */
+export function logStaleness(
+  staleness: MetadApps['staleness'],
+  {
+    replica,
+    config,
+    logger,
+  }: { readonly replica: Replica; readonly config: NodeConfig; readonly logger: Logger },
+): void {
+  let logged: string | null = null;
+  setInterval(() => {
+    const status = replica.status();
+    // These nodes serve nothing, and have said why.
+    if (status.isStopping || status.quarantine || status.memberHosts?.length === 0) return;
+    const cause = staleness.ageMs > staleAfterMs(config) ? causeOf(status) : null;
+    if (cause === logged) return;
+    logged = cause;
+    if (cause === null) logger.info('this node is current again');
+    else logger.warn(`this node is stale: ${cause}`);
+  }, LOOK_INTERVAL_MS).unref();
+}
+
+function causeOf({ isStuck, removal, lackOfRoom, hasLeader }: ReplicaStatus): string {
+  if (isStuck) return 'its consensus thread is stuck; check its disk, and restart it';
+  if (removal) return removal;
+  if (lackOfRoom) return lackOfRoom;
+  return hasLeader
+    ? 'it has a leader, but does not get or apply its writes in time; check its disk and its network'
+    : 'it has no leader; check its network, and that a majority of the voters runs';
+}
+
+/** In the text format of Prometheus. */
+export function stalenessMetrics({ isStale, ageMs }: MetadApps['staleness']): Promise<string> {
+  const sample = new MetricRegistry();
+  sample.gauge('metad_stale', '1 on a node that marks its responses as stale, else 0.').set(Number(isStale));
+  sample
+    .gauge('metad_staleness_seconds', 'Time since this node last proved that it has all committed writes.')
+    .set(ageMs / 1000);
+  return sample.metrics();
+}

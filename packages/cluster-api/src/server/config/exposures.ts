@@ -1,0 +1,73 @@
+import { formatAddress, isLoopback } from '../../common/values/address.ts';
+import type { NodeConfig } from './node-config.ts';
+
+/** A way around the tokens or TLS that the settings leave open. The node runs with it, and warns. */
+export interface Exposure {
+  readonly fault: string;
+  readonly remedy: string;
+}
+
+export const GUARDED_PORTS = ['cluster', 'manage'] as const;
+export type GuardedPort = (typeof GUARDED_PORTS)[number];
+
+type PortSettings = Pick<
+  NodeConfig,
+  'listenCluster' | 'listenManage' | 'clusterTokens' | 'manageTokens' | 'tls'
+>;
+
+interface ExposureOptions {
+  /** The first credential closes a port that has no token. Only a running node knows whether one exists. */
+  readonly hasCredentials?: boolean;
+  /** Whether the cluster has other members. */
+  readonly hasPeers?: boolean;
+  readonly ports?: readonly GuardedPort[];
+}
+
+/** Returns the exposures of the cluster and the manage port. A node on loopback without any token has none. */
+export function findExposures(
+  config: PortSettings,
+  { hasCredentials = false, hasPeers = false, ports = GUARDED_PORTS }: ExposureOptions = {},
+): Exposure[] {
+  const isMute = hasCredentials && hasPeers && config.clusterTokens.length === 0;
+  return ports
+    .flatMap((port) => [findPlainHttp(config, port), hasCredentials ? null : findMissingToken(config, port)])
+    .concat(isMute ? [CLOSED_TO_MEMBERS] : [])
+    .filter((exposure) => exposure !== null);
+}
+
+const CLOSED_TO_MEMBERS: Exposure = {
+  fault:
+    "the cluster has credentials but no cluster token, so members can't read each other's status, and no node can join",
+  remedy: 'set cluster_token_file on all nodes',
+};
+
+const LISTEN = { cluster: 'listenCluster', manage: 'listenManage' } as const;
+const CERTIFICATE_SETTINGS = { cluster: 'tls_cert, tls_key and tls_ca', manage: 'tls_cert and tls_key' };
+
+function findPlainHttp(config: PortSettings, port: GuardedPort): Exposure | null {
+  const address = config[LISTEN[port]];
+  const { mode, certificate } = config.tls.ports[port];
+  if (isLoopback(address) || mode === 'only') return null;
+  const only = `tls_${port} to "only"`;
+  return {
+    fault:
+      `the ${port} port (${formatAddress(address)}) serves writes and backups to other machines over plain HTTP, ` +
+      'where tokens and data are not encrypted',
+    remedy: certificate === null ? `set ${CERTIFICATE_SETTINGS[port]}, and ${only}` : `set ${only}`,
+  };
+}
+
+/** Both ports allow everything, so a token on one of them protects little. */
+function findMissingToken(config: PortSettings, port: GuardedPort): Exposure | null {
+  if (config[`${port}Tokens`].length > 0) return null;
+  const address = config[LISTEN[port]];
+  const hasOtherToken = config.clusterTokens.length + config.manageTokens.length > 0;
+  if (isLoopback(address) && !hasOtherToken) return null;
+  const who = isLoopback(address) ? 'every user of this machine' : 'anybody who reaches it';
+  return {
+    fault:
+      `the ${port} port (${formatAddress(address)}) has no token: unless a credential exists, ` +
+      `${who} can change data and membership`,
+    remedy: `set ${port}_token_file`,
+  };
+}

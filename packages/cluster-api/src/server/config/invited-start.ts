@@ -1,0 +1,68 @@
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { reasonOf } from '../../common/process/reason.ts';
+import { type Invitation, MAX_INVITATION_BYTES, parseInvitation } from '../invitations/invitation-text.ts';
+import type { Start } from './node-config.ts';
+import type { Check } from './rules.ts';
+import { describeOpenFile } from './secrets.ts';
+
+/** A data directory with this file is that of an invited learner. */
+export const LEARNER_KEY_FILE = 'learner-key';
+
+/** These would have no effect, and some are secrets that must not be on a learner. */
+const OF_TRUSTED_NODES = [
+  'id',
+  'standby',
+  'initial_cluster',
+  'found',
+  'restore',
+  'advertise_cluster',
+  'cluster_token',
+  'cluster_token_file',
+  'manage_token',
+  'manage_token_file',
+  'tls_ca',
+  'tls_cluster',
+] as const;
+
+/** Returns the start of an invited learner, or null for any other node. */
+export function chooseInvitedStart(check: Check): Start | null {
+  const { settings, named, originOf, fail, warn } = check;
+  const { invitation_file: file, data_dir: dataDir } = settings;
+  const hasKey = existsSync(join(dataDir, LEARNER_KEY_FILE));
+  if (file === null && !hasKey) {
+    if (settings.leave_on_stop)
+      fail(`${named('leave_on_stop')}: only an invited learner can leave by itself`);
+    return null;
+  }
+  if (!hasKey && existsSync(join(dataDir, 'log.db')))
+    fail(`${named('invitation_file')}: ${dataDir} has the data of another node; use an empty data_dir`);
+  const why = file === null ? `${dataDir} belongs to one` : `${named('invitation_file')} makes this node one`;
+  for (const name of OF_TRUSTED_NODES) {
+    if (originOf(name) !== 'default' && settings[name] !== false)
+      fail(`${named(name)}: an invited learner does not take this setting, and ${why}`);
+  }
+  // A restart needs no invitation, so its file may be gone.
+  const read = file === null || (hasKey && !existsSync(file)) ? null : readInvitation(file);
+  if (typeof read === 'string') (hasKey ? warn : fail)(`${named('invitation_file')}: ${read}`);
+  const invitation = typeof read === 'string' ? null : read;
+  const open = invitation && describeOpenFile(file ?? '');
+  if (open) warn(`${named('invitation_file')}: ${open}`);
+  return {
+    type: 'invited',
+    invitation,
+    addresses: settings.join ?? [],
+    leavesOnStop: settings.leave_on_stop,
+  };
+}
+
+function readInvitation(file: string): Invitation | string {
+  try {
+    const stats = statSync(file);
+    if (!stats.isFile() || stats.size > MAX_INVITATION_BYTES)
+      return `expected ${file} to be a file of at most ${MAX_INVITATION_BYTES} bytes`;
+    return parseInvitation(readFileSync(file, 'utf8'));
+  } catch (error) {
+    return `cannot read the file: ${reasonOf(error)}`;
+  }
+}

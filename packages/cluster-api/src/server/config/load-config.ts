@@ -1,0 +1,143 @@
+import { hasInvitation, withoutTokens } from '../../common/process/hidden-secrets.ts';
+import { PACKAGE_VERSION } from '../../common/process/program.ts';
+import { readConfigFile } from './file.ts';
+import { type Flags, helpText, readFlags } from './flags.ts';
+import { describeLiteralPaths, describeMissingUnits } from './likely-mistakes.ts';
+import type { NodeConfig } from './node-config.ts';
+import { checkOriginal } from './original.ts';
+import { checkTogether, type Trust } from './rules.ts';
+import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
+import { addSingleTokens } from './single-tokens.ts';
+import { didYouMean, type Given, type Source } from './source.ts';
+
+export type ConfigOutcome =
+  | {
+      readonly type: 'config';
+      readonly config: NodeConfig;
+      /** For the log. */
+      readonly warnings: readonly string[];
+      /** `--check`: the process must only describe the node, and not start it. */
+      readonly isCheck: boolean;
+    }
+  /** The process must print `output` and exit with `code`. Unless `code` is 0, `output` belongs on standard error. */
+  | {
+      readonly type: 'exit';
+      readonly code: number;
+      readonly output: string;
+      /** From the settings that are valid by themselves. A running node still applies it: see `planReload`. */
+      readonly trust?: Trust;
+    };
+
+/** Exit code for an invalid configuration. */
+export const USAGE_EXIT_CODE = 2;
+
+/**
+ * Reads the flags, the METAD_ variables and the configuration file. Flags override variables, and variables override the
+ * file. Reports all errors together.
+ */
+export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): ConfigOutcome {
+  const flags = readFlags(args);
+  if (flags.help) return { type: 'exit', code: 0, output: helpText() };
+  if (flags.version) return { type: 'exit', code: 0, output: `metad ${PACKAGE_VERSION}\n` };
+
+  const sources = [flags, readEnvironment(env), ...fileSource(flags, env)];
+  const given = firstOfEach(sources);
+  const misplaced = takeInvitations(given);
+  const reports = [...sources, checkOriginal(given)];
+  const errors = [...misplaced, ...reports.flatMap((report) => report.errors)];
+  const warnings = [
+    ...reports.flatMap((report) => report.warnings),
+    ...describeMissingUnits(given),
+    ...describeLiteralPaths(given),
+  ];
+  const parsed = SETTINGS.safeParse(rawSettings(given));
+  const issues = parsed.error?.issues ?? [];
+  errors.push(...issues.map(({ path, message }) => describe(String(path[0]), given, message)));
+  for (const { path } of issues) given.delete(String(path[0]));
+  const valid = parsed.data ?? SETTINGS.parse(rawSettings(given));
+  const checked = checkTogether(valid, (name) => given.get(name)?.origin ?? 'default');
+  // Defaults in place of invalid settings would cause misleading messages.
+  if (parsed.success && misplaced.length === 0) {
+    warnings.push(...checked.warnings);
+    errors.push(...checked.errors);
+  }
+  const { clusterTokens, manageTokens, neutronSecrets, tls } = checked.config;
+  if (errors.length > 0)
+    return {
+      ...refusal(errors, warnings),
+      trust: { clusterTokens, manageTokens, neutronSecrets, ca: tls.ca },
+    };
+  return { type: 'config', config: addSingleTokens(checked.config), warnings, isCheck: flags.check };
+}
+
+function fileSource(flags: Flags, env: NodeJS.ProcessEnv): Source[] {
+  const variable = variableOf(CONFIG_FLAG);
+  const file = flags.configFile ?? env[variable] ?? '';
+  const origin = flags.configFile === null ? variable : `--${CONFIG_FLAG}`;
+  return file === '' ? [] : [readConfigFile(file, origin)];
+}
+
+function firstOfEach(sources: readonly Source[]): Map<string, Given> {
+  return new Map(sources.toReversed().flatMap((source) => [...source.given]));
+}
+
+/** Removes the settings whose value is an invitation, and returns an error for each. */
+function takeInvitations(given: Map<string, Given>): string[] {
+  const misplaced = [...given].filter(([, { value }]) => hasInvitation(JSON.stringify(value)));
+  for (const [name] of misplaced) given.delete(name);
+  return misplaced.map(
+    ([name, { origin }]) =>
+      `${name} (${origin}): this is an invitation; save it in a file, and start with --invitation_file FILE`,
+  );
+}
+
+function rawSettings(given: ReadonlyMap<string, Given>): Record<string, unknown> {
+  return Object.fromEntries(
+    SETTING_TABLE.map(({ name, default: preset }) => [name, given.get(name)?.value ?? preset]),
+  );
+}
+
+function describe(name: string, given: ReadonlyMap<string, Given>, message: string): string {
+  const { value, origin } = given.get(name) ?? { value: '', origin: 'default' };
+  const secret = SETTING_TABLE.some((setting) => setting.name === name && setting.secret);
+  return `${name} (${origin}): ${message}${secret ? '' : `, not ${JSON.stringify(value)}`}`;
+}
+
+/** Includes the warnings: a setting may be missing because its variable is misspelled. */
+export function refusal(
+  errors: readonly string[],
+  warnings: readonly string[],
+): Extract<ConfigOutcome, { type: 'exit' }> {
+  const head =
+    errors.length === 1 ? 'the configuration has an error' : `the configuration has ${errors.length} errors`;
+  const lines = errors.map((error) => `  ${error}\n`).join('');
+  const asides = warnings.map((warning) => `metad: warning: ${warning}\n`).join('');
+  const output = `${asides}metad: ${head}:\n${lines}For all settings, run metad --help.\n`;
+  return { type: 'exit', code: USAGE_EXIT_CODE, output: withoutTokens(output) };
+}
+
+const PREFIX = 'METAD_';
+/** Kubernetes and Docker set these variables for a service whose name begins with `metad`. */
+const SERVICE_LINK =
+  /^METAD_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT(?:_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)?)$/;
+
+/**
+ * Reads the METAD_ variables. Ignores empty ones. An unknown variable is only a warning: a container image may use the
+ * prefix for its own variables.
+ */
+export function readEnvironment(env: NodeJS.ProcessEnv): Source {
+  const names = new Map(SETTING_NAMES.map((name) => [variableOf(name), name]));
+  const given = new Map<string, Given>();
+  const warnings: string[] = [];
+  for (const [variable, value] of Object.entries(env)) {
+    if (!variable.startsWith(PREFIX) || variable === variableOf(CONFIG_FLAG) || value === undefined) continue;
+    const name = names.get(variable);
+    if (name !== undefined) {
+      if (value !== '') given.set(name, { value, origin: variable });
+    } else if (!SERVICE_LINK.test(variable)) {
+      const suggestion = didYouMean(variable.slice(PREFIX.length), SETTING_NAMES, variableOf);
+      warnings.push(`${variable}: unknown environment variable${suggestion}`);
+    }
+  }
+  return { given, errors: [], warnings };
+}

@@ -1,0 +1,193 @@
+import type { NodeIdentity } from '@metad/kv-store';
+import type { MetadSettings } from '@metad/metad-api';
+import { DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
+import { DEFAULT_RAFT_LIMITS, type NodeId, type RaftConfig } from '@metad/raft-core';
+import type { ListenAddress, NetworkListener } from '../../common/values/address.ts';
+import type { Invitation } from '../invitations/invitation-text.ts';
+import { cacheSizes } from './cache-sizes.ts';
+import type { ConnectionLimits } from './connection-limits.ts';
+import type { Settings } from './settings.ts';
+import type { TlsConfig } from './tls.ts';
+
+/** How a node starts with an empty data directory. Otherwise it continues with its data. */
+export type Start =
+  /** Founds a cluster of one node. */
+  | { readonly type: 'single' }
+  /** Waits until a leader adds it. */
+  | { readonly type: 'standby' }
+  /** Asks these members (`HOST:PORT`) to add it as a learner. */
+  | { readonly type: 'join'; readonly members: readonly string[] }
+  | InvitedStart
+  /** Founds a cluster with these members. This node is one of them. */
+  | { readonly type: 'initialCluster'; readonly members: ReadonlyMap<NodeId, string> };
+
+/** A learner that joins by an invitation, or has done so. Its id follows from its key; see `withLearnerId`. */
+export interface InvitedStart {
+  readonly type: 'invited';
+  /** Null: it can only continue as the member that it is. */
+  readonly invitation: Invitation | null;
+  /** `HOST:PORT` at which it looks for voters, besides their own addresses. */
+  readonly addresses: readonly string[];
+  readonly leavesOnStop: boolean;
+}
+
+export type LogLevel = Settings['log_level'];
+
+/** The configuration of a node. See settings.ts for the meaning of each setting. */
+export interface NodeConfig {
+  readonly id: NodeId;
+  /** Absolute path. */
+  readonly dataDir: string;
+  readonly logLevel: LogLevel;
+  /** Null: the highest level that this release supports. */
+  readonly maxFeatureLevel: number | null;
+  /** Absolute path. */
+  readonly pidFile: string | null;
+
+  readonly listen: ListenAddress;
+  readonly networkListen?: readonly NetworkListener[];
+  readonly listenManage: ListenAddress;
+  readonly listenCluster: ListenAddress;
+  /** `HOST:PORT` for the membership. Null when `listenCluster` has port 0: the port is known once it is open. */
+  readonly advertiseCluster: string | null;
+
+  readonly start: Start;
+  /** Whether a node with an empty data directory may found a cluster before an operator runs `metadctl found`. */
+  readonly mayFound: boolean;
+  /** The backup to restore, and the `HOST:PORT` of the only member of the new cluster. */
+  readonly restore: { readonly file: string; readonly addr: string } | null;
+
+  readonly xff: boolean;
+  /** IP addresses and ranges. Empty: proxies on this machine. */
+  readonly trustedProxies: readonly string[];
+  /** The first is sent, all are accepted. Empty: no token is needed. */
+  readonly clusterTokens: readonly string[];
+  /** All are accepted. Empty: no token is needed. */
+  readonly manageTokens: readonly string[];
+  /** @deprecated Use `clusterTokens`. */
+  readonly clusterToken?: string | null;
+  /** @deprecated Use `manageTokens`. */
+  readonly manageToken?: string | null;
+  /** All are accepted. Empty or absent: no signed instance id is. */
+  readonly neutronSecrets?: readonly string[] | undefined;
+  readonly tls: TlsConfig;
+  /** The files with tokens, certificates and keys. When one changes, the configuration must be read again. */
+  readonly secretFiles: readonly string[];
+  readonly insecure: boolean;
+  /** Host names that requests to the manage and the cluster port may use, in lower case. Includes the node's own names. */
+  readonly allowedHosts: readonly string[];
+  readonly allowedOrigins: readonly string[];
+  /** Default: false. */
+  readonly listsEc2Versions?: boolean;
+  /** Whether the manage port serves the web console. Default: it does. */
+  readonly console?: boolean;
+  /** Whether each request to the metadata port is logged. Default: no. */
+  readonly accessLog?: boolean;
+
+  readonly heartbeatIntervalMs: number;
+  /** At least five times `heartbeatIntervalMs`. */
+  readonly electionTimeoutMs: number;
+  readonly snapshots: SnapshotSettings;
+  readonly limits: NodeLimits;
+}
+
+/** When the log is compacted, and how many entries remain. */
+export interface SnapshotSettings {
+  readonly logBytes: number;
+  readonly logEntries: number;
+  /** At most half of `logEntries`. */
+  readonly keepEntries: number;
+}
+
+export interface NodeLimits {
+  readonly connections: ConnectionLimits;
+  readonly leaderWaitMs: number;
+  readonly proposeTimeoutMs: number;
+  readonly catchUpWaitMs: number;
+  /** 0: never. */
+  readonly lastStateAfterMs: number;
+  readonly drainMs: number;
+  readonly waitTimeoutMs: number;
+  readonly maxWaitTimeoutMs: number;
+  readonly waitJitterMs: number;
+  readonly headerTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+  readonly maxBodyBytes: number;
+  readonly maxValueBytes: number;
+  readonly maxLeaves: number;
+  readonly maxPathBytes: number;
+  readonly maxPathDepth: number;
+  readonly maxInflightProposals: number;
+  readonly maxUncommittedBytes: number;
+  /** 0: no limit. */
+  readonly maxStateBytes: number;
+  readonly maxUndoBytes: number;
+  /** 0: none. */
+  readonly diskReserveBytes: number;
+  /** Default: see `defaultCacheBytes`. */
+  readonly cacheBytes?: number;
+  readonly maxWaiters: number;
+  readonly maxWaitersPerAddress: number;
+}
+
+/** The settings of the metadata API and the manage API. */
+export function metadSettings({
+  xff,
+  trustedProxies,
+  manageTokens,
+  neutronSecrets = [],
+  allowedHosts,
+  allowedOrigins,
+  listsEc2Versions = false,
+  limits,
+}: NodeConfig): MetadSettings {
+  const caches = cacheSizes(limits);
+  return {
+    ...DEFAULT_METAD_SETTINGS,
+    xff,
+    trustedProxies,
+    manageTokens,
+    neutronSecrets,
+    allowedHosts,
+    allowedOrigins,
+    listsEc2Versions,
+    maxBodyBytes: limits.maxBodyBytes,
+    maxBodiesBytes: limits.maxUncommittedBytes,
+    maxValueBytes: limits.maxValueBytes,
+    maxLeaves: limits.maxLeaves,
+    maxPathDepth: limits.maxPathDepth,
+    maxPathBytes: limits.maxPathBytes,
+    maxWaiters: limits.maxWaiters,
+    maxWaitersPerAddress: limits.maxWaitersPerAddress,
+    waitTimeoutSeconds: limits.waitTimeoutMs / 1000,
+    maxWaitTimeoutSeconds: limits.maxWaitTimeoutMs / 1000,
+    waitJitterSeconds: limits.waitJitterMs / 1000,
+    catchUpTimeoutMs: limits.catchUpWaitMs,
+    maxAnswerCacheBytes: caches.answerBytes,
+    maxCachedClients: caches.clients,
+  };
+}
+
+/** The settings of the Raft core. One tick is one heartbeat interval. */
+export function raftConfig(config: NodeConfig, { instance }: NodeIdentity): RaftConfig {
+  return {
+    ...DEFAULT_RAFT_LIMITS,
+    id: config.id,
+    instance,
+    ranksSuccessors: true,
+    heartbeatTicks: 1,
+    electionTimeoutTicks: Math.round(config.electionTimeoutMs / config.heartbeatIntervalMs),
+    maxUncommittedBytes: config.limits.maxUncommittedBytes,
+    random: Math.random,
+  };
+}
+
+/** An election takes up to two timeouts, and the last probe before it may be one timeout old. */
+const STALE_AFTER_ELECTION_TIMEOUTS = 5;
+
+/** Shorter pauses are normal on a busy machine, however fast its elections are. */
+const MIN_STALE_AFTER_MS = 2000;
+
+export function staleAfterMs({ electionTimeoutMs }: NodeConfig): number {
+  return Math.max(STALE_AFTER_ELECTION_TIMEOUTS * electionTimeoutMs, MIN_STALE_AFTER_MS);
+}

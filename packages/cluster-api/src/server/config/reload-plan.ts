@@ -1,0 +1,149 @@
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { isLoopback, parseAddress } from '../../common/values/address.ts';
+import { NOT_YET_VALID } from '../certificates/causes.ts';
+import type { ConfigOutcome } from './load-config.ts';
+import type { NodeConfig } from './node-config.ts';
+import type { Trust } from './rules.ts';
+import { isStrongToken } from './secrets.ts';
+import { PORT_NAMES, type TlsConfig } from './tls.ts';
+import { describeFaults, findTlsFaults } from './tls-faults.ts';
+
+export interface ReloadPlan {
+  /** The configuration to run with from now on. */
+  readonly config: NodeConfig;
+  readonly warnings: readonly string[];
+  /** Why a part of the settings was refused, and what is in effect. Null: all are applied. */
+  readonly error: string | null;
+  /** A refused certificate is not yet valid, so the same files can succeed later. */
+  readonly isEarly: boolean;
+}
+
+/**
+ * Decides which of the settings that were read again a running node applies. A working certificate is never replaced by a
+ * worse one. But a mistake in one file must not keep a stolen token or authority in another file valid.
+ */
+export async function planReload(running: NodeConfig, outcome: ConfigOutcome): Promise<ReloadPlan> {
+  if (outcome.type === 'exit') {
+    const reason = outcome.output.trim();
+    const plan = outcome.trust
+      ? await applyTrust(running, outcome.trust, reason)
+      : { config: running, error: reason };
+    return { ...plan, warnings: [], isEarly: false };
+  }
+  const { config, warnings } = withinRunning(running, outcome);
+  const { all, added } = await compare(running.tls, config.tls);
+  const reasons = [...describeFaults(added), ...findLosses(running, outcome.config)];
+  if (reasons.length === 0)
+    return { config, warnings: [...warnings, ...describeFaults(all)], error: null, isEarly: false };
+  const secretFiles = [...new Set([...running.secretFiles, ...config.secretFiles])];
+  const kept = { ...running, logLevel: config.logLevel, secretFiles };
+  const plan = await applyTrust(kept, { ...config, ca: config.tls.ca }, `${reasons.join('. ')}.`);
+  return { ...plan, warnings, isEarly: added.some(({ kind }) => kind === NOT_YET_VALID) };
+}
+
+type Loaded = Pick<ReloadPlan, 'config' | 'warnings'>;
+
+/** Takes only what a running node can change. A port that was opened without TLS can't get it. */
+function withinRunning(running: NodeConfig, { config, warnings }: Loaded): Loaded {
+  const { logLevel, secretFiles, manageTokens, clusterTokens, neutronSecrets, tls } = config;
+  const ports = { ...tls.ports };
+  const plain = PORT_NAMES.filter(
+    (name) => running.tls.ports[name].mode === 'off' && ports[name].mode !== 'off',
+  );
+  for (const name of plain) ports[name] = running.tls.ports[name];
+  return {
+    config: {
+      ...running,
+      logLevel,
+      secretFiles,
+      manageTokens,
+      clusterTokens,
+      neutronSecrets,
+      tls: { ...tls, ports },
+    },
+    warnings: [
+      ...warnings,
+      ...plain.map((name) => `the ${name} port has no TLS until the node is restarted`),
+    ],
+  };
+}
+
+/** An empty file, or that of another node, is valid by itself. It must neither open this node nor lock its clients out. */
+function findLosses(running: NodeConfig, wanted: NodeConfig): string[] {
+  const [before, after] = [running.tls.ports, wanted.tls.ports];
+  const addresses = [
+    running.listenManage,
+    running.listenCluster,
+    parseAddress(running.advertiseCluster ?? ''),
+  ];
+  const hosts = addresses.flatMap((address) => address?.host ?? []);
+  const lostHost = hosts.find((host) => isFor(host, before.manage) && !isFor(host, after.manage));
+  const losses = {
+    [`change the id to ${wanted.id}`]: wanted.id !== running.id && running.start.type !== 'invited',
+    'remove the manage token': running.manageTokens.length > 0 && wanted.manageTokens.length === 0,
+    'remove or weaken the cluster token':
+      isEnough(running.clusterTokens, running) && !isEnough(wanted.clusterTokens, running),
+    'remove the Neutron secret': hasNeutronSecret(running) && !hasNeutronSecret(wanted),
+    'remove tls_ca': running.tls.ca !== null && wanted.tls.ca === null,
+    'turn TLS off': PORT_NAMES.some((name) => before[name].mode !== 'off' && after[name].mode === 'off'),
+    [`leave the manage port without a certificate for ${lostHost}`]: lostHost !== undefined,
+  };
+  const found = Object.keys(losses).filter((text) => losses[text]);
+  return found.length === 0 ? [] : [`They would ${found.join(', and ')}; if you want that, restart the node`];
+}
+
+function hasNeutronSecret({ neutronSecrets = [] }: Pick<Trust, 'neutronSecrets'>): boolean {
+  return neutronSecrets.length > 0;
+}
+
+function isFor(host: string, { mode, certificate }: TlsConfig['ports']['manage']): boolean {
+  if (mode === 'off' || certificate === null) return false;
+  const leaf = new X509Certificate(certificate.cert);
+  const address = host.replace(/%.*/, '');
+  return (isIP(address) ? leaf.checkIP(address) : leaf.checkHost(host)) !== undefined;
+}
+
+function isEnough(clusterTokens: readonly string[], { listenCluster, insecure, tls }: NodeConfig): boolean {
+  const allowsWeak = isLoopback(listenCluster) || insecure || tls.ports.cluster.certificate !== null;
+  return clusterTokens.length > 0 && (allowsWeak || clusterTokens.every(isStrongToken));
+}
+
+/** A fault with which the node already runs does not prevent a renewal. */
+async function compare(running: TlsConfig, wanted: TlsConfig) {
+  const all = await findTlsFaults(wanted, running);
+  const known = all.length === 0 ? [] : await findTlsFaults(running);
+  const added = all.filter(
+    ({ port, kind }) => !known.some((fault) => fault.port === port && fault.kind === kind),
+  );
+  return { all, added };
+}
+
+/** Keeps the certificates, and applies the tokens and authorities that work with them. Never leaves a port without a token. */
+async function applyTrust(
+  running: NodeConfig,
+  trust: Trust,
+  reason: string,
+): Promise<Pick<ReloadPlan, 'config' | 'error'>> {
+  const tls = { ...running.tls, ca: trust.ca };
+  const isUsable = {
+    cluster_token: isEnough(trust.clusterTokens, running),
+    manage_token: trust.manageTokens.length > 0,
+    neutron_secret: hasNeutronSecret(trust),
+    tls_ca: trust.ca !== null && (await compare(running.tls, tls)).added.length === 0,
+  };
+  const config = {
+    ...running,
+    clusterTokens: (isUsable.cluster_token ? trust : running).clusterTokens,
+    manageTokens: (isUsable.manage_token ? trust : running).manageTokens,
+    neutronSecrets: (isUsable.neutron_secret ? trust : running).neutronSecrets,
+    tls: isUsable.tls_ca ? tls : running.tls,
+  };
+  const applied = Object.entries(isUsable).flatMap(([name, isApplied]) => (isApplied ? name : []));
+  const exception =
+    applied.length === 0 ? '' : `, except for these, which it has applied: ${applied.join(', ')}`;
+  return {
+    config,
+    error: `${reason} The node keeps its previous certificates, authorities and tokens${exception}.`,
+  };
+}

@@ -1,0 +1,345 @@
+import { isIP } from 'node:net';
+import {
+  formatAddress,
+  hostNameIn,
+  isLoopback,
+  isWildcard,
+  type ListenAddress,
+  localAddress,
+} from '../../common/values/address.ts';
+import { formatMs, formatSize } from '../../common/values/values.ts';
+import { defaultCacheBytes } from './cache-sizes.ts';
+import {
+  type ConnectionLimits,
+  connectionLimits,
+  readOpenFilesLimit,
+  waitersWithin,
+} from './connection-limits.ts';
+import { findExposures, GUARDED_PORTS, type GuardedPort } from './exposures.ts';
+import { chooseInvitedStart } from './invited-start.ts';
+import type { NodeConfig, Start } from './node-config.ts';
+import { describeOpenDirectory, isStrongToken, readTokens, TOKEN_FILES } from './secrets.ts';
+import type { Settings } from './settings.ts';
+import { readTls, TLS_FILES, type TlsConfig } from './tls.ts';
+
+export interface CheckedConfig {
+  /** Valid only if `errors` is empty. */
+  readonly config: NodeConfig;
+  readonly errors: readonly string[];
+  /** For the log. They do not keep the node from starting. */
+  readonly warnings: readonly string[];
+}
+
+/** The tokens and authorities that a node accepts. Empty or null: not set, or the file can't be used. */
+export type Trust = Pick<NodeConfig, 'clusterTokens' | 'manageTokens' | 'neutronSecrets'> &
+  Pick<TlsConfig, 'ca'>;
+
+export interface Check {
+  readonly settings: Settings;
+  /** Where a setting was given: `--id`, `METAD_ID`, `metad.yaml:3` or `default`. */
+  readonly originOf: (name: keyof Settings) => string;
+  /** A setting with its origin, for messages: `id (--id)`. */
+  readonly named: (name: keyof Settings) => string;
+  readonly fail: (message: string) => void;
+  readonly warn: (message: string) => void;
+}
+
+/** Checks settings that depend on each other, and derives the configuration of the node. Each value is valid by itself. */
+export function checkTogether(settings: Settings, originOf: (name: keyof Settings) => string): CheckedConfig {
+  const errors: string[] = [];
+  const warnings: string[] = [];
+  const check: Check = {
+    settings,
+    originOf,
+    named: (name) => `${name} (${originOf(name)})`,
+    fail: (message) => errors.push(message),
+    warn: (message) => warnings.push(message),
+  };
+  checkTiming(check);
+  checkSizes(check);
+  checkLog(check);
+  checkProxies(check);
+  const invited = chooseInvitedStart(check);
+  checkPorts(check, invited === null);
+  checkDirectory(check);
+  const connections = checkOpenFiles(check);
+  const clusterTokens = readTokens(check, 'cluster_token');
+  const manageTokens = readTokens(check, 'manage_token');
+  const neutronSecrets = readTokens(check, 'neutron_secret');
+  const tls = readTls(check, clusterTokens.length > 0);
+  const start = invited ?? chooseStart(check);
+  const advertiseCluster = invited === null ? chooseAdvertised(check, start) : null;
+  const restore = invited === null ? chooseRestore(check, advertiseCluster) : null;
+  const derived = {
+    connections,
+    start,
+    restore,
+    advertiseCluster,
+    clusterTokens,
+    manageTokens,
+    neutronSecrets,
+    tls,
+  };
+  const config = nodeConfig(settings, derived);
+  // An invited learner has no cluster port, and only probes and metrics on its manage port.
+  if (invited === null) for (const port of GUARDED_PORTS) checkExposure(check, port, config);
+  return { errors, warnings, config };
+}
+
+const MIN_HEARTBEATS_PER_ELECTION = 5;
+
+function checkTiming({ settings, named, fail }: Check): void {
+  const least = MIN_HEARTBEATS_PER_ELECTION * settings.heartbeat_interval;
+  if (settings.election_timeout < least) {
+    fail(
+      `${named('election_timeout')}: expected at least ${MIN_HEARTBEATS_PER_ELECTION} times heartbeat_interval, ` +
+        `which is ${formatMs(least)}, not ${formatMs(settings.election_timeout)}`,
+    );
+  }
+  if (settings.wait_timeout > settings.max_wait_timeout) {
+    fail(
+      `${named('wait_timeout')}: expected at most max_wait_timeout, which is ` +
+        `${formatMs(settings.max_wait_timeout)}, not ${formatMs(settings.wait_timeout)}`,
+    );
+  }
+  if (settings.header_timeout > settings.request_timeout) {
+    fail(
+      `${named('header_timeout')}: expected at most ${named('request_timeout')}, which is ` +
+        `${formatMs(settings.request_timeout)}, not ${formatMs(settings.header_timeout)}`,
+    );
+  }
+}
+
+function checkSizes({ settings, named, fail }: Check): void {
+  if (settings.max_uncommitted_size >= settings.max_body_size) return;
+  fail(
+    `${named('max_uncommitted_size')}: expected at least max_body_size, which is ` +
+      `${formatSize(settings.max_body_size)}, not ${formatSize(settings.max_uncommitted_size)}`,
+  );
+}
+
+function checkLog({ settings, named, fail }: Check): void {
+  const most = Math.floor(settings.snapshot_log_entries / 2);
+  if (settings.snapshot_keep_entries <= most) return;
+  fail(
+    `${named('snapshot_keep_entries')}: expected at most half of snapshot_log_entries, which is ${most}, ` +
+      `not ${settings.snapshot_keep_entries}`,
+  );
+}
+
+function checkPorts({ settings, named, fail }: Check, hasClusterPort: boolean): void {
+  const ports = [
+    ...(['listen', 'listen_manage', 'listen_cluster'] as const)
+      .filter((name) => hasClusterPort || name !== 'listen_cluster')
+      .map((name) => ({ name, address: settings[name] })),
+    ...(settings.network_listen ?? []).map(({ address }) => ({ name: 'network_listen' as const, address })),
+  ];
+  for (const [i, { name, address }] of ports.entries()) {
+    const taken = ports.slice(0, i).find((other) => overlaps(address, other.address))?.name;
+    if (taken) {
+      fail(
+        `${named(name)}: ${formatAddress(address)} is the same port as ${named(taken)}; choose another port`,
+      );
+    }
+  }
+}
+
+function overlaps(one: ListenAddress, other: ListenAddress): boolean {
+  if (one.port !== other.port || one.port === 0) return false;
+  return one.host === other.host || isWildcard(one) || isWildcard(other);
+}
+
+function checkProxies({ settings, named, fail, warn }: Check): void {
+  const { trusted_proxies: proxies, xff } = settings;
+  if (proxies !== null && !xff) {
+    fail(
+      `${named('trusted_proxies')}: has no effect without xff, but ${named('xff')} is false; set it to true`,
+    );
+    return;
+  }
+  const everyone = proxies?.find((range) => range.endsWith('/0'));
+  if (everyone !== undefined) {
+    warn(
+      `${named('trusted_proxies')}: ${everyone} trusts every address, so no client behind a proxy can be identified; ` +
+        'list only the proxies',
+    );
+  }
+}
+
+function checkDirectory({ settings, named, warn }: Check): void {
+  const open = describeOpenDirectory(settings.data_dir);
+  if (open !== null) warn(`${named('data_dir')}: ${open}`);
+}
+
+/** Warns when `ulimit -n` allows less than half of `max_waiters`. */
+function checkOpenFiles({ settings, named, warn }: Check): ConnectionLimits {
+  const openFiles = readOpenFilesLimit();
+  const connections = connectionLimits(
+    openFiles - (settings.network_listen?.length ?? 0),
+    settings.max_waiters,
+  );
+  const waiters = waitersWithin(connections, settings);
+  if (waiters < settings.max_waiters / 2) {
+    warn(
+      `${named('max_waiters')}: this node accepts only ${waiters} waits, not ${settings.max_waiters}, because it can open ` +
+        `only ${openFiles} files; raise the limit with ulimit -n`,
+    );
+  }
+  return connections;
+}
+
+/** A port that other machines can reach needs a token and TLS. With `insecure` this is only a warning. */
+function checkExposure(check: Check, port: GuardedPort, config: NodeConfig): void {
+  const { settings, named, fail, warn } = check;
+  const name = `listen_${port}` as const;
+  const needs = (port === 'cluster' ? clusterNeeds : manageNeeds)(check, config[`${port}Tokens`], config.tls);
+  if (isLoopback(settings[name]) || needs.length === 0) {
+    // A token file that can't be used is already reported as an error.
+    if (settings[`${port}_token_file`] !== null && config[`${port}Tokens`].length === 0) return;
+    for (const { fault, remedy } of findExposures(config, { ports: [port] })) warn(`${fault}; ${remedy}`);
+    return;
+  }
+  const reached = `${named(name)}: other machines can reach ${formatAddress(settings[name])}`;
+  if (settings.insecure) warn(`${reached} without ${needs.join(' and ')}`);
+  else fail(`${reached}; set ${needs.join(' and ')}, listen on 127.0.0.1, or allow this with insecure`);
+}
+
+/** What the cluster port lacks. A strong token is enough, as it also encrypts the connections between nodes. */
+function clusterNeeds({ settings }: Check, tokens: readonly string[], { ports }: TlsConfig): string[] {
+  // A token file that can't be used is already reported as an error.
+  if (tokens.length === 0)
+    return settings.cluster_token_file === null ? ['cluster_token or cluster_token_file'] : [];
+  const { mode, certificate } = ports.cluster;
+  if (mode === 'off') return ['tls_cluster'];
+  return certificate === null && !tokens.every(isStrongToken) ? ['a cluster_token of 128 random bits'] : [];
+}
+
+function manageNeeds({ settings }: Check, tokens: readonly string[], { ports }: TlsConfig): string[] {
+  const hasToken = tokens.length > 0 || settings.manage_token_file !== null;
+  return [
+    ...(hasToken ? [] : ['manage_token or manage_token_file']),
+    ...(ports.manage.mode === 'off' ? ['tls_cert'] : []),
+  ];
+}
+
+function chooseStart({ settings, named, fail }: Check): Start {
+  const ways = (['standby', 'join', 'initial_cluster', 'restore'] as const).filter((name) =>
+    Boolean(settings[name]),
+  );
+  if (ways.length > 1) fail(`${ways.map(named).join(' and ')}: use only one of these settings`);
+  const { initial_cluster: initial, join, standby, id } = settings;
+  if (initial !== null) {
+    if (!initial.has(id)) {
+      fail(
+        `${named('initial_cluster')}: this node, ${id}, is not in the list; add it, or correct ${named('id')}`,
+      );
+    }
+    return { type: 'initialCluster', members: initial };
+  }
+  if (join !== null) return { type: 'join', members: join };
+  return { type: standby ? 'standby' : 'single' };
+}
+
+function chooseAdvertised({ settings, named, fail }: Check, start: Start): string | null {
+  const given = settings.advertise_cluster;
+  const listed = start.type === 'initialCluster' ? (start.members.get(settings.id) ?? null) : null;
+  if (given !== null && listed !== null && given !== listed) {
+    fail(
+      `${named('advertise_cluster')}: expected ${listed}, the address of node ${settings.id} in ` +
+        `${named('initial_cluster')}, not ${given}`,
+    );
+  }
+  const known = given ?? listed;
+  if (known !== null) return known;
+  const { port } = settings.listen_cluster;
+  if (isWildcard(settings.listen_cluster) && start.type !== 'single') {
+    fail(
+      `advertise_cluster: missing; set it to the HOST:PORT at which other nodes reach this node, because they can't ` +
+        `connect to ${formatAddress(settings.listen_cluster)}, the value of ${named('listen_cluster')}`,
+    );
+  }
+  return port === 0 ? null : localAddress(settings.listen_cluster);
+}
+
+function chooseRestore({ settings, fail }: Check, addr: string | null): NodeConfig['restore'] {
+  if (settings.restore === null) return null;
+  if (addr !== null) return { file: settings.restore, addr };
+  fail(
+    'advertise_cluster: missing; set it to the HOST:PORT at which other nodes will reach the restored node',
+  );
+  return null;
+}
+
+/** The host names of this node and of `allowed_hosts`. IP addresses are always allowed. */
+function allowedHosts(settings: Settings, advertised: string | null): string[] {
+  const own = [settings.listen, settings.listen_manage, settings.listen_cluster].map(formatAddress);
+  const names = [...own, advertised ?? ''].map(hostNameIn).filter((name) => name !== '' && isIP(name) === 0);
+  return [...new Set([...names, ...(settings.allowed_hosts ?? [])])];
+}
+
+interface Derived
+  extends Pick<
+    NodeConfig,
+    'start' | 'restore' | 'advertiseCluster' | 'clusterTokens' | 'manageTokens' | 'neutronSecrets' | 'tls'
+  > {
+  readonly connections: ConnectionLimits;
+}
+
+function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
+  const { connections } = derived;
+  return {
+    ...derived,
+    id: settings.id,
+    mayFound: settings.found || isLoopback(settings.listen_cluster),
+    dataDir: settings.data_dir,
+    logLevel: settings.log_level,
+    maxFeatureLevel: settings.max_feature_level,
+    pidFile: settings.pid_file,
+    listen: settings.listen,
+    networkListen: settings.network_listen ?? [],
+    listenManage: settings.listen_manage,
+    listenCluster: settings.listen_cluster,
+    secretFiles: [...TOKEN_FILES, ...TLS_FILES].flatMap((name) => settings[name] ?? []),
+    xff: settings.xff,
+    listsEc2Versions: settings.aws_versions,
+    trustedProxies: settings.trusted_proxies ?? [],
+    insecure: settings.insecure,
+    console: settings.console,
+    accessLog: settings.access_log,
+    allowedOrigins: settings.allowed_origins ?? [],
+    allowedHosts: allowedHosts(settings, derived.advertiseCluster),
+    heartbeatIntervalMs: settings.heartbeat_interval,
+    electionTimeoutMs: settings.election_timeout,
+    snapshots: {
+      logBytes: settings.snapshot_log_bytes,
+      logEntries: settings.snapshot_log_entries,
+      keepEntries: settings.snapshot_keep_entries,
+    },
+    limits: {
+      connections,
+      leaderWaitMs: settings.leader_wait,
+      proposeTimeoutMs: settings.propose_timeout,
+      catchUpWaitMs: settings.catch_up_wait,
+      lastStateAfterMs: settings.last_state_after,
+      drainMs: settings.drain_time,
+      waitTimeoutMs: settings.wait_timeout,
+      maxWaitTimeoutMs: settings.max_wait_timeout,
+      waitJitterMs: settings.wait_jitter,
+      headerTimeoutMs: settings.header_timeout,
+      requestTimeoutMs: settings.request_timeout,
+      maxBodyBytes: settings.max_body_size,
+      maxValueBytes: settings.max_value_size,
+      maxLeaves: settings.max_leaves,
+      maxPathBytes: settings.max_path_size,
+      maxPathDepth: settings.max_path_depth,
+      maxInflightProposals: settings.max_inflight_proposals,
+      maxUncommittedBytes: settings.max_uncommitted_size,
+      maxStateBytes: settings.max_state_size,
+      maxUndoBytes: settings.max_undo_size,
+      diskReserveBytes: settings.disk_reserve,
+      cacheBytes: settings.cache_size ?? defaultCacheBytes(),
+      maxWaiters: waitersWithin(connections, settings),
+      maxWaitersPerAddress: settings.max_waiters_per_address,
+    },
+  };
+}

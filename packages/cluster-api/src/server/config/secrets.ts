@@ -1,0 +1,119 @@
+import { readFileSync, type Stats, statSync } from 'node:fs';
+import { withoutTokens } from '../../common/process/hidden-secrets.ts';
+import { reasonOf } from '../../common/process/reason.ts';
+import { isToken, TOKEN_FORM } from '../../common/values/values.ts';
+import type { Check } from './rules.ts';
+
+/** Returns a warning when other users can read a file with a token, else null. */
+export function describeOpenFile(file: string): string | null {
+  const stats = statsOf(file);
+  const mode = stats && !isSharedByGroup(stats) ? openMode(stats) : null;
+  return mode && `${file} has mode ${mode}, so other users can read the token in it; run chmod 600 ${file}`;
+}
+
+/** Returns a warning when other users can read a data directory, else null. metad creates it for its owner only. */
+export function describeOpenDirectory(directory: string): string | null {
+  const stats = statsOf(directory);
+  const mode = stats && openMode(stats);
+  return (
+    mode && `${directory} has mode ${mode}, so other users can read the data; run chmod -R go= ${directory}`
+  );
+}
+
+/** All permissions of the group and of other users. */
+const OTHERS = 0o077;
+
+const GROUP_READ = 0o040;
+
+/** Whether another user lets this process read the file through its group, and allows no more. Kubernetes mounts secrets so. */
+function isSharedByGroup({ mode, uid, gid }: Stats): boolean {
+  const isInGroup = process.getgroups?.().includes(gid) ?? false;
+  return (mode & OTHERS) === GROUP_READ && uid !== process.geteuid?.() && isInGroup;
+}
+
+/** Returns the mode as `chmod` writes it, if anyone but the owner has a permission. Else null. */
+function openMode({ mode }: Stats): string | null {
+  return (mode & OTHERS) === 0 ? null : `0${(mode & 0o777).toString(8).padStart(3, '0')}`;
+}
+
+function statsOf(path: string): Stats | null {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) ?? null;
+  } catch {
+    // The caller opens the file as well, and reports the error.
+    return null;
+  }
+}
+
+type TokenName = 'cluster_token' | 'manage_token' | 'neutron_secret';
+
+/** The settings that name a file with tokens. */
+export const TOKEN_FILES = ['cluster_token_file', 'manage_token_file', 'neutron_secret_file'] as const;
+
+/** A shorter token is only a warning: an existing cluster may use one, and all its nodes need the same token. */
+const MIN_TOKEN_LENGTH = 16;
+
+/** Returns the tokens from the setting or from its file; see {@link readTokenFile}. Warns about tokens that are not safe. */
+export function readTokens(check: Check, name: TokenName): readonly string[] {
+  const { settings, originOf, named, warn } = check;
+  const file = `${name}_file` as const;
+  const isInFile = settings[file] !== null;
+  const token = settings[name];
+  const tokens = isInFile ? readGivenFile(check, name) : token === null ? [] : [token];
+  if (!isInFile && token !== null && originOf(name).startsWith('--')) {
+    warn(`${named(name)}: other users of this machine can see it in the list of processes; use --${file}`);
+  }
+  if (tokens.some(({ length }) => length < MIN_TOKEN_LENGTH)) {
+    const given = named(isInFile ? file : name);
+    warn(
+      `${given}: a token with fewer than ${MIN_TOKEN_LENGTH} characters can be guessed; ` +
+        'create a new one with openssl rand -hex 32',
+    );
+  }
+  return tokens;
+}
+
+function readGivenFile({ settings, named, fail, warn }: Check, name: TokenName): readonly string[] {
+  const setting = `${name}_file` as const;
+  const file = settings[setting] ?? '';
+  if (settings[name] !== null) fail(`${named(setting)} and ${named(name)}: use only one of these settings`);
+  const tokens = readTokenFile(file);
+  if (typeof tokens === 'string') {
+    fail(`${named(setting)}: ${tokens}`);
+    return [];
+  }
+  const open = describeOpenFile(file);
+  if (open !== null) warn(`${named(setting)}: ${open}`);
+  return tokens;
+}
+
+/**
+ * Reads the tokens of a file, one in each line. The first is sent, and both are accepted: so the token of a running cluster can
+ * be changed. Returns a message if the file can't be used.
+ */
+export function readTokenFile(file: string): readonly string[] | string {
+  let text: string;
+  try {
+    text = readFileSync(file, 'utf8');
+  } catch (error) {
+    if (withoutTokens(file) === file) return `cannot read the file: ${reasonOf(error)}`;
+    return 'cannot read the file: this looks like a token; save it in a file, and give the name of that file';
+  }
+  const tokens = text.trim().split(/\s*\n\s*/);
+  if (tokens.length <= MAX_TOKENS && tokens.every(isToken)) return tokens;
+  return `expected ${file} to contain ${TOKEN_FORM}, and at most one more on the next line`;
+}
+
+/** The new one and the old one. */
+const MAX_TOKENS = 2;
+
+const STRONG_TOKEN_BITS = 128;
+
+/**
+ * Whether a token can have 128 random bits. Links are encrypted with a key that is derived from the token. From a recorded
+ * connection, an attacker could find a weaker one.
+ */
+export function isStrongToken(token: string): boolean {
+  const bitsPerCharacter = /^[0-9a-f]*$/i.test(token) ? 4 : 6;
+  return token.length * bitsPerCharacter >= STRONG_TOKEN_BITS;
+}

@@ -1,0 +1,445 @@
+import { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL } from '@metad/kv-store';
+import { z } from 'zod';
+import {
+  addressRanges,
+  choice,
+  duration,
+  flag,
+  hostNames,
+  identifier,
+  inputPath,
+  integer,
+  listenAddress,
+  members,
+  networkListeners,
+  nodeAddress,
+  nodeAddresses,
+  origins,
+  path,
+  size,
+  token,
+} from '../../common/values/values.ts';
+import { MIN_CACHE_BYTES } from './cache-sizes.ts';
+import { MAX_BODY_BYTES } from './wire-limits.ts';
+
+export interface SettingDescription {
+  /** The heading above this setting in `--help` and in docs/configuration.md. */
+  readonly section: string;
+  /** Stands for the value in `--help`. Null for a switch, which needs no value. */
+  readonly placeholder: string | null;
+  /** Written as in a flag. Null when there is no default value; then `help` says what happens without the setting. */
+  readonly default: string | null;
+  readonly help: string;
+  /** Messages never show the value. */
+  readonly secret?: true;
+}
+
+const descriptions = z.registry<SettingDescription>();
+
+const node = section('Node');
+const addresses = section('Addresses');
+const cluster = section('Forming a cluster');
+const clients = section('Clients and access');
+const tls = section('TLS');
+const timing = section('Timing');
+const snapshots = section('Log and snapshots');
+const limits = section('Limits');
+
+const KIB = 1024;
+const MIB = 1024 ** 2;
+const GIB = 1024 ** 3;
+const MINUTE = 60_000;
+
+/**
+ * All settings. The flags, the METAD_ variables, the keys of the configuration file, `--help` and docs/configuration.md are
+ * generated from this list.
+ */
+export const SETTINGS = z.object({
+  id: node(identifier(), '<id>', '1', 'Number of this node. Never use it again for another node'),
+  data_dir: node(path(), '<path>', './metad-data', 'Directory for the log and the state'),
+  log_level: node(
+    choice(['fatal', 'error', 'warn', 'info', 'debug', 'trace'], new Map([['warning', 'warn']])),
+    '<level>',
+    'info',
+    'Minimum severity of log messages: fatal, error, warn, info, debug or trace',
+  ),
+  max_feature_level: node(
+    integer({ min: FIRST_FEATURE_LEVEL, max: LAST_FEATURE_LEVEL }).nullable(),
+    '<level>',
+    null,
+    'Highest feature level that the cluster may use. Default: the highest that all members support',
+  ),
+  pid_file: node(path().nullable(), '<path>', null, 'File to write the process id to'),
+
+  listen: addresses(
+    listenAddress(),
+    '<address>',
+    ':80',
+    'Address of the metadata port, for virtual machines',
+  ),
+  network_listen: addresses(
+    networkListeners().nullable(),
+    '<listeners>',
+    null,
+    'Further metadata ports, each for the clients of one network: NAME=HOST:PORT,...',
+  ),
+  listen_manage: addresses(
+    listenAddress(),
+    '<address>',
+    '127.0.0.1:9611',
+    'Address of the manage port, for operators and monitoring',
+  ),
+  listen_cluster: addresses(
+    listenAddress(),
+    '<address>',
+    '127.0.0.1:21001',
+    'Address of the cluster port, for other nodes',
+  ),
+  advertise_cluster: addresses(
+    nodeAddress().nullable(),
+    '<address>',
+    null,
+    'Address at which other nodes reach this node. Default: its address in initial_cluster, else listen_cluster',
+  ),
+
+  invitation_file: cluster(
+    path().nullable(),
+    '<path>',
+    null,
+    'Join a cluster as a learner, by the invitation in this file. See metadctl member invite',
+  ),
+  leave_on_stop: cluster(flag(), null, 'false', 'Let an invited learner leave its cluster when it stops'),
+  standby: cluster(flag(), null, 'false', 'If the data directory is empty, wait to be added to a cluster'),
+  join: cluster(
+    nodeAddresses().nullable(),
+    '<addresses>',
+    null,
+    'If the data directory is empty, ask these members of a cluster to add this node: HOST:PORT,... An invited learner also looks for voters there',
+  ),
+  initial_cluster: cluster(
+    members().nullable(),
+    '<members>',
+    null,
+    'All members of a new cluster, the same on every node: 1=HOST:PORT,2=HOST:PORT,...',
+  ),
+  found: cluster(
+    flag(),
+    null,
+    'false',
+    'Allow a node with an empty data directory to start a new cluster. Needed if other machines can reach the cluster port',
+  ),
+  restore: cluster(
+    inputPath().nullable(),
+    '<file>',
+    null,
+    'Start a new cluster of one node from this backup. The data directory must be empty',
+  ),
+  cluster_token: secret(cluster)(
+    token().nullable(),
+    '<token>',
+    null,
+    'Secret of the cluster port, the same on every node',
+  ),
+  cluster_token_file: cluster(path().nullable(), '<path>', null, 'File with the cluster token'),
+
+  xff: clients(flag(), null, 'false', 'Read client addresses from the X-Forwarded-For header'),
+  trusted_proxies: clients(
+    addressRanges().nullable(),
+    '<addresses>',
+    null,
+    'Proxies whose X-Forwarded-For header is trusted, such as 10.0.0.2,10.0.9.0/28. Default: proxies on this machine',
+  ),
+  neutron_secret: secret(clients)(
+    token().nullable(),
+    '<secret>',
+    null,
+    "Secret with which OpenStack's metadata proxy signs instance ids",
+  ),
+  neutron_secret_file: clients(path().nullable(), '<path>', null, 'File with the Neutron secret'),
+  aws_versions: clients(
+    flag(),
+    null,
+    'false',
+    "List EC2's versions at / for requests with EC2's token header, as Ohai needs",
+  ),
+  manage_token: secret(clients)(token().nullable(), '<token>', null, 'Secret of the manage port'),
+  manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
+  access_log: clients(flag(), null, 'false', 'Log each request to the metadata port, whatever the log level'),
+  console: clients(
+    flag(),
+    null,
+    'true',
+    'Serve the web console at /console/ on the manage port. It is on unless you give --console=false',
+  ),
+  allowed_hosts: clients(
+    hostNames().nullable(),
+    '<names>',
+    null,
+    'Additional host names that clients use for the manage and the cluster port, separated by commas',
+  ),
+  allowed_origins: clients(
+    origins().nullable(),
+    '<origins>',
+    null,
+    'Websites that may read the metadata port from a browser, such as https://panel.example.com, or * for all',
+  ),
+  insecure: clients(
+    flag(),
+    null,
+    'false',
+    'Let other machines use the manage and the cluster port without a token or TLS',
+  ),
+
+  tls_cert: tls(path().nullable(), '<path>', null, 'Certificate of this node, followed by its chain (PEM)'),
+  tls_key: tls(path().nullable(), '<path>', null, 'Private key of tls_cert (PEM)'),
+  tls_ca: tls(
+    path().nullable(),
+    '<path>',
+    null,
+    'Certificates of the authorities that sign those of nodes and clients (PEM)',
+  ),
+  tls_cluster: tls(
+    choice(['off', 'both', 'links', 'only']).nullable(),
+    '<mode>',
+    null,
+    'TLS on the cluster port: off, both (with and without), links (between nodes) or only. Default: only with tls_ca, else links with a cluster token',
+  ),
+  tls_manage: tls(
+    choice(['off', 'both', 'only']).nullable(),
+    '<mode>',
+    null,
+    'TLS on the manage port: off, both (with and without) or only. Default: only with a certificate, else off',
+  ),
+  tls_metadata: tls(
+    choice(['off', 'both', 'only']),
+    '<mode>',
+    'off',
+    'TLS on the metadata port: off, both (with and without) or only',
+  ),
+  tls_manage_cert: tls(
+    path().nullable(),
+    '<path>',
+    null,
+    'Certificate for the manage port, instead of tls_cert',
+  ),
+  tls_manage_key: tls(path().nullable(), '<path>', null, 'Private key of tls_manage_cert'),
+  tls_metadata_cert: tls(
+    path().nullable(),
+    '<path>',
+    null,
+    'Certificate for the metadata port, instead of tls_cert',
+  ),
+  tls_metadata_key: tls(path().nullable(), '<path>', null, 'Private key of tls_metadata_cert'),
+
+  heartbeat_interval: timing(
+    duration({ min: 10, max: MINUTE }),
+    '<time>',
+    '100ms',
+    'Time between heartbeats of the leader',
+  ),
+  election_timeout: timing(
+    duration({ min: 50, max: 10 * MINUTE }),
+    '<time>',
+    '1s',
+    'Time without a heartbeat until a new leader is elected. At least 5 heartbeat intervals, the same on every node',
+  ),
+  leader_wait: timing(
+    duration({ min: 0, max: 10 * MINUTE }),
+    '<time>',
+    '3s',
+    'Maximum time that a request waits while there is no leader',
+  ),
+  propose_timeout: timing(
+    duration({ min: 100, max: 10 * MINUTE }),
+    '<time>',
+    '5s',
+    'Maximum time for the cluster to confirm a write or a linearizable read',
+  ),
+  last_state_after: timing(
+    duration({ min: 0, max: 60 * MINUTE }),
+    '<time>',
+    '30s',
+    'Time after which a restarted node without a leader serves the state on its disk (0 = never)',
+  ),
+  drain_time: timing(
+    duration({ min: 0, max: 10 * MINUTE }),
+    '<time>',
+    '2s',
+    'Time that a stopping node keeps serving, so that clients can move to other nodes',
+  ),
+  catch_up_wait: timing(
+    duration({ min: 0, max: 10 * MINUTE }),
+    '<time>',
+    '5s',
+    'Maximum time that a read waits for a version that this node does not have yet',
+  ),
+  wait_timeout: timing(
+    duration({ min: 1000, max: 60 * MINUTE }),
+    '<time>',
+    '25s',
+    'Default duration of a wait. Many clients and proxies give up after 30s',
+  ),
+  max_wait_timeout: timing(
+    duration({ min: 1000, max: 60 * MINUTE }),
+    '<time>',
+    '10m',
+    'Maximum duration of a wait',
+  ),
+  wait_jitter: timing(
+    duration({ min: 0, max: MINUTE }),
+    '<time>',
+    '0s',
+    'Period over which answers to waiting clients are spread after a change. A request can set its own with jitter=',
+  ),
+  header_timeout: timing(
+    duration({ min: 100, max: 10 * MINUTE }),
+    '<time>',
+    '10s',
+    'Maximum time for a client to send the headers of a request. At most request_timeout',
+  ),
+  request_timeout: timing(
+    duration({ min: 100, max: 60 * MINUTE }),
+    '<time>',
+    '60s',
+    'Maximum time for a client to send a whole request',
+  ),
+
+  snapshot_log_bytes: snapshots(
+    size({ min: MIB, max: 1024 * GIB }),
+    '<size>',
+    '64MiB',
+    'Log size at which old entries are removed',
+  ),
+  snapshot_log_entries: snapshots(
+    integer({ min: 10, max: 1_000_000_000 }),
+    '<count>',
+    '100000',
+    'Number of log entries at which old entries are removed',
+  ),
+  snapshot_keep_entries: snapshots(
+    integer({ min: 0, max: 500_000_000 }),
+    '<count>',
+    '10000',
+    'Number of entries to keep in the log for nodes that are slightly behind. At most half of snapshot_log_entries',
+  ),
+
+  max_body_size: limits(
+    size({ min: KIB, max: MAX_BODY_BYTES }),
+    '<size>',
+    '8MiB',
+    'Maximum size of a request body',
+  ),
+  max_value_size: limits(size({ min: 1, max: 64 * MIB }), '<size>', '1MiB', 'Maximum size of a value'),
+  max_leaves: limits(
+    integer({ min: 1, max: 1_000_000 }),
+    '<count>',
+    '100000',
+    'Maximum number of values in one write',
+  ),
+  max_path_size: limits(size({ min: 16, max: 64 * KIB }), '<size>', '2KiB', 'Maximum size of a path'),
+  max_path_depth: limits(
+    integer({ min: 1, max: 1024 }),
+    '<count>',
+    '64',
+    'Maximum number of levels in a path',
+  ),
+  max_inflight_proposals: limits(
+    integer({ min: 1, max: 1_000_000 }),
+    '<count>',
+    '4096',
+    'Maximum number of writes in progress',
+  ),
+  max_uncommitted_size: limits(
+    size({ min: KIB, max: 4 * GIB }),
+    '<size>',
+    '64MiB',
+    'Maximum total size of writes in progress, and of request bodies that a port reads at once. At least max_body_size',
+  ),
+  max_state_size: limits(
+    size({ min: 0, max: 64 * 1024 * GIB }),
+    '<size>',
+    '2GiB',
+    'Maximum size of the state. A full cluster accepts only deletions (0 = no limit)',
+  ),
+  max_undo_size: limits(
+    size({ min: MIB, max: 64 * 1024 * GIB }),
+    '<size>',
+    '2GiB',
+    'Maximum size of deleted data that is kept for undo. The oldest is dropped first',
+  ),
+  disk_reserve: limits(
+    size({ min: 0, max: 1024 * GIB }),
+    '<size>',
+    '64MiB',
+    'Disk space to keep free, at most a quarter of the disk. With less, writes are refused (0 = none)',
+  ),
+  cache_size: limits(
+    size({ min: MIN_CACHE_BYTES, max: 2 * GIB }).nullable(),
+    '<size>',
+    null,
+    'Memory for all caches. Default: a quarter of the memory limit of the container or the machine, at most 160MiB',
+  ),
+  max_waiters: limits(
+    integer({ min: 1, max: 1_000_000 }),
+    '<count>',
+    '20000',
+    'Maximum number of waits and streams. The node uses a lower limit if ulimit -n is too low',
+  ),
+  max_waiters_per_address: limits(
+    integer({ min: 0, max: 1_000_000 }),
+    '<count>',
+    '10000',
+    'Maximum number of waits and streams per client address (0 = no limit)',
+  ),
+});
+
+export type SettingName = keyof typeof SETTINGS.shape;
+/** The parsed values of all settings. See rules.ts for checks that need several settings. */
+export type Settings = z.output<typeof SETTINGS>;
+
+/** Every setting with its description, in the order of `--help`. */
+export const SETTING_TABLE: readonly (SettingDescription & { readonly name: string })[] = Object.entries(
+  SETTINGS.shape,
+).map(([name, schema]) => ({ name, ...descriptionOf(schema) }));
+
+export const SETTING_NAMES: readonly string[] = SETTING_TABLE.map(({ name }) => name);
+
+export const SECRET_NAMES: readonly string[] = SETTING_TABLE.flatMap(({ name, secret }) =>
+  secret === true ? [name] : [],
+);
+
+/** `--config` and METAD_CONFIG name a configuration file. */
+export const CONFIG_FLAG = 'config';
+
+/** The environment variable of a setting: METAD_DATA_DIR for `data_dir`. */
+export function variableOf(name: string): string {
+  return `METAD_${name.toUpperCase()}`;
+}
+
+type Describe = <Schema extends z.ZodType>(
+  schema: Schema,
+  placeholder: string | null,
+  defaultValue: string | null,
+  help: string,
+) => Schema;
+
+function section(section: string): Describe {
+  return (schema, placeholder, defaultValue, help) => {
+    descriptions.add(schema, { section, placeholder, default: defaultValue, help });
+    return schema;
+  };
+}
+
+function secret(describe: Describe): Describe {
+  return (schema, ...rest) => {
+    describe(schema, ...rest);
+    descriptions.add(schema, { ...descriptionOf(schema), secret: true });
+    return schema;
+  };
+}
+
+function descriptionOf(schema: z.ZodType): SettingDescription {
+  const description = descriptions.get(schema);
+  if (description === undefined) throw new Error('a setting has no description');
+  return description;
+}

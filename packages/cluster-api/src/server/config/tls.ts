@@ -1,0 +1,201 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { nodeUri, urisOf } from '../../common/certificates/names.ts';
+import { reasonOf } from '../../common/process/reason.ts';
+import { quoteName } from '../certificates/causes.ts';
+import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
+import type { Check } from './rules.ts';
+import { describeOpenFile } from './secrets.ts';
+
+export const PORT_NAMES = ['metadata', 'manage', 'cluster'] as const;
+export type PortName = (typeof PORT_NAMES)[number];
+
+/**
+ * `off`: a port accepts no TLS. `only`: it accepts only TLS. `both`: it accepts connections with and without TLS. `links`,
+ * only for the cluster port: nodes must use TLS, other clients can.
+ */
+export type TlsMode = 'off' | 'both' | 'links' | 'only';
+
+/** A certificate with its chain, and its private key. Both are PEM texts. */
+export interface Certificate {
+  readonly cert: string;
+  readonly key: string;
+  /** When the first certificate of its chain to `tls_ca` expires, in ms since 1970. */
+  readonly expiresAt: number;
+  /** The name of that certificate if it is an authority, for messages. */
+  readonly expiringAuthority?: string;
+  /** The setting that names its file, for messages. */
+  readonly setting: string;
+}
+
+export interface PortTls {
+  readonly mode: TlsMode;
+  /** Null on the cluster port: nodes encrypt their links with a key that they derive from the cluster token. */
+  readonly certificate: Certificate | null;
+}
+
+export interface TlsConfig {
+  readonly ports: Readonly<Record<PortName, PortTls>>;
+  /** The certificates of the authorities that sign those of the nodes, as a PEM text. */
+  readonly ca: string | null;
+}
+
+/** The settings for the certificate and the key of each port. The default is `tls_cert` and `tls_key`. */
+const OWN_FILES = {
+  metadata: ['tls_metadata_cert', 'tls_metadata_key'],
+  manage: ['tls_manage_cert', 'tls_manage_key'],
+  cluster: ['tls_cert', 'tls_key'],
+} as const;
+
+/** The settings that name a file with certificates or a key. */
+export const TLS_FILES = [...Object.values(OWN_FILES).flat(), 'tls_ca'] as const;
+type FileSetting = (typeof TLS_FILES)[number];
+
+/** Reads and checks the certificates, and determines the mode of each port. */
+export function readTls(check: Check, hasClusterToken: boolean): TlsConfig {
+  const { settings, named, fail, warn } = check;
+  const ca = readAuthorities(check);
+  const shared = readCertificate(check, OWN_FILES.cluster, ca);
+  const certificates = {
+    metadata: readCertificate(check, OWN_FILES.metadata, ca) ?? shared,
+    manage: readCertificate(check, OWN_FILES.manage, ca) ?? shared,
+    cluster: ca === null ? null : shared,
+  };
+  const modes: Record<PortName, TlsMode> = {
+    metadata: settings.tls_metadata,
+    manage: settings.tls_manage ?? (certificates.manage ? 'only' : 'off'),
+    cluster: settings.tls_cluster ?? (certificates.cluster ? 'only' : hasClusterToken ? 'links' : 'off'),
+  };
+  const port = (name: PortName): PortTls => ({ mode: modes[name], certificate: certificates[name] });
+  for (const name of ['metadata', 'manage'] as const) {
+    if (modes[name] !== 'off' && certificates[name] === null)
+      fail(`${named(`tls_${name}`)}: TLS needs a certificate; set tls_cert and tls_key`);
+  }
+  if (modes.cluster !== 'off' && certificates.cluster === null && !hasClusterToken)
+    fail(
+      `${named('tls_cluster')}: TLS needs certificates or a token; set tls_cert, tls_key and tls_ca, or cluster_token_file`,
+    );
+  if (modes.cluster === 'only' && certificates.cluster === null)
+    fail(
+      `${named('tls_cluster')}: the mode "only" needs certificates; set tls_cert, tls_key and tls_ca, or use "links"`,
+    );
+  if (modes.cluster !== 'off' && certificates.cluster !== null) checkNodeName(check, certificates.cluster);
+  const ports = { metadata: port('metadata'), manage: port('manage'), cluster: port('cluster') };
+  for (const warning of describeExpiry({ ports })) warn(warning);
+  return { ports, ca };
+}
+
+const DAY_MS = 86_400_000;
+const WARNING_DAYS = 30;
+
+/** Returns a warning for each certificate that has expired or will expire within 30 days. */
+export function describeExpiry({ ports }: Pick<TlsConfig, 'ports'>, now = Date.now()): string[] {
+  const certificates = new Set(Object.values(ports).flatMap(({ certificate }) => certificate ?? []));
+  return [...certificates].flatMap(({ setting, expiresAt, expiringAuthority }) => {
+    const name = expiringAuthority === undefined ? 'the certificate' : `its authority ${expiringAuthority}`;
+    const days = Math.floor((expiresAt - now) / DAY_MS);
+    if (days >= WARNING_DAYS) return [];
+    if (days >= 0) return [`${setting}: ${name} expires in ${days} days; renew it`];
+    const date = new Date(expiresAt).toISOString().slice(0, 10);
+    return [`${setting}: ${name} expired on ${date}; replace it`];
+  });
+}
+
+/** Repeats these warnings once a day: nobody reads the log of a start that was months ago. Returns a function that stops this. */
+export function warnOfExpiryDaily(tls: () => TlsConfig, warn: (message: string) => void): () => void {
+  const timer = setInterval(() => {
+    for (const message of describeExpiry(tls())) warn(message);
+  }, DAY_MS);
+  timer.unref();
+  return () => clearInterval(timer);
+}
+
+function readCertificate(
+  check: Check,
+  [certName, keyName]: readonly [FileSetting, FileSetting],
+  ca: string | null,
+): Certificate | null {
+  const { settings, named, fail, warn } = check;
+  const certFile = settings[certName];
+  const keyFile = settings[keyName];
+  if (certFile === null && keyFile === null) return null;
+  if (certFile === null || keyFile === null) {
+    const [given, missing] = keyFile === null ? [certName, keyName] : [keyName, certName];
+    fail(`${named(given)}: has no effect without ${missing}; set both`);
+    return null;
+  }
+  const cert = readPem(check, certName, certFile, (pem) => new X509Certificate(pem));
+  const key = readPem(check, keyName, keyFile, createPrivateKey);
+  if (cert === null || key === null) return null;
+  if (!cert.parsed.checkPrivateKey(key.parsed)) {
+    const isLater = readCertificates(cert.pem).certificates.some((one) => one.checkPrivateKey(key.parsed));
+    if (isLater)
+      fail(`${named(certName)}: wrong order; put the certificate of ${keyName} first, then its chain`);
+    else fail(`${named(keyName)}: ${keyFile} is not the private key of ${named(certName)}`);
+  } else {
+    const problem = findTlsProblem({ cert: cert.pem, key: key.pem });
+    if (problem !== null) fail(`${named(certName)}: TLS can't use ${certFile}: ${problem}`);
+  }
+  const open = describeOpenFile(keyFile);
+  if (open !== null) warn(`${named(keyName)}: ${open}`);
+  return { cert: cert.pem, key: key.pem, setting: named(certName), ...readExpiry(cert, ca) };
+}
+
+function readExpiry(
+  { pem, parsed: leaf }: { readonly pem: string; readonly parsed: X509Certificate },
+  ca: string | null,
+): Pick<Certificate, 'expiresAt' | 'expiringAuthority'> {
+  const trusted = readCertificates(ca ?? '').certificates;
+  const chain = findChain(leaf, { trusted, intermediates: readCertificates(pem).certificates }) ?? [leaf];
+  const expiresAt = expiryOf(chain);
+  const first = chain.find(({ validToDate }) => validToDate.getTime() === expiresAt);
+  return first === leaf ? { expiresAt } : { expiresAt, expiringAuthority: quoteName(first?.subject) };
+}
+
+/**
+ * TLS refuses more than `X509Certificate` does: a chain of which only a part is written yet, and weak keys. Without this check,
+ * such a file would end a running node that loads it.
+ */
+function findTlsProblem(own: Pick<Certificate, 'cert' | 'key'>): string | null {
+  try {
+    process.getBuiltinModule('node:tls').createSecureContext(own);
+    return null;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}
+
+function readAuthorities(check: Check): string | null {
+  const file = check.settings.tls_ca;
+  return file === null
+    ? null
+    : (readPem(check, 'tls_ca', file, (pem) => new X509Certificate(pem))?.pem ?? null);
+}
+
+/** Other nodes refuse a certificate without the id of this node. */
+function checkNodeName({ settings, named, fail }: Check, { cert }: Certificate): void {
+  const expected = nodeUri(settings.id);
+  const uris = urisOf(new X509Certificate(cert).subjectAltName ?? '');
+  if (uris.includes(expected)) return;
+  fail(
+    `${named('tls_cert')}: expected a certificate with the URI ${expected}, which identifies this node, ` +
+      `but its subjectAltName has ${uris.join(', ') || 'no URI'}; create one with metadctl cert node --id ${settings.id}`,
+  );
+}
+
+function readPem<T>(
+  { named, fail }: Check,
+  name: FileSetting,
+  file: string,
+  parse: (pem: string) => T,
+): { readonly pem: string; readonly parsed: T } | null {
+  let pem: string | null = null;
+  try {
+    pem = readFileSync(file, 'utf8');
+    return { pem, parsed: parse(pem) };
+  } catch (error) {
+    const problem = pem === null ? 'cannot read the file' : 'expected a PEM file';
+    fail(`${named(name)}: ${problem}: ${reasonOf(error)}`);
+    return null;
+  }
+}

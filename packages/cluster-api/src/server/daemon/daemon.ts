@@ -1,0 +1,225 @@
+import { setTimeout } from 'node:timers/promises';
+import { Store } from '@metad/kv-store';
+import type { Logger } from 'pino';
+import { localAddress } from '../../common/values/address.ts';
+import { sampleExpiries } from '../api/ports/metrics.ts';
+import type { Reloaded } from '../api/worker/messages.ts';
+import { cacheSizes } from '../config/cache-sizes.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { withTokenLists } from '../config/single-tokens.ts';
+import { takeSample } from '../node/consensus/sample.ts';
+import { HeldRoom } from '../node/disk/held-room.ts';
+import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
+import { withLearnerId } from '../node/membership/own-invitation.ts';
+import { metricsText } from '../node/metrics/metric-registry.ts';
+import { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
+import { NodeParts } from './node-parts.ts';
+import { type BoundPorts, NodePorts } from './node-ports.ts';
+
+/** How long a stopping node lets open calls end. After that they are answered as unknown. */
+const CALLS_GRACE_MS = 2_000;
+/** How long a stopping node lets clients of the cluster port read their answers. */
+const STOP_GRACE_MS = 5_000;
+/** A peer may refuse the new credentials, so a reload does not wait longer for its links. */
+const RENEWAL_WAIT_MS = 2_000;
+const RENEWAL_CHECK_MS = 10;
+const LOAD_DELAY_MS = 500;
+
+export interface DaemonOptions {
+  readonly config: NodeConfig;
+  readonly logger: Logger;
+  /** The node cannot continue: the process must end with this reason. */
+  readonly onFault: (error: unknown) => void;
+  /** Aborts a start that waits for free space on the disk. */
+  readonly signal?: AbortSignal;
+}
+
+/** The settings that a running node applies anew. */
+export type ReloadedConfig = Reloaded & Pick<NodeConfig, 'clusterTokens'>;
+
+/** A running node: starts its parts and its ports in order, and stops them in order. */
+export class Daemon {
+  readonly #config: NodeConfig;
+  readonly #credentials: ClusterCredentials;
+  readonly #parts: NodeParts;
+  readonly #ports: NodePorts;
+
+  /** Rejects when any part of the node can't start; then everything is closed again. */
+  static async start(given: DaemonOptions): Promise<Daemon> {
+    const options = {
+      signal: new AbortController().signal,
+      ...given,
+      config: withLearnerId(withTokenLists(given.config)),
+    };
+    const { config, onFault } = options;
+    refuseQuarantined(config.dataDir);
+    const credentials = new ClusterCredentials(config);
+    const ports = await NodePorts.open({ config, credentials, onFault });
+    let daemon: Daemon | null = null;
+    try {
+      await restoreIfAsked(config, options);
+      const create = () =>
+        new Daemon({
+          config,
+          credentials,
+          ports,
+          parts: createParts({ ...options, credentials }, ports),
+        });
+      daemon = await new HeldRoom(config.dataDir).waitFor(create, options);
+      await daemon.#start();
+      return daemon;
+    } catch (error) {
+      await (daemon ? daemon.stop() : ports.close(0));
+      throw error;
+    }
+  }
+
+  private constructor(node: {
+    readonly config: NodeConfig;
+    readonly credentials: ClusterCredentials;
+    readonly parts: NodeParts;
+    readonly ports: NodePorts;
+  }) {
+    this.#config = node.config;
+    this.#credentials = node.credentials;
+    this.#parts = node.parts;
+    this.#ports = node.ports;
+  }
+
+  get ports(): BoundPorts {
+    return this.#ports.bound;
+  }
+
+  /** Starts peers and the consensus loop first, and serves clients last. */
+  async #start(): Promise<void> {
+    const parts = this.#parts;
+    const { store, reserve, node, router, clusterApi, transport } = parts;
+    const { spareBytes, reserveBytes } = reserve.room;
+    store.reserveLog(spareBytes - reserveBytes);
+    transport.start();
+    node.start();
+    parts.moved.start(node, router);
+    parts.diskWatch.start();
+    parts.syncProbe.start();
+    store.startCheckpoints();
+    parts.snapshots.start();
+    parts.digests.start();
+    parts.clocks.start();
+    parts.peerDisks.start();
+    parts.learnerTicker.start();
+    node.onState(({ caughtUp }, last) => {
+      if (caughtUp && !last.caughtUp && this.#config.start.type !== 'invited') void this.#loadClusterApi();
+    });
+    this.#ports.serveCluster({
+      handle: clusterApi.handle,
+      handlePeer: (...upgrade) => transport.handleUpgrade(...upgrade),
+    });
+    await this.#serveHttp();
+    parts.self.start();
+  }
+
+  /** Loading this code blocks the consensus thread, so the writes that have waited for the start go first. */
+  async #loadClusterApi(): Promise<void> {
+    const { node, clusterApi } = this.#parts;
+    await setTimeout(LOAD_DELAY_MS, undefined, { ref: false });
+    if (!node.isStopped) clusterApi.load();
+  }
+
+  #serveHttp(): Promise<void> {
+    const { node, store, transport, router, metrics, snapshots, reserve, clusterApi, clocks } = this.#parts;
+    const config = this.#config;
+    return this.#ports.http.serve({
+      node,
+      stateFile: store.stateFile,
+      router,
+      previews: this.#parts.previews,
+      transport,
+      awayMs: (member) => transport.awayMs(member) ?? this.#parts.learners.awayMs(member),
+      now: () => clocks.now(),
+      trace: metrics.writeTrace,
+      metrics: async () => {
+        const sample = takeSample({ node, store, transport, config, disk: reserve.room });
+        clusterApi.sampleBudgets(sample, this.#ports.connections);
+        sampleExpiries(sample, this.#credentials.tls);
+        await clusterApi.sampleCalendar(sample);
+        return metricsText(metrics, clusterApi.requests, sample);
+      },
+      clusterApi,
+      onBehind: () => snapshots.readerBehind(),
+      onReopened: () => snapshots.readerReopened(),
+    });
+  }
+
+  /** Applies the settings that can change while the node runs. */
+  reload(settings: ReloadedConfig): void {
+    this.#parts.clusterApi.reload(settings);
+    this.#credentials.set(settings);
+    this.#parts.transport.reviewLinks();
+    this.#ports.reload(settings, this.#credentials);
+  }
+
+  /** Resolves when the links use the reloaded credentials, so that the next step of a rotation cuts none. */
+  async linksRenewed(): Promise<void> {
+    const deadline = performance.now() + RENEWAL_WAIT_MS;
+    while (this.#parts.transport.hasOutdatedLinks() && performance.now() < deadline)
+      await setTimeout(RENEWAL_CHECK_MS);
+  }
+
+  /**
+   * Hands over leadership, then serves for the drain time, while `/ready` fails and clients are told to leave. Then answers
+   * all open requests, waits included, and closes the ports and the databases.
+   */
+  async stop(): Promise<void> {
+    const parts = this.#parts;
+    const { node, transport, router, backups, digests } = parts;
+    parts.self.stop();
+    parts.clocks.stop();
+    parts.diskWatch.stop();
+    parts.syncProbe.stop();
+    this.#ports.drain();
+    if (node.state.leader === node.id) await node.transferLeadership(null);
+    // Clients of a single node have no other node to go to.
+    const { nodes } = node.status().membership.membership;
+    if (nodes.size > 1) await setTimeout(this.#config.limits.drainMs);
+    const graceTicks = Math.ceil(CALLS_GRACE_MS / this.#config.heartbeatIntervalMs);
+    // Writes that arrive until the ports are closed are still executed.
+    const httpClosed = this.#ports.closeHttp();
+    await Promise.race([httpClosed, node.until(() => false, graceTicks)]);
+    await parts.learnerTicker.stop();
+    // New calls get a definite refusal from now on. Later they would be cut off, with an unknown outcome.
+    router.close();
+    backups.stop();
+    const clusterClosed = this.#ports.closeCluster(STOP_GRACE_MS);
+    // Calls of clients of the cluster port, and calls that other nodes have forwarded.
+    await node.until(() => router.openCalls + node.inFlight === 0, graceTicks);
+    // Calls that still have no quorum are answered as unknown.
+    node.stop();
+    // Tell the other nodes what this disk holds, so that they notice if it comes back with less.
+    digests.report();
+    digests.stop();
+    // The cluster port can't close before the connections to peers are closed.
+    await transport.stop();
+    parts.peerLog.stop();
+    await Promise.all([httpClosed, clusterClosed, parts.snapshots.stop()]);
+    parts.peerDisks.stop();
+    parts.state.close();
+    parts.store.close();
+  }
+}
+
+/** Opens the data directory. Closes it again when a part can't be created. */
+function createParts(
+  options: DaemonOptions & { readonly credentials: ClusterCredentials },
+  { bound, http }: NodePorts,
+): NodeParts {
+  const { config } = options;
+  const store = Store.open(config.dataDir, { cacheBytes: cacheSizes(config.limits).writerBytes });
+  const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
+  try {
+    const handlers = { signToken: http.signToken.bind(http), survey: http.survey.bind(http) };
+    return new NodeParts({ ...options, store, advertise, http: handlers });
+  } catch (error) {
+    store.close();
+    throw error;
+  }
+}

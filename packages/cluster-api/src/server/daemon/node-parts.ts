@@ -1,0 +1,365 @@
+import { StateDatabase, type Store } from '@metad/kv-store';
+import { LostCommitError } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { PACKAGE_VERSION } from '../../common/process/program.ts';
+import { Backups } from '../api/routes/backups.ts';
+import { ClusterApi } from '../api/routes/cluster-api.ts';
+import { type NodeConfig, raftConfig } from '../config/node-config.ts';
+import { entryBytesLimit, MAX_FRAME_BYTES } from '../config/wire-limits.ts';
+import type { KeyPair } from '../invitations/key-pair.ts';
+import { CallRouter } from '../node/calls/call-router.ts';
+import { FeatureLevels } from '../node/calls/feature-levels.ts';
+import { LeaderCalls } from '../node/calls/leader-calls.ts';
+import { MovedMembers } from '../node/calls/moved-members.ts';
+import { Previews } from '../node/calls/previews.ts';
+import { StateQuota } from '../node/calls/state-quota.ts';
+import { ClockCheck } from '../node/checks/clock-check.ts';
+import { DigestCheck } from '../node/checks/digest-check.ts';
+import { RememberedDisks } from '../node/checks/remembered-disks.ts';
+import { Node } from '../node/consensus/node.ts';
+import { DiskReserve } from '../node/disk/disk-reserve.ts';
+import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
+import { SyncProbe } from '../node/disk/sync-probe.ts';
+import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
+import type { Replicated } from '../node/learners/replicated.ts';
+import { Rosters } from '../node/learners/rosters.ts';
+import { lostCommitMessage, quarantineMessage } from '../node/membership/data-directory.ts';
+import { OwnIdentity } from '../node/membership/identity.ts';
+import { OwnMembership } from '../node/membership/own-membership.ts';
+import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
+import { Snapshots } from '../node/snapshots/snapshots.ts';
+import { PeerEventLog } from '../peers/events.ts';
+import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
+import { type SupportedLevels, supportedLevels } from '../peers/handshake/peer-identity.ts';
+import { createTcpTransport, type TcpTransport } from '../peers/tcp-transport.ts';
+import type { PeerHandlers } from '../peers/transport.ts';
+import { LearnerTicker } from './learner-ticker.ts';
+import { PeerGate } from './peer-gate.ts';
+import { Quarantine } from './quarantine.ts';
+
+const IDENTIFY_TIMEOUT_MS = 3_000;
+const MEMBERSHIP_TIMEOUT_MS = 30_000;
+
+export interface NodePartsOptions {
+  readonly config: NodeConfig;
+  readonly logger: Logger;
+  /** The caller closes it, even if the constructor throws. */
+  readonly store: Store;
+  /** `HOST:PORT` at which the other nodes reach this one. */
+  readonly advertise: string;
+  readonly credentials: ClusterCredentials;
+  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'survey'>>;
+  /** The node cannot continue: the process must end with this reason. */
+  readonly onFault: (error: unknown) => void;
+}
+
+/** The parts of a node, connected to each other. The constructor starts none of them; see `Daemon`. */
+export class NodeParts {
+  readonly store: Store;
+  readonly self: OwnIdentity;
+  readonly state: StateDatabase;
+  readonly reserve: DiskReserve;
+  readonly backups: Backups;
+  readonly metrics = new ConsensusMetrics(PACKAGE_VERSION);
+  readonly peerLog: PeerEventLog;
+  readonly moved: MovedMembers;
+  readonly transport: TcpTransport;
+  readonly diskWatch: DiskWatch;
+  readonly syncProbe: SyncProbe;
+  readonly peerDisks: RememberedDisks;
+  readonly node: Node;
+  readonly learners: InvitedLearners;
+  readonly learnerTicker: LearnerTicker;
+  readonly snapshots: Snapshots;
+  readonly digests: DigestCheck;
+  readonly clocks: ClockCheck;
+  readonly leaderCalls: LeaderCalls;
+  readonly router: CallRouter;
+  readonly previews: Previews;
+  readonly clusterApi: ClusterApi;
+  readonly quarantine: Quarantine;
+  readonly #options: NodePartsOptions;
+  readonly #gate: PeerGate;
+  readonly #levels: SupportedLevels;
+  readonly #key: KeyPair | null;
+  readonly #rosters: Rosters;
+  readonly #replicated: Replicated;
+  readonly #features: FeatureLevels;
+
+  /** Creates the parts in order of dependency. A part that needs a later one gets a function that returns it, or `this`. */
+  constructor(options: NodePartsOptions) {
+    const { config, logger, store } = options;
+    this.#options = options;
+    this.store = store;
+    this.#levels = supportedLevels(config.maxFeatureLevel);
+    this.self = new OwnIdentity({
+      ...options,
+      node: () => this.node,
+      transport: () => this.transport,
+    });
+    this.#key = config.start.type === 'invited' ? null : openNodeKey(config.dataDir);
+    this.#gate = new PeerGate(this, { levels: this.#levels, key: this.#key, http: options.http });
+    this.quarantine = new Quarantine(this, { ...options, dataDir: config.dataDir });
+    this.state = StateDatabase.open(store.stateFile);
+    this.#rosters = new Rosters(this.state, () => store.state.version);
+    this.#replicated = {
+      read: (look) => this.state.read(look),
+      membership: () => store.state.membership,
+      applied: () => store.state.applied,
+      now: () => this.clocks.now() ?? Date.now(),
+      execute: (call) => this.router.execute(call),
+    };
+    this.reserve = new DiskReserve({
+      store,
+      dataDir: config.dataDir,
+      maxBytes: config.limits.diskReserveBytes,
+    });
+    this.backups = new Backups(store, config.dataDir, () => this.reserve.check().spareBytes);
+    this.peerLog = new PeerEventLog(logger);
+    this.moved = new MovedMembers(config.dataDir, logger);
+    this.diskWatch = this.#createDiskWatch();
+    this.syncProbe = new SyncProbe({
+      dataDir: config.dataDir,
+      lastIndex: () => store.log.lastLog.index,
+      logger,
+    });
+    this.peerDisks = new RememberedDisks({
+      log: store.log,
+      membership: () => this.node.status().committedMembership.membership,
+      onFault: (error) => this.node.fail(error),
+    });
+    this.node = this.#createNode();
+    this.learners = this.#createLearners();
+    const ownMembership = this.#createOwnMembership();
+    this.transport = ownMembership?.transport ?? this.#createTransport();
+    this.learnerTicker = new LearnerTicker({ node: this.node, learners: this.learners, ownMembership });
+    this.snapshots = this.#createSnapshots();
+    this.digests = this.#createDigestCheck();
+    this.clocks = this.#createClockCheck();
+    this.#features = this.#createFeatureLevels();
+    this.leaderCalls = this.#createLeaderCalls();
+    this.router = this.#createRouter();
+    this.previews = new Previews(store, this.leaderCalls);
+    this.clusterApi = this.#createClusterApi();
+  }
+
+  #createTransport(): TcpTransport {
+    return createTcpTransport({
+      handlers: this.#gate.handlers(),
+      token: this.#options.credentials.token,
+      security: this.#options.credentials,
+      limits: { maxFrameBytes: MAX_FRAME_BYTES },
+      locate: (node, recorded) => this.moved.locate(node, recorded),
+      learners: this.learners.links,
+      onEvent: (event) => this.#gate.note(event),
+    });
+  }
+
+  #createLearners(): InvitedLearners {
+    const { config, logger, http } = this.#options;
+    return new InvitedLearners({
+      node: this.node,
+      state: this.#replicated,
+      rosters: this.#rosters,
+      key: this.#key,
+      identity: () => this.#gate.identity(),
+      keyOf: (member) => this.transport.linkedPeer(member)?.key,
+      requiredLevel: () => this.#features.required,
+      membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
+      leaderCalls: { executeForwarded: (call) => this.leaderCalls.executeForwarded(call) },
+      signToken: http.signToken,
+      snapshot: (frame, channel) => this.snapshots.receive(frame, channel),
+      onEvent: (event) => this.#gate.note(event),
+      logger,
+    });
+  }
+
+  /** Null unless this node is an invited learner. */
+  #createOwnMembership(): OwnMembership | null {
+    const { config, logger } = this.#options;
+    if (config.start.type !== 'invited') return null;
+    return new OwnMembership({
+      start: config.start,
+      dataDir: config.dataDir,
+      node: this.node,
+      state: this.#replicated,
+      rosters: this.#rosters,
+      handlers: { ...this.#gate.handlers(), status: () => this.clusterApi.statusText() },
+      clusterId: () => this.self.current.cluster,
+      onEvent: (event) => this.#gate.note(event),
+      logger,
+    });
+  }
+
+  #createDiskWatch(): DiskWatch {
+    const { config, logger } = this.#options;
+    return new DiskWatch({
+      self: config.id,
+      reserve: this.reserve,
+      reports: new DiskReports({
+        self: config.id,
+        membership: () => this.node.status().membership.membership,
+        isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
+      }),
+      send: (writableBytes) => this.transport.sendWritableBytes(writableBytes),
+      handOver: async (to) => {
+        if (this.node.state.leader === config.id) await this.node.transferLeadership(to);
+      },
+      onFault: (error) => this.node.fail(error),
+      logger,
+    });
+  }
+
+  #createNode(): Node {
+    const { config, logger, onFault } = this.#options;
+    const tickMs = config.heartbeatIntervalMs;
+    const node = new Node({
+      store: this.store,
+      raft: raftConfig(config, this.self.current),
+      transport: this.peerDisks.wrapTransport({
+        setPeers: (...peers) => this.transport.setPeers(...peers),
+        send: (messages) => this.transport.send(messages),
+        sendDigests: (marks) => this.transport.sendDigests(marks),
+      }),
+      sendSnapshot: (message) => this.snapshots.send(message),
+      metrics: this.metrics,
+      logger,
+      tickMs,
+      patienceTicks: Math.ceil(config.limits.proposeTimeoutMs / tickMs),
+      lastStateTicks: Math.ceil(config.limits.lastStateAfterMs / tickMs),
+      maxInflightProposals: config.limits.maxInflightProposals,
+      onFault: (error) => {
+        if (error instanceof LostCommitError)
+          this.quarantine.enterSoon(lostCommitMessage(node.id, error.message));
+        else onFault(error);
+      },
+      disk: this.diskWatch,
+    });
+    node.onApplied(({ stateFile }) => {
+      if (stateFile !== undefined) this.state.reopen(stateFile);
+    });
+    return node;
+  }
+
+  #createSnapshots(): Snapshots {
+    const { config, logger } = this.#options;
+    return new Snapshots({
+      store: this.store,
+      disk: this.reserve,
+      node: this.node,
+      transport: this.transport,
+      settings: config.snapshots,
+      maxStateBytes: config.limits.maxStateBytes,
+      tickMs: config.heartbeatIntervalMs,
+      logger,
+      metrics: this.metrics,
+    });
+  }
+
+  #createDigestCheck(): DigestCheck {
+    const check = new DigestCheck({
+      self: this.node.id,
+      membership: () => this.node.status().committedMembership.membership,
+      current: () => ({ index: this.store.state.applied.index, digest: this.store.state.digest }),
+      send: (marks) => this.peerDisks.wrapTransport(this.transport).sendDigests(marks),
+      onMismatch: (peer) => this.metrics.digestMismatches.inc({ peer: String(peer) }),
+      onCondemned: (reason) => {
+        // The state of this node is wrong, so its backups would be too.
+        this.backups.stop();
+        this.quarantine.enterSoon(quarantineMessage(this.node.id, reason));
+      },
+      logger: this.#options.logger,
+    });
+    this.node.onApplied((batch) => check.applied(batch));
+    return check;
+  }
+
+  #createClockCheck(): ClockCheck {
+    return new ClockCheck({
+      self: this.node.id,
+      voters: () => this.node.status().membership.membership.configs.at(-1) ?? [],
+      lastStamp: () => this.store.state.time,
+      onSkew: (seconds) => this.metrics.clockSkewSeconds.set(seconds),
+      logger: this.#options.logger,
+    });
+  }
+
+  #createFeatureLevels(): FeatureLevels {
+    return new FeatureLevels({
+      node: this.node,
+      currentLevel: () => this.store.state.featureLevel,
+      own: this.#levels,
+      levelsOf: (peer) => this.transport.linkedPeer(peer)?.levels ?? null,
+      isAbsent: (peer) => this.learners.isAbsent(peer),
+      logger: this.#options.logger,
+    });
+  }
+
+  #createLeaderCalls(): LeaderCalls {
+    const { config, store } = this.#options;
+    return new LeaderCalls({
+      currentLevel: () => store.state.featureLevel,
+      requiredLevel: () => this.#features.required,
+      admissions: this.learners.admissions,
+      rosters: this.learners.keeper,
+      node: this.node,
+      transport: this.transport,
+      clusterId: () => this.self.current.cluster,
+      maxEntryBytes: entryBytesLimit(config),
+      quota: new StateQuota({
+        maxBytes: config.limits.maxStateBytes,
+        usedBytes: () => store.state.bytes,
+      }),
+      now: () => this.clocks.now(),
+      maxUndoBytes: config.limits.maxUndoBytes,
+      shortOfRoom: (bytes) => this.diskWatch.reports.neededAndShort(bytes),
+      identifyTimeoutMs: IDENTIFY_TIMEOUT_MS,
+      membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
+    });
+  }
+
+  #createRouter(): CallRouter {
+    const { limits, heartbeatIntervalMs } = this.#options.config;
+    return new CallRouter({
+      node: this.node,
+      leaderCalls: this.leaderCalls,
+      transport: this.transport,
+      metrics: this.metrics,
+      tickMs: heartbeatIntervalMs,
+      maxOpenCalls: limits.maxInflightProposals,
+      maxOpenBytes: limits.maxUncommittedBytes,
+      leaderWaitMs: limits.leaderWaitMs,
+      proposeTimeoutMs: limits.proposeTimeoutMs,
+      membershipTimeoutMs: MEMBERSHIP_TIMEOUT_MS,
+    });
+  }
+
+  #createClusterApi(): ClusterApi {
+    return new ClusterApi({
+      ...this.#options,
+      node: this.node,
+      store: this.store,
+      identity: () => this.self.current,
+      router: this.router,
+      trace: this.metrics.writeTrace,
+      state: this.state,
+      backups: this.backups,
+      snapshots: this.snapshots,
+      transport: this.transport,
+      moved: this.moved,
+      clusterToken: this.#options.credentials.token,
+      allowFounding: (without) => this.self.allowFounding(without),
+      now: () => this.clocks.now(),
+      maxFeatureLevel: this.#levels.allowed,
+      disk: this.reserve,
+      diskReports: this.diskWatch.reports,
+      syncProbe: this.syncProbe,
+      strays: this.#gate.strays,
+      learners: this.learners,
+      replicated: this.#replicated,
+      rosters: this.#rosters,
+      tickMs: this.#options.config.heartbeatIntervalMs,
+      security: this.#options.credentials,
+    });
+  }
+}

@@ -1,0 +1,120 @@
+import type { RequestListener } from 'node:http';
+import { Connections } from '../api/ports/connections.ts';
+import { listen } from '../api/ports/listener.ts';
+import { answerStarting } from '../api/ports/refusals.ts';
+import type { ServerPort } from '../api/ports/server-port.ts';
+import { HttpThread } from '../api/worker/http-thread.ts';
+import type { HttpPorts, Reloaded } from '../api/worker/messages.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
+import type { TcpTransport } from '../peers/tcp-transport.ts';
+import { offersPeerProtocol } from '../peers/wire/protocol.ts';
+
+/** Handles the requests of the cluster port. */
+export interface ClusterHandlers {
+  readonly handle: RequestListener;
+  /** Takes a connection of another node. */
+  readonly handlePeer: TcpTransport['handleUpgrade'];
+}
+
+/** The port numbers in use. They differ from the settings where a setting has port 0. */
+export interface BoundPorts extends HttpPorts {
+  /** 0 on an invited learner, which has none. */
+  readonly cluster: number;
+}
+
+/**
+ * The three ports of a node. They open before anything is written to disk: a start that fails because a port is in use
+ * must leave no new cluster behind. Until `serveCluster` and `http.serve` are called, requests get 503 "starting".
+ */
+export class NodePorts {
+  readonly http: HttpThread;
+  readonly bound: BoundPorts;
+  /** Connections to the cluster port. */
+  readonly connections: Connections;
+  readonly #cluster: ServerPort | null;
+  #handlers: ClusterHandlers | null = null;
+
+  /** Rejects with a ListenError when a port can't be opened; then the others are closed again. */
+  static async open({
+    config,
+    credentials,
+    onFault,
+  }: {
+    readonly config: NodeConfig;
+    readonly credentials: ClusterCredentials;
+    readonly onFault: (error: unknown) => void;
+  }): Promise<NodePorts> {
+    let ports: NodePorts | null = null;
+    const handlers = () => (ports === null ? null : ports.#handlers);
+    const connections = new Connections(config.limits.connections.cluster);
+    const cluster =
+      config.start.type === 'invited'
+        ? null
+        : await listen({
+            setting: 'listen_cluster',
+            connections,
+            address: config.listenCluster,
+            limits: config.limits,
+            tls: credentials.server,
+            handler: (request, response) => (handlers()?.handle ?? answerStarting)(request, response),
+            upgrades: {
+              accepts: (request) => handlers() !== null && offersPeerProtocol(request.headers.upgrade),
+              take: (request, socket, head) => handlers()?.handlePeer(request, socket, head),
+            },
+          });
+    const http = new HttpThread({ config, onFault });
+    try {
+      const { metadata, manage } = await http.listening();
+      ports = new NodePorts(
+        { cluster, http, connections },
+        { metadata, manage, cluster: cluster?.number ?? 0 },
+      );
+      return ports;
+    } catch (error) {
+      await Promise.all([http.stop(), cluster?.close(0)]);
+      throw error;
+    }
+  }
+
+  private constructor(
+    open: Pick<NodePorts, 'http' | 'connections'> & { readonly cluster: ServerPort | null },
+    bound: BoundPorts,
+  ) {
+    this.#cluster = open.cluster;
+    this.http = open.http;
+    this.connections = open.connections;
+    this.bound = bound;
+  }
+
+  /** Applies what can change while the node runs: certificates, the manage token and the log level. */
+  reload(settings: Reloaded, credentials: ClusterCredentials): void {
+    this.#cluster?.reload(credentials.server);
+    this.http.reload(settings);
+  }
+
+  serveCluster(handlers: ClusterHandlers): void {
+    this.#handlers = handlers;
+  }
+
+  /** Goes on serving, but closes each connection after its next answer. */
+  drain(): void {
+    this.http.drain();
+    this.#cluster?.drain();
+  }
+
+  /** Closes all ports at the same time. */
+  async close(graceMs: number): Promise<void> {
+    await Promise.all([this.closeHttp(), this.closeCluster(graceMs)]);
+  }
+
+  /** Closes the metadata and the manage port. Resolves when all their requests are answered. */
+  closeHttp(): Promise<void> {
+    return this.http.stop();
+  }
+
+  /** Closes the cluster port. Open requests may take `graceMs` more. */
+  async closeCluster(graceMs: number): Promise<void> {
+    await this.#cluster?.close(graceMs);
+  }
+}

@@ -1,0 +1,128 @@
+import { randomUUID } from 'node:crypto';
+import type { NodeId } from '@metad/raft-core';
+import type { KeyPair } from '../invitations/key-pair.ts';
+import type { LeaderCalls } from '../node/calls/leader-calls.ts';
+import type { ClockCheck } from '../node/checks/clock-check.ts';
+import type { DigestCheck } from '../node/checks/digest-check.ts';
+import type { RememberedDisks } from '../node/checks/remembered-disks.ts';
+import { reachesQuorum } from '../node/consensus/members.ts';
+import type { Node } from '../node/consensus/node.ts';
+import type { DiskWatch } from '../node/disk/disk-watch.ts';
+import { admitPeer } from '../node/membership/admission.ts';
+import { setBackMessage } from '../node/membership/data-directory.ts';
+import type { OwnIdentity } from '../node/membership/identity.ts';
+import type { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
+import type { Snapshots } from '../node/snapshots/snapshots.ts';
+import type { LinkDirection, PeerEvent, PeerEventLog } from '../peers/events.ts';
+import type { Admission, PeerIdentity, SupportedLevels } from '../peers/handshake/peer-identity.ts';
+import { Strays } from '../peers/strays.ts';
+import type { PeerHandlers, PeerTransport } from '../peers/transport.ts';
+import type { Quarantine } from './quarantine.ts';
+
+interface ReachedParts {
+  readonly self: OwnIdentity;
+  readonly node: Node;
+  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly peerDisks: RememberedDisks;
+  readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
+  readonly snapshots: Pick<Snapshots, 'receive'>;
+  readonly digests: Pick<DigestCheck, 'receive'>;
+  readonly clocks: Pick<ClockCheck, 'receive'>;
+  readonly diskWatch: Pick<DiskWatch, 'reports'>;
+  readonly quarantine: Quarantine;
+  readonly metrics: Pick<ConsensusMetrics, 'peerLinks'>;
+  readonly peerLog: Pick<PeerEventLog, 'write'>;
+}
+
+interface PeerGateOptions {
+  readonly levels: SupportedLevels;
+  readonly key: KeyPair | null;
+  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'survey'>>;
+}
+
+/** This node as its peers meet it: says who it is, admits them, and passes what they send to its parts. */
+export class PeerGate {
+  readonly strays = new Strays();
+  readonly #parts: ReachedParts;
+  readonly #options: PeerGateOptions;
+  readonly #run = randomUUID();
+
+  /** The members of `parts` need not exist before the transport starts. */
+  constructor(parts: ReachedParts, options: PeerGateOptions) {
+    this.#parts = parts;
+    this.#options = options;
+  }
+
+  identity(to?: NodeId): PeerIdentity {
+    const { node, self, peerDisks } = this.#parts;
+    const { levels, key } = this.#options;
+    const { logId } = node.status().committedMembership;
+    const { current, founding } = self;
+    const remembers = to === undefined ? undefined : peerDisks.of(to);
+    return {
+      ...current,
+      run: this.#run,
+      membership: logId,
+      levels,
+      ...(key === null ? {} : { key: key.publicKey }),
+      ...(founding === null ? {} : { founding }),
+      ...(remembers === undefined ? {} : { remembers }),
+    };
+  }
+
+  handlers(): PeerHandlers {
+    const parts = this.#parts;
+    return {
+      identity: (to) => this.identity(to),
+      admit: (peer, direction) => this.#admit(peer, direction),
+      receive: (messages, from) => {
+        parts.self.adopt(from.cluster);
+        const problem = parts.node.receive(messages);
+        if (problem === null) parts.peerDisks.receive(messages, from);
+        return problem;
+      },
+      call: async (call) => {
+        const outcome = await parts.leaderCalls.executeForwarded(call);
+        parts.node.sendCommitIndex();
+        return outcome;
+      },
+      ...this.#options.http,
+      snapshot: (frame, channel) => {
+        parts.self.adopt(channel.peer.cluster);
+        parts.snapshots.receive(frame, channel);
+      },
+      digests: (marks, from) => {
+        parts.digests.receive(marks, from.node);
+        parts.peerDisks.receiveDigests(marks, from);
+      },
+      clock: (reading, { node }) => parts.clocks.receive(reading, node),
+      disk: (writableBytes, { node }) => parts.diskWatch.reports.note(node, writableBytes),
+      notMember: (without) => parts.node.reportNotMember(without),
+      otherCluster: (peer) => parts.node.reportOtherCluster(peer),
+      unreachable: (peer) => parts.node.reportUnreachable(peer),
+      down: (peer) => {
+        const { node, transport } = parts;
+        // A node that has lost other links too may be the one that is cut off. It waits for its election timeout.
+        if (node.state.leader === peer && reachesQuorum(node.status(), transport)) node.reportDown(peer);
+      },
+    };
+  }
+
+  note(event: PeerEvent): void {
+    this.#parts.metrics.peerLinks.inc({ event: event.type });
+    this.#parts.peerLog.write(event);
+    this.strays.note(event);
+  }
+
+  /** Checks the peer, then whether this node's disk has lost something that the peer remembers. */
+  #admit(peer: PeerIdentity, direction: LinkDirection): Admission {
+    const { self, node, peerDisks, quarantine } = this.#parts;
+    const admission = admitPeer(self.current, peer, node.status());
+    if (admission.type === 'refused') return admission;
+    const loss = peerDisks.describeLoss(peer, self.current.instance);
+    if (loss === null) return admission;
+    // Quarantine is final, and anyone can connect to this port. So only a node at a member's address is believed.
+    if (direction === 'dialled') quarantine.enterSoon(setBackMessage(node.id, loss));
+    return { type: 'refused', reason: `node ${node.id} can't take part, because ${loss}`, without: null };
+  }
+}

@@ -1,0 +1,15 @@
+import { PACKAGE_VERSION } from '../../../common/process/program.ts';
+import { type ConfigOutcome, loadConfig } from '../../config/load-config.ts';
+
+// The child process of `readConfig`. It receives the arguments of the node, and answers once.
+
+export interface ReaderAnswer {
+  /** Differs from the node's version if an upgrade has replaced the program's files. */
+  readonly version: string;
+  readonly outcome: ConfigOutcome;
+}
+
+process.on('message', (args: readonly string[]) => {
+  const answer: ReaderAnswer = { version: PACKAGE_VERSION, outcome: loadConfig(args, process.env) };
+  process.send?.(answer);
+});

@@ -1,0 +1,153 @@
+import { StoreError } from '@metad/kv-store';
+import type { Logger } from 'pino';
+import { exitNow } from '../common/process/exit.ts';
+import { PidFile, PidFileError } from '../common/process/pid-file.ts';
+import { PACKAGE_VERSION, saveCompiledCode } from '../common/process/program.ts';
+import { reasonOf } from '../common/process/reason.ts';
+import { formatAddress } from '../common/values/address.ts';
+import { failRequest } from './api/ports/request-scope.ts';
+import { ListenError } from './api/ports/server-port.ts';
+import { loadConfig } from './config/load-config.ts';
+import type { NodeConfig } from './config/node-config.ts';
+import { warnOfExpiryDaily } from './config/tls.ts';
+import { verifyStart } from './config/verify-start.ts';
+import { Daemon } from './daemon/daemon.ts';
+import type { BoundPorts } from './daemon/node-ports.ts';
+import { Reloader } from './daemon/reload/reloader.ts';
+import { QuarantineError } from './node/membership/data-directory.ts';
+import { describeNode } from './node/membership/describe-node.ts';
+import { IdentityError } from './node/membership/identity.ts';
+import { withLearnerId } from './node/membership/own-invitation.ts';
+import { watchFiles } from './process/file-watch.ts';
+import { limitHeapGrowth } from './process/heap.ts';
+import { logStandardError, reportDroppedLines } from './process/log-output.ts';
+import { createLogger } from './process/logger.ts';
+
+const FAILED_EXIT_CODE = 1;
+/** How long a stopped node waits for calls that can't be cancelled, such as a DNS lookup or a `stat` on a hung mount. */
+const LINGER_MS = 5_000;
+
+/** Errors that the operator can correct. They are logged without a stack. */
+const EXPECTED_ERRORS = [StoreError, IdentityError, ListenError, PidFileError, QuarantineError];
+
+/** The `metad` command: runs a node until SIGTERM, SIGINT or a fault. */
+async function main(args: readonly string[]): Promise<void> {
+  const outcome = await verifyStart(loadConfig(args, process.env));
+  if (outcome.type === 'exit') {
+    (outcome.code === 0 ? process.stdout : process.stderr).write(outcome.output);
+    process.exitCode = outcome.code;
+    return;
+  }
+  const { warnings } = outcome;
+  if (outcome.isCheck) {
+    orComplain(() => process.stdout.write(describeNode(outcome.config, warnings)));
+    return;
+  }
+  const config = orComplain(() => withLearnerId(outcome.config));
+  if (config === null) return;
+  const logger = createLogger(config);
+  logStandardError(logger);
+  reportDroppedLines(logger);
+  logger.info({ id: config.id, data: config.dataDir }, `starting metad ${PACKAGE_VERSION}`);
+  for (const warning of warnings) logger.warn(warning);
+  saveCompiledCode();
+  await run({ args, config, logger });
+}
+
+/** For a step before the log begins. Prints an error that the operator can correct, and returns null then. */
+function orComplain<T>(step: () => T): T | null {
+  try {
+    return step();
+  } catch (error) {
+    if (!EXPECTED_ERRORS.some((kind) => error instanceof kind)) throw error;
+    process.stderr.write(`metad: ${reasonOf(error)}\n`);
+    process.exitCode = FAILED_EXIT_CODE;
+    return null;
+  }
+}
+
+interface Run {
+  readonly args: readonly string[];
+  readonly config: NodeConfig;
+  readonly logger: Logger;
+}
+
+async function run({ args, config, logger }: Run): Promise<void> {
+  const pidFile = new PidFile(config.pidFile);
+  const die = (error: unknown): never => {
+    // As part of the exit, whose time is limited: the file may be on a hung mount.
+    process.once('exit', () => pidFile.remove());
+    return endProcess(logger, error);
+  };
+  // An exception in the code of a request fails only this request. Any other exception ends the process.
+  const handleException = (error: unknown): void => {
+    if (!failRequest(error)) die(error);
+    logger.error({ err: error }, 'a request on the cluster port failed');
+  };
+  const stopping = new AbortController();
+  const dieUnlessAborted = (error: unknown): void => {
+    const isAborted = stopping.signal.aborted && error instanceof Error && error.name === 'AbortError';
+    if (!isAborted) die(error);
+  };
+  process.on('uncaughtException', handleException);
+  process.on('unhandledRejection', handleException);
+  try {
+    pidFile.reserve();
+    const started = Daemon.start({ config, logger, onFault: die, signal: stopping.signal });
+    // A signal during the start also stops the node in order: it may already be the leader.
+    onFirstSignal(async (signal) => {
+      logger.info({ signal }, 'stopping');
+      stopping.abort();
+      await started.then((daemon) => daemon.stop()).catch(dieUnlessAborted);
+      pidFile.remove();
+      logger.info('stopped');
+      setTimeout(() => exitNow(0), LINGER_MS).unref();
+    });
+    const reloader = new Reloader({ args, config, logger, signal: stopping.signal });
+    const reload = () => void started.then((daemon) => reloader.reload(daemon)).catch(dieUnlessAborted);
+    process.on('SIGHUP', reload);
+    void watchFiles(() => reloader.config.secretFiles, reload, stopping.signal);
+    warnOfExpiryDaily(
+      () => reloader.config.tls,
+      (warning) => logger.warn(warning),
+    );
+    const { ports } = await started;
+    const other = pidFile.claim();
+    if (other !== null)
+      logger.warn(`pid_file named the running process ${other}; give each node a file of its own`);
+    announce(config, ports, logger);
+    limitHeapGrowth();
+  } catch (error) {
+    dieUnlessAborted(error);
+  }
+}
+
+function announce(config: NodeConfig, bound: BoundPorts, logger: Logger): void {
+  const addresses = {
+    metadata: formatAddress({ ...config.listen, port: bound.metadata }),
+    manage: formatAddress({ ...config.listenManage, port: bound.manage }),
+    ...(bound.cluster > 0 && { cluster: formatAddress({ ...config.listenCluster, port: bound.cluster }) }),
+  };
+  logger.info(addresses, 'metad is up');
+}
+
+/** Calls `stop` for the first SIGTERM or SIGINT, and ignores later ones. */
+function onFirstSignal(stop: (signal: NodeJS.Signals) => Promise<void>): void {
+  let isStopping = false;
+  const once = (signal: NodeJS.Signals) => {
+    if (isStopping) return;
+    isStopping = true;
+    void stop(signal);
+  };
+  process.on('SIGTERM', once);
+  process.on('SIGINT', once);
+}
+
+/** Logs the reason and exits at once. This is safe, because everything that was acknowledged is on disk. */
+function endProcess(logger: Logger, error: unknown): never {
+  if (EXPECTED_ERRORS.some((kind) => error instanceof kind)) logger.fatal(reasonOf(error));
+  else logger.fatal({ err: error }, reasonOf(error));
+  exitNow(FAILED_EXIT_CODE);
+}
+
+await main(process.argv.slice(2));

@@ -1,0 +1,253 @@
+import {
+  isVoter,
+  type Membership,
+  type NodeId,
+  type NodeRecord,
+  type RaftStatus,
+  unreachable,
+} from '@metad/raft-core';
+import { readNodeAddress } from '../../../common/values/address.ts';
+import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-identity.ts';
+import { NEW_DIRECTORY_ADVICE, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
+import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
+import type { Call, CallError, CallOutcome, LearnerClaim } from '../../peers/wire/call.ts';
+import type { Node } from '../consensus/node.ts';
+import { refuse } from './problem.ts';
+
+type Change = () => Promise<CallOutcome>;
+
+export interface MemberCallsOptions {
+  readonly node: Node;
+  readonly transport: Pick<PeerTransport, 'identify'>;
+  readonly clusterId: () => string | null;
+  /** The lowest feature level that a new node must know. */
+  readonly requiredLevel: () => number;
+  readonly identifyTimeoutMs: number;
+  /** Time limit of a membership change, in ticks. New voters catch up in that time. */
+  readonly membershipPatienceTicks: number;
+  /** See `Admissions`. */
+  readonly admissions: {
+    admit(claim: LearnerClaim): Promise<CallOutcome>;
+    remove(learner: NodeId): Promise<CallOutcome>;
+    holdBack(change: Change): Promise<CallOutcome>;
+  };
+  /** See `RosterKeeper`. */
+  readonly rosters: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
+}
+
+/** Carries out the calls that change the members or the leader. */
+export class MemberCalls {
+  readonly #options: MemberCallsOptions;
+
+  constructor(options: MemberCallsOptions) {
+    this.#options = options;
+  }
+
+  execute(call: Exclude<Call, { type: 'propose' }>): Promise<CallOutcome> {
+    const { admissions } = this.#options;
+    switch (call.type) {
+      case 'addLearner':
+        return this.#addLearner(call.node, readNodeAddress(call.addr) ?? call.addr);
+      case 'admitLearner':
+        return admissions.admit(call);
+      case 'removeLearner':
+        return admissions.remove(call.node);
+      case 'changeMembership':
+        return this.#setVoters(call.voters);
+      case 'moveMembers':
+        return this.#moveMembers(call.addresses);
+      case 'transferLeader':
+        return this.#transferLeader(call.to);
+      default:
+        return unreachable(call);
+    }
+  }
+
+  /**
+   * Adds a node, or changes the address of a member. First asks the node at the address for its identity: a wrong
+   * address or the data directory of another cluster must never get into the membership.
+   */
+  async #addLearner(id: NodeId, addr: string): Promise<CallOutcome> {
+    const { node, admissions, membershipPatienceTicks } = this.#options;
+    if (node.state.leader !== node.id) return refuse({ type: 'forwardToLeader', leader: node.state.leader });
+    const answer = await this.#identify(id, addr);
+    if ('refusal' in answer) return refuse(answer.refusal);
+    // An earlier leader may have raised the feature level. After the barrier this node knows the level.
+    const barrier = await node.readBarrier();
+    if (barrier.type === 'unavailable') return refuse({ type: 'unreachable', message: barrier.message });
+    return admissions.holdBack(() => {
+      // No `await` may come between this check and the append, or this leader might raise the level in between.
+      const unfit = this.#judgeLevel(id, addr, answer.levels) ?? this.#judgeAddress(id, addr);
+      if (unfit !== null) return refuse(unfit);
+      const change = { type: 'addLearner', node: id, record: answer.found } as const;
+      return node.changeMembership(change, membershipPatienceTicks);
+    });
+  }
+
+  /**
+   * Records the new addresses of members, after checking that the members answer there. It is one entry, because two
+   * members may have swapped addresses.
+   */
+  async #moveMembers(addresses: ReadonlyMap<NodeId, string>): Promise<CallOutcome> {
+    const { node, admissions, membershipPatienceTicks } = this.#options;
+    if (node.state.leader !== node.id) return refuse({ type: 'forwardToLeader', leader: node.state.leader });
+    const found = new Map<NodeId, string>();
+    const refusals: CallError[] = [];
+    const judge = async (id: NodeId, addr: string) => {
+      const answer = await this.#identify(id, addr);
+      if ('refusal' in answer) refusals.push(answer.refusal);
+      else found.set(id, answer.found.addr);
+    };
+    await Promise.all([...addresses].map(([id, addr]) => judge(id, readNodeAddress(addr) ?? addr)));
+    const [refusal] = refusals;
+    if (refusal !== undefined && found.size === 0) return refuse(refusal);
+    return admissions.holdBack(() =>
+      node.changeMembership({ type: 'moveNodes', addresses: found }, membershipPatienceTicks),
+    );
+  }
+
+  /** Refuses a new node at the address of a member, and names the command that does what was meant. */
+  #judgeAddress(id: NodeId, addr: string): CallError | null {
+    const { membership } = this.#options.node.status().membership;
+    const [holder] = [...membership.nodes].find(([, record]) => record.addr === addr) ?? [];
+    if (holder === undefined || membership.nodes.has(id)) return null;
+    const replace = `metadctl member replace ${holder} ${id} ${addr}${isVoter(membership, holder) ? '' : ' --learner'}`;
+    const message = `${addr} is already the address of node ${holder}; to put node ${id} in its place, run ${replace}`;
+    return { type: 'conflict', message };
+  }
+
+  /**
+   * Refuses a node whose release does not know the cluster's feature level: it would stop at the entry that raised
+   * the level.
+   */
+  #judgeLevel(id: NodeId, addr: string, { known }: SupportedLevels): CallError | null {
+    const required = this.#options.requiredLevel();
+    if (known >= required) return null;
+    const message =
+      `node ${id} at ${addr} runs an older release: it knows feature levels up to ${known}, and this cluster is at ` +
+      `level ${required}; start it with the release that the members run`;
+    return { type: 'conflict', message };
+  }
+
+  async #identify(id: NodeId, addr: string): Promise<Identified | { refusal: CallError }> {
+    const outcome = await this.#ask(addr);
+    const { clusterId } = this.#options;
+    if (outcome.type === 'failed') {
+      const advice = this.#recordOf(id) === undefined ? `start it with --id ${id} --standby` : 'start it';
+      const message = `node ${id} does not answer at ${addr} (${outcome.reason}): ${advice}`;
+      return { refusal: { type: 'unreachable', message } };
+    }
+    const { node, cluster, instance, levels } = outcome.identity;
+    if (node !== id) return conflict(`the node at ${addr} has the id ${node}, not ${id}`);
+    const twin = await this.#findTwin(outcome.identity, addr);
+    if (twin !== null) {
+      return conflict(
+        `node ${id} runs twice, at ${twin} and at ${addr}, with copies of one data directory: stop one of them first`,
+      );
+    }
+    if (cluster !== null && cluster !== clusterId()) {
+      return conflict(`node ${id} at ${addr} belongs to another cluster: ${NEW_DIRECTORY_ADVICE}`);
+    }
+    if ((this.#recordOf(id)?.instance ?? instance) !== instance) {
+      return conflict(`node ${id} is already a member with another data directory: ${replaceAdvice(id)}`);
+    }
+    return { found: { addr, instance }, levels };
+  }
+
+  /**
+   * Returns the old address of a member if another process still runs there with the same data directory, or null. A
+   * node that moves must be stopped at its old address first.
+   */
+  async #findTwin({ node: id, instance, run }: PeerIdentity, addr: string): Promise<string | null> {
+    const { transport, identifyTimeoutMs } = this.#options;
+    const known = this.#recordOf(id);
+    if (known === undefined || known.addr === addr || known.invitation !== undefined) return null;
+    const there = await transport.identify(known.addr, identifyTimeoutMs);
+    if (there.type === 'failed') return null;
+    const { identity } = there;
+    return identity.instance === instance && identity.run !== run ? known.addr : null;
+  }
+
+  #recordOf(id: NodeId): NodeRecord | undefined {
+    return this.#options.node.status().membership.membership.nodes.get(id);
+  }
+
+  /** Retries for a while, because a new node has often just been started. */
+  async #ask(addr: string): Promise<IdentifyOutcome> {
+    const { node, transport, identifyTimeoutMs } = this.#options;
+    const deadline = performance.now() + identifyTimeoutMs;
+    for (;;) {
+      const outcome = await transport.identify(addr, identifyTimeoutMs);
+      if (outcome.type === 'identified' || performance.now() >= deadline || node.isStopped) return outcome;
+      await node.until(() => false, 1);
+    }
+  }
+
+  /** Waits until new voters have caught up. A voter that is far behind would delay every commit. */
+  async #setVoters(voters: readonly NodeId[]): Promise<CallOutcome> {
+    const { node, admissions, rosters } = this.#options;
+    const halfTicks = Math.floor(this.#options.membershipPatienceTicks / 2);
+    const { lastLog, membership } = node.status();
+    // The core refuses an invited learner, so nobody needs to wait for it.
+    const added = voters.filter(
+      (id) => !isVoter(membership.membership, id) && this.#recordOf(id)?.invitation === undefined,
+    );
+    const behind = ({ peers }: RaftStatus) =>
+      added.filter((id) => (peers.get(id)?.matched ?? lastLog.index) < lastLog.index);
+    await node.until((status) => status.role !== 'leader' || behind(status).length === 0, halfTicks);
+    const late = behind(node.status());
+    if (late.length > 0) {
+      const message = `${late.map((id) => `node ${id}`).join(', ')} can't become voters: they have not caught up with the log in time`;
+      return refuse({ type: 'unreachable', message });
+    }
+    const outcome = await rosters.announcing(added, () =>
+      admissions.holdBack(() => node.changeMembership({ type: 'setVoters', voters }, halfTicks)),
+    );
+    if (outcome.type !== 'done' || isChosen(voters, outcome.membership)) return outcome;
+    const message =
+      'a majority of the new voters stopped answering: the change was undone, and no data is lost';
+    return refuse({ type: 'unreachable', message });
+  }
+
+  async #transferLeader(to: NodeId | null): Promise<CallOutcome> {
+    const { node } = this.#options;
+    const leadsAlready = to === node.id && node.state.leader === to;
+    const outcome = leadsAlready ? 'transferred' : await node.transferLeadership(to);
+    switch (outcome) {
+      case 'transferred': {
+        const { lastLog, membership } = node.status();
+        const result = { type: 'applied', version: node.version } as const;
+        return { type: 'done', logId: lastLog, result, membership: membership.membership };
+      }
+      case 'notLeader':
+        return refuse({ type: 'forwardToLeader', leader: node.state.leader });
+      case 'noTarget':
+        return refuse({ type: 'conflict', message: noTarget(to) });
+      case 'timedOut':
+        return { type: 'unknown', message: 'no other node has become leader in time' };
+      case 'stopping':
+        return refuse({ type: 'stopping' });
+      default:
+        return unreachable(outcome);
+    }
+  }
+}
+
+interface Identified {
+  readonly found: NodeRecord;
+  readonly levels: SupportedLevels;
+}
+
+function isChosen(voters: readonly NodeId[], { configs: [config = []] }: Membership): boolean {
+  return new Set(voters).size === config.length && voters.every((node) => config.includes(node));
+}
+
+function noTarget(to: NodeId | null): string {
+  return to === null
+    ? 'no other voter can become leader'
+    : `node ${to} can't become leader: it is not a voter`;
+}
+
+function conflict(message: string): { refusal: CallError } {
+  return { refusal: { type: 'conflict', message } };
+}

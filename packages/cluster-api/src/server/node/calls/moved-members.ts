@@ -1,0 +1,150 @@
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { StoreError } from '@metad/kv-store';
+import { assert, type Membership, type NodeId, nodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { z } from 'zod';
+import { writeDurably } from '../../../common/files/text-file.ts';
+import { trustedNodes } from '../consensus/members.ts';
+import type { Node } from '../consensus/node.ts';
+import type { CallRouter } from './call-router.ts';
+import { problemOf } from './problem.ts';
+
+/** Time between two requests to the leader, in ticks. */
+const RETRY_TICKS = 20;
+
+/** The node and its router, once they are running. */
+interface Running {
+  readonly node: Node;
+  readonly router: Pick<CallRouter, 'execute'>;
+}
+
+/**
+ * Takes new addresses of members from an operator. Asks the leader to record them until the membership contains them.
+ */
+export class MovedMembers {
+  readonly #addresses: NewAddresses;
+  readonly #logger: Logger;
+  #running: Running | null = null;
+  #isAsking = false;
+
+  /** Reads the addresses that an earlier process has saved. Throws a StoreError if the file can't be read. */
+  constructor(dataDir: string, logger: Logger) {
+    this.#addresses = new NewAddresses(dataDir);
+    this.#logger = logger;
+  }
+
+  /** See {@link NewAddresses.locate}. */
+  locate(node: NodeId, recorded: string): string {
+    return this.#addresses.locate(node, recorded);
+  }
+
+  start(node: Node, router: Running['router']): void {
+    this.#running = { node, router };
+    node.onMembership(() => this.#removeRecorded(node));
+    this.#removeRecorded(node);
+    void this.#ask({ node, router });
+  }
+
+  /** Takes new addresses. If one of the nodes is not a member with an address, returns its id and accepts none of them. */
+  accept(addresses: ReadonlyMap<NodeId, string>): NodeId | null {
+    assert(this.#running !== null, 'requests come only while the node is running');
+    const { membership } = this.#running.node.status().membership;
+    for (const id of addresses.keys()) if (!trustedNodes(membership).has(id)) return id;
+    this.#addresses.add(addresses, membership);
+    this.#logger.info({ addresses: Object.fromEntries(addresses) }, 'received new addresses of members');
+    void this.#ask(this.#running);
+    return null;
+  }
+
+  #removeRecorded(node: Node): void {
+    try {
+      this.#addresses.removeRecorded(node.status().committedMembership.membership);
+    } catch (err) {
+      // For example, the disk is full. The file keeps more than needed until the next change or start.
+      this.#logger.warn(
+        { err },
+        'the new addresses are recorded in the membership, but could not be removed from the file',
+      );
+    }
+  }
+
+  /** Sends one request at a time. Several nodes may ask for the same change; that does no harm. */
+  async #ask({ node, router }: Running): Promise<void> {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    const addresses = this.#addresses;
+    for (let logged = ''; addresses.pending.size > 0 && !node.isStopped; ) {
+      const outcome = await router.execute({ type: 'moveMembers', addresses: addresses.pending });
+      const answer = outcome.type === 'done' ? 'done' : problemOf(outcome).message;
+      if (answer !== logged) this.#logger.info({ answer }, 'asked the leader to record the new addresses');
+      logged = answer;
+      await node.until(() => addresses.pending.size === 0, RETRY_TICKS);
+    }
+    this.#isAsking = false;
+  }
+}
+
+const FILE = 'new-addresses.json';
+
+const CONTENT = z.object({
+  format: z.literal(1),
+  moves: z.array(z.object({ node: z.int().min(1).transform(nodeId), from: z.string(), to: z.string() })),
+});
+
+/** The member listens at `to`. The entry is valid as long as the membership has `from`. */
+type Move = z.output<typeof CONTENT>['moves'][number];
+
+/**
+ * New addresses of members, as given by an operator. If all nodes have moved, they can't elect a leader, so no leader
+ * can correct the membership. Until one can, the nodes dial these addresses. They are kept in the data directory.
+ */
+export class NewAddresses {
+  readonly #file: string;
+  #moves: readonly Move[];
+
+  /** Throws a StoreError if the file is damaged. */
+  constructor(dataDir: string) {
+    this.#file = join(dataDir, FILE);
+    this.#moves = existsSync(this.#file) ? read(this.#file) : [];
+  }
+
+  /** The addresses that the membership does not contain yet. */
+  get pending(): ReadonlyMap<NodeId, string> {
+    return new Map(this.#moves.map(({ node, to }) => [node, to]));
+  }
+
+  /** Returns the address to dial for a member whose recorded address is `recorded`. */
+  locate(node: NodeId, recorded: string): string {
+    return this.#moves.find((move) => move.node === node && move.from === recorded)?.to ?? recorded;
+  }
+
+  /** Saves new addresses, and replaces earlier ones of the same members. */
+  add(addresses: ReadonlyMap<NodeId, string>, { nodes }: Membership): void {
+    const others = this.#moves.filter(({ node }) => !addresses.has(node));
+    const added = [...addresses].map(([node, to]) => ({ node, from: nodes.get(node)?.addr ?? to, to }));
+    this.#save([...others, ...added.filter(({ from, to }) => from !== to)]);
+  }
+
+  /** Removes the entries whose member has a new record in the committed membership. The record is newer. */
+  removeRecorded({ nodes }: Membership): void {
+    const left = this.#moves.filter(({ node, from }) => nodes.get(node)?.addr === from);
+    if (left.length < this.#moves.length) this.#save(left);
+  }
+
+  #save(moves: readonly Move[]): void {
+    this.#moves = moves;
+    if (moves.length === 0) rmSync(this.#file, { force: true });
+    else writeDurably(this.#file, `${JSON.stringify({ format: 1, moves })}\n`);
+  }
+}
+
+function read(file: string): readonly Move[] {
+  try {
+    return CONTENT.parse(JSON.parse(readFileSync(file, 'utf8'))).moves;
+  } catch (cause) {
+    const advice =
+      'remove the file, and give this node the new addresses of the members again (metadctl member move)';
+    throw new StoreError('damaged', `${file} can't be read: ${advice}`, { cause });
+  }
+}

@@ -1,0 +1,131 @@
+import { performance } from 'node:perf_hooks';
+import {
+  isVoter,
+  type Membership,
+  type Message,
+  type NodeId,
+  type NodeRecord,
+  type RaftPlace,
+  type RaftStatus,
+  type StoredMembership,
+  spareVoters,
+  voteResult,
+} from '@metad/raft-core';
+import { hostNameIn } from '../../../common/values/address.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
+
+/** The members that have a cluster port: all but the invited learners. */
+export function trustedNodes({ nodes }: Membership): ReadonlyMap<NodeId, NodeRecord> {
+  return new Map([...nodes].filter(([, { invitation }]) => invitation === undefined));
+}
+
+export function invitedNodes({ nodes }: Membership): ReadonlyMap<NodeId, NodeRecord> {
+  return new Map([...nodes].filter(([, { invitation }]) => invitation !== undefined));
+}
+
+/** Gives the transport the list of nodes to dial. */
+export class PeerList {
+  readonly #transport: Pick<PeerTransport, 'setPeers'>;
+  /** The host names in the members' addresses, in lower case. */
+  hosts: ReadonlySet<string> = new Set();
+  #last: { readonly membership: StoredMembership; readonly committed: StoredMembership } | null = null;
+
+  constructor(transport: Pick<PeerTransport, 'setPeers'>) {
+    this.#transport = transport;
+  }
+
+  /**
+   * Returns whether the membership has changed. A removed node stays connected until its removal is committed, so
+   * that it learns of it.
+   */
+  follow({ membership, committedMembership }: RaftPlace): boolean {
+    if (membership === this.#last?.membership && committedMembership === this.#last.committed) return false;
+    this.#last = { membership, committed: committedMembership };
+    const peers = new Map([
+      ...trustedNodes(committedMembership.membership),
+      ...trustedNodes(membership.membership),
+    ]);
+    this.hosts = new Set([...peers.values()].map(({ addr }) => hostNameIn(addr)));
+    this.#transport.setPeers(peers, membership.logId);
+    return true;
+  }
+}
+
+/** When this leader last heard from each peer, for the times in `/metrics`. Raft does not use them. */
+export class QuorumContact {
+  readonly #lastHeard = new Map<NodeId, bigint>();
+
+  /** Notes the time of each answer to a message of the leader. */
+  observe(message: Message): void {
+    if (message.type !== 'heartbeatResponse' && message.type !== 'appendEntriesResponse') return;
+    this.#lastHeard.set(message.from, wallClockNanos());
+  }
+
+  /** Called when the leader changes: contacts count for one leadership only. */
+  clear(): void {
+    this.#lastHeard.clear();
+  }
+
+  /** The time of the last contact with each member. For the leader itself it is now. */
+  heartbeats(self: NodeId, membership: Membership): Map<NodeId, bigint | null> {
+    const now = wallClockNanos();
+    const heard = (node: NodeId) => (node === self ? now : (this.#lastHeard.get(node) ?? null));
+    return new Map([...membership.nodes.keys()].map((node) => [node, heard(node)]));
+  }
+
+  /** The latest time by which a majority of each config had answered. null: a majority has not answered yet. */
+  lastQuorumAcked(self: NodeId, membership: Membership): bigint | null {
+    const heartbeats = this.heartbeats(self, membership);
+    let earliest: bigint | null = null;
+    for (const config of membership.configs) {
+      const times = config
+        .map((node) => heartbeats.get(node) ?? 0n)
+        .sort((a, b) => (a < b ? 1 : a > b ? -1 : 0));
+      const majority = times[Math.floor(config.length / 2)] ?? 0n;
+      if (majority === 0n) return null;
+      if (earliest === null || majority < earliest) earliest = majority;
+    }
+    return earliest;
+  }
+}
+
+/** The time of day in nanoseconds since 1970, as precise as the platform provides it. For display only. */
+export function wallClockNanos(): bigint {
+  const millis = performance.timeOrigin + performance.now();
+  const whole = Math.trunc(millis);
+  return BigInt(whole) * 1_000_000n + BigInt(Math.trunc((millis - whole) * 1_000_000));
+}
+
+/** For each other member that should have a link with this node, whether it has. Invited learners link to voters only. */
+export function linksOf(
+  { id, membership: { membership } }: RaftStatus,
+  transport: Pick<PeerTransport, 'linkedPeer'>,
+): ReadonlyMap<NodeId, boolean> {
+  const isInvited = (node: NodeId) => membership.nodes.get(node)?.invitation !== undefined;
+  const votes = (node: NodeId) => isVoter(membership, node);
+  const isDue = (node: NodeId) => votes(id) || votes(node) || !(isInvited(id) || isInvited(node));
+  const others = [...membership.nodes.keys()].filter((node) => node !== id && isDue(node));
+  return new Map(others.map((node) => [node, transport.linkedPeer(node) !== null]));
+}
+
+/** Whether this node and the nodes that it is connected with are a quorum. */
+export function reachesQuorum(
+  { id, membership }: Pick<RaftStatus, 'id' | 'membership'>,
+  transport: Pick<PeerTransport, 'linkedPeer'>,
+): boolean {
+  const isReached = (node: NodeId) => node === id || transport.linkedPeer(node) !== null;
+  return voteResult(membership.membership.configs, isReached) === 'won';
+}
+
+/**
+ * How many more voters may fail before the cluster can't commit any more, as far as this node knows. A leader counts
+ * the voters that answer it, any other node those that it is connected with. 0 without a leader.
+ */
+export function faultTolerance(status: RaftStatus, links: ReadonlyMap<NodeId, boolean>): number {
+  const { id, role, leader, peers } = status;
+  const { configs } = status.membership.membership;
+  if (leader === null || configs.length === 0) return 0;
+  const works = (node: NodeId) =>
+    role === 'leader' ? peers.get(node)?.recentlyActive === true : node === id || links.get(node) === true;
+  return spareVoters(configs, works);
+}

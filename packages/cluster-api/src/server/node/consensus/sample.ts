@@ -1,0 +1,145 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Store } from '@metad/kv-store';
+import type { NodeConfig } from '../../config/node-config.ts';
+import { supportedLevels } from '../../peers/handshake/peer-identity.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
+import { droppedLogLines } from '../../process/vitals.ts';
+import type { DiskRoom } from '../disk/disk-reserve.ts';
+import { MetricRegistry } from '../metrics/metric-registry.ts';
+import { faultTolerance, invitedNodes, linksOf } from './members.ts';
+import type { Node } from './node.ts';
+
+export interface Sampled {
+  readonly node: Node;
+  readonly store: Store;
+  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly config: NodeConfig;
+  readonly disk: DiskRoom;
+}
+
+/** Reads the current values for the metrics of a node. */
+export function takeSample(sampled: Sampled): MetricRegistry {
+  const sample = new MetricRegistry();
+  for (const [name, help, value] of [...nodeGauges(sampled), ...storageGauges(sampled)])
+    sample.gauge(name, help).set(Number(value));
+  samplePeers(sample, sampled);
+  const help = 'Log lines that were dropped because standard output did not accept them.';
+  sample.counter('metad_log_lines_dropped_total', help).inc(droppedLogLines());
+  return sample;
+}
+
+type Reading = readonly [name: string, help: string, value: number | boolean];
+
+function nodeGauges({ node, store, transport, config }: Sampled): Reading[] {
+  const status = node.status();
+  const links = linksOf(status, transport);
+  const { configs, nodes } = status.membership.membership;
+  const voters = new Set(configs.flat()).size;
+  return [
+    ['metad_raft_term', 'Current term.', status.term],
+    ['metad_raft_is_leader', '1 on the leader, else 0.', status.role === 'leader'],
+    ['metad_raft_has_leader', '1 while this node knows a leader, else 0.', status.leader !== null],
+    ['metad_raft_last_log_index', 'Index of the last entry in the log.', status.lastLog.index],
+    ['metad_raft_commit_index', 'Index of the last entry known to be committed.', status.committed],
+    ['metad_raft_applied_index', 'Index of the last applied entry.', status.applied],
+    ['metad_version', 'Version of the replicated state.', node.version],
+    [
+      'metad_feature_level',
+      'Feature level of the cluster, as applied on this node.',
+      store.state.featureLevel,
+    ],
+    [
+      'metad_max_feature_level',
+      'Highest feature level that this node allows: that of its release, or max_feature_level.',
+      supportedLevels(config.maxFeatureLevel).allowed,
+    ],
+    ['metad_proposals_in_flight', 'Calls that wait for their entry to be applied.', node.inFlight],
+    [
+      'metad_quarantined',
+      '1 on a quarantined node, which takes no part in the cluster any more, else 0.',
+      node.state.quarantine !== null,
+    ],
+    ['metad_removed', '1 on a node that was removed from its cluster, else 0.', node.state.isRemoved],
+    ['metad_caught_up', '1 once this node has caught up since its start, else 0.', node.state.caughtUp],
+    [
+      'metad_shows_last_state',
+      '1 on a node that has found no leader since its start and serves its last state, else 0.',
+      node.state.showsLastState,
+    ],
+    ['metad_raft_voters', 'Members that vote.', voters],
+    ['metad_raft_learners', 'Members that receive the log and do not vote.', nodes.size - voters],
+    [
+      'metad_fault_tolerance',
+      'How many more voters may fail before writes are impossible; also 0 when they already are.',
+      faultTolerance(status, links),
+    ],
+    [
+      'metad_raft_compacted_index',
+      'Index of the last entry that compaction has removed from the log.',
+      status.compacted.index,
+    ],
+  ];
+}
+
+function storageGauges({ store, config, disk }: Sampled): Reading[] {
+  const { entries, bytes } = store.log.size();
+  return [
+    ['metad_raft_log_entries', 'Entries in the log.', entries],
+    ['metad_raft_log_bytes', 'Size of the log entries in log.db.', bytes],
+    [
+      'metad_log_db_bytes',
+      'Size of log.db with its write-ahead log.',
+      databaseBytes(join(config.dataDir, 'log.db')),
+    ],
+    ['metad_state_db_bytes', 'Size of state.db with its write-ahead log.', databaseBytes(store.stateFile)],
+    ['metad_state_bytes', 'Size of the state in state.db, which max_state_size limits.', store.state.bytes],
+    ['metad_state_limit_bytes', 'The setting max_state_size; 0 = no limit.', config.limits.maxStateBytes],
+    [
+      'metad_disk_free_bytes',
+      'Free room on the disk of the data directory, including the reserve of metad.',
+      disk.freeBytes,
+    ],
+    ['metad_disk_reserve_bytes', 'Room on that disk that data must leave free.', disk.reserveBytes],
+    [
+      'metad_disk_writable_bytes',
+      'How many bytes of writes fit without touching the reserve.',
+      disk.writableBytes,
+    ],
+    [
+      'metad_disk_short',
+      '1 on a node whose disk has no room for large writes, or for any write, else 0.',
+      disk.isShort,
+    ],
+  ];
+}
+
+function samplePeers(sample: MetricRegistry, { node, transport }: Sampled): void {
+  const status = node.status();
+  const gauge = (name: string, help: string) => sample.gauge(name, help, ['peer']);
+  const link = gauge('metad_peer_link', '1 while this node is connected with that member, else 0.');
+  const index = gauge(
+    'metad_peer_matched_index',
+    'On the leader: index of the last entry that is known to be on the disk of each peer.',
+  );
+  const lag = gauge('metad_peer_lag_entries', 'On the leader: how many entries each peer is behind.');
+  // Invited learners come and go, so they have no series of their own.
+  const invited = invitedNodes(status.membership.membership);
+  const links = [...linksOf(status, transport)];
+  for (const [peer, isLinked] of links) if (!invited.has(peer)) link.set({ peer }, Number(isLinked));
+  sample.gauge('metad_invited_learners', 'Learners that joined by an invitation.').set(invited.size);
+  sample
+    .gauge('metad_invited_learners_absent', 'On a voter: the invited learners that have no link with it.')
+    .set(links.filter(([peer, isLinked]) => invited.has(peer) && !isLinked).length);
+  for (const [peer, { matched }] of status.peers) {
+    if (peer === status.id || invited.has(peer)) continue;
+    index.set({ peer }, matched);
+    lag.set({ peer }, status.lastLog.index - matched);
+  }
+}
+
+/** Size of a database file and its write-ahead log. */
+function databaseBytes(file: string): number {
+  const size = (name: string) => statSync(name, { throwIfNoEntry: false })?.size ?? 0;
+  return size(file) + size(`${file}-wal`);
+}

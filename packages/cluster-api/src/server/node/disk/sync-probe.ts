@@ -1,0 +1,72 @@
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { reasonOf } from '../../../common/process/reason.ts';
+
+export interface SyncProbeOptions {
+  readonly dataDir: string;
+  /** The last index of the log. While it grows, the log's own syncs return. */
+  readonly lastIndex: () => number;
+  readonly logger: Logger;
+}
+
+const INTERVAL_MS = 1_000;
+/** It counts intervals instead of reading a clock, so a pause of the whole process raises no alarm. */
+const HANGING_INTERVALS = 4;
+
+/** Syncs the log while nothing is written. Otherwise only the next write would show that the disk hangs. */
+export class SyncProbe {
+  readonly #options: SyncProbeOptions;
+  #ticker: NodeJS.Timeout | null = null;
+  #lastIndex = 0;
+  /** For how many intervals the probe has run. null: none runs. */
+  #intervals: number | null = null;
+  #fault: string | null = null;
+
+  constructor(options: SyncProbeOptions) {
+    this.#options = options;
+  }
+
+  /** Why this node can't sync its log. null: it can. */
+  get fault(): string | null {
+    return this.#fault;
+  }
+
+  start(): void {
+    this.#ticker = setInterval(() => this.#look(), INTERVAL_MS);
+  }
+
+  stop(): void {
+    if (this.#ticker) clearInterval(this.#ticker);
+    this.#ticker = null;
+  }
+
+  #look(): void {
+    const index = this.#options.lastIndex();
+    if (this.#intervals !== null) {
+      this.#intervals += 1;
+      if (this.#intervals === HANGING_INTERVALS) this.#report('an fsync of the log does not return');
+    } else if (index === this.#lastIndex || this.#fault !== null) void this.#probe();
+    this.#lastIndex = index;
+  }
+
+  /** The handle is its own, so the log's handle still gets each error. SQLite has no lock on this file. */
+  async #probe(): Promise<void> {
+    this.#intervals = 0;
+    try {
+      const handle = await open(join(this.#options.dataDir, 'log.db-wal'), 'r+');
+      await handle.datasync().finally(() => handle.close());
+      this.#report(null);
+    } catch (error) {
+      this.#report(`an fsync of the log fails (${reasonOf(error)})`);
+    }
+    this.#intervals = null;
+  }
+
+  #report(fault: string | null): void {
+    if (fault === this.#fault || this.#ticker === null) return;
+    this.#fault = fault;
+    if (fault === null) this.#options.logger.info('the disk of this node syncs again');
+    else this.#options.logger.warn(`${fault}: check the disk of this node`);
+  }
+}

@@ -1,0 +1,163 @@
+import { join } from 'node:path';
+import { unlessFull } from '@metad/kv-store';
+import type { InvitedLearner } from '@metad/metad-api/client';
+import { isVoter, type NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { KeyPair } from '../../invitations/key-pair.ts';
+import type { PeerEvent } from '../../peers/events.ts';
+import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
+import type { Verdict } from '../../peers/invited/dialogue.ts';
+import { LearnerLinks } from '../../peers/invited/learner-links.ts';
+import type { LearnerClaim } from '../../peers/wire/call.ts';
+import { problemOf } from '../calls/problem.ts';
+import { invitedNodes } from '../consensus/members.ts';
+import type { Node } from '../consensus/node.ts';
+import { Absences } from './absences.ts';
+import { Admissions } from './admissions.ts';
+import { judgeClaim, readInvitation, stateOf } from './invitations.ts';
+import { LearnerRights, type RightsOptions } from './learner-rights.ts';
+import type { Replicated } from './replicated.ts';
+import { RosterKeeper } from './roster-keeper.ts';
+import type { Rosters } from './rosters.ts';
+
+export const NODE_KEY_FILE = 'node-key';
+
+export interface InvitedLearnersOptions
+  extends Pick<RightsOptions, 'leaderCalls' | 'signToken' | 'snapshot'> {
+  readonly node: Node;
+  readonly state: Replicated;
+  readonly rosters: Rosters;
+  readonly key: KeyPair | null;
+  readonly identity: () => PeerIdentity;
+  readonly keyOf: (member: NodeId) => string | undefined;
+  /** The lowest feature level that a member must know. */
+  readonly requiredLevel: () => number;
+  readonly membershipPatienceTicks: number;
+  readonly onEvent: (event: PeerEvent) => void;
+  readonly logger: Logger;
+}
+
+/** Reads or makes the key of a trusted node. Null: its disk is full, which must not keep it from starting. */
+export function openNodeKey(dataDir: string): KeyPair | null {
+  return unlessFull(() => KeyPair.inFile(join(dataDir, NODE_KEY_FILE)), null);
+}
+
+/** Learners dial at least every two seconds. So after this time those that run have reached a restarted voter. */
+const RECONNECT_MS = 15_000;
+
+/** All that a trusted node does for invited learners. */
+export class InvitedLearners {
+  readonly links: LearnerLinks;
+  readonly admissions: Admissions;
+  readonly keeper: RosterKeeper;
+  readonly #options: InvitedLearnersOptions;
+  readonly #absences: Absences;
+
+  constructor(options: InvitedLearnersOptions) {
+    const { node, state, rosters, identity } = options;
+    this.#options = options;
+    this.admissions = new Admissions({ ...options, patienceTicks: options.membershipPatienceTicks });
+    this.keeper = new RosterKeeper({ ...options, clusterId: () => identity().cluster });
+    this.links = new LearnerLinks({
+      ...options,
+      rosters: () => rosters.all,
+      admit: (claim) => this.#admit(claim),
+      isMember: (learner, key) => state.membership().membership.nodes.get(learner)?.instance === key,
+      leads: () => node.state.role === 'leader',
+      handlersFor: (learner) => new LearnerRights(learner, { ...options, admissions: this.admissions }),
+      onEvent: (event) => {
+        if (event.type === 'linkOpened') node.reportReconnected(event.node);
+        if (event.type === 'linkClosed') node.reportUnreachable(event.node);
+        options.onEvent(event);
+      },
+    });
+    this.#absences = new Absences({
+      learners: () => this.#limitsOfAbsence(),
+      isLinked: (learner) => this.links.linkTo(learner) !== null,
+      ledTerm: () => (node.state.role === 'leader' ? node.state.term : null),
+      remove: (learner) => void this.admissions.release(learner, 'absent'),
+      now: () => performance.now(),
+    });
+    let reviewed = state.membership();
+    node.onApplied(() => {
+      if (reviewed === state.membership()) return;
+      reviewed = state.membership();
+      // A learner that leaves gets its answer first.
+      setImmediate(() => this.links.review());
+    });
+  }
+
+  /** Call it a few times a second. */
+  tick(): void {
+    this.keeper.check();
+    this.#absences.tick();
+  }
+
+  /** See `Absences.lengthMs`. 0 for any other member. */
+  awayMs(member: NodeId): number | null {
+    return this.#absences.lengthMs(member);
+  }
+
+  /** Whether this is an invited learner that nobody should wait for. */
+  isAbsent(member: NodeId): boolean {
+    return (this.awayMs(member) ?? 0) > RECONNECT_MS;
+  }
+
+  /** For the status. */
+  describe(): Record<string, InvitedLearner> {
+    const { node, state } = this.#options;
+    const { membership } = node.status().membership;
+    const votes = isVoter(membership, node.id);
+    const described = state.read((stored) =>
+      [...invitedNodes(membership)].map(([learner, { invitation: id = '' }]): [NodeId, InvitedLearner] => {
+        const invitation = readInvitation(stored, id);
+        const absentMs = votes ? this.#absences.lengthMs(learner) : null;
+        return [
+          learner,
+          {
+            invitation: id,
+            admits: invitation !== null && stateOf(stored, invitation, state.now()) === 'valid',
+            absent_ms: absentMs === null ? null : Math.round(absentMs),
+            remove_after_ms: invitation?.removeAfterMs ?? null,
+          },
+        ];
+      }),
+    );
+    return Object.fromEntries(described);
+  }
+
+  /** Only the limits of absent learners are read. */
+  #limitsOfAbsence(): ReadonlyMap<NodeId, number | null> {
+    const { node, state } = this.#options;
+    const limitOf = (learner: NodeId, id: string | undefined): number | null =>
+      node.state.role === 'leader' && this.links.linkTo(learner) === null
+        ? (state.read((stored) => readInvitation(stored, id))?.removeAfterMs ?? null)
+        : null;
+    const learners = [...invitedNodes(state.membership().membership)];
+    return new Map(learners.map(([learner, { invitation }]) => [learner, limitOf(learner, invitation)]));
+  }
+
+  /** A member needs no quorum. Any other claim is judged on a current state, so that a refusal holds on all voters. */
+  async #admit(claim: LearnerClaim): Promise<Verdict> {
+    const { node, state, requiredLevel } = this.#options;
+    const judge = () =>
+      state.read((stored) =>
+        judgeClaim(claim, {
+          stored,
+          membership: state.membership().membership,
+          now: state.now(),
+          level: requiredLevel(),
+        }),
+      );
+    if (judge().type === 'member') return { type: 'admitted' };
+    const barrier = await node.readBarrier();
+    if (barrier.type !== 'ready' || node.isStopped)
+      return { type: 'later', reason: 'it has no leader with a quorum' };
+    const judgement = judge();
+    if (judgement.type === 'refused') return { type: 'final', reason: judgement.reason };
+    const outcome = await state.execute({ type: 'admitLearner', ...claim });
+    if (outcome.type === 'done') return { type: 'admitted' };
+    const { reason, message } = problemOf(outcome);
+    return { type: reason === 'forbidden' ? 'final' : 'later', reason: message };
+  }
+}

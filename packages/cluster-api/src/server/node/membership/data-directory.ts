@@ -1,0 +1,143 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { restoreBackup, type SnapshotManifest, StoreError, type Version } from '@metad/kv-store';
+import { BACKUP_SETTING, KEPT_SESSIONS_LEVEL, restoredIssuerSettings } from '@metad/kv-store/internal';
+import { restoredSessionSettings } from '@metad/metad-api/internal';
+import type { NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { type BackupInput, inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
+import { writeDurably } from '../../../common/files/text-file.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import { replaceAdvice } from '../../peers/handshake/repair-advice.ts';
+
+/** The data directory is quarantined. The message gives the reason and says how to rebuild the node. */
+export class QuarantineError extends Error {
+  override readonly name = 'QuarantineError';
+}
+
+/** A data directory with this file must not be used. The file contains the reason. */
+export const QUARANTINE_FILE = 'quarantined.txt';
+
+/** Describes a node whose data can't be trusted. Follows "this node is" or "the data directory is". */
+export function quarantineMessage(node: NodeId, reason: string): string {
+  return `quarantined, because ${reason}. Stop it and rebuild it: ${replaceAdvice(node)}`;
+}
+
+/** For a disk that was set back in time. `loss` describes what it has lost. */
+export function setBackMessage(node: NodeId, loss: string): string {
+  return `${quarantineMessage(node, loss)}. ${MAJORITY_ADVICE}`;
+}
+
+/** For a node that has committed entries which the leader does not have: the disks of other nodes were set back or lost. */
+export function lostCommitMessage(node: NodeId, reason: string): string {
+  return (
+    `quarantined, because ${reason}. Most voters have lost writes that they had acknowledged, but this node still has them. ` +
+    'Save them with metadctl backup --local. ' +
+    `Then stop the node and rebuild it: ${replaceAdvice(node)}. ${MAJORITY_ADVICE}`
+  );
+}
+
+const MAJORITY_ADVICE =
+  'If the other nodes are no majority, see "A lost majority" (docs/operations/incidents.md)';
+
+/** Prevents every later start with this data directory. The file is on disk when this returns. */
+export function writeQuarantine(dataDir: string, message: string): void {
+  writeDurably(join(dataDir, QUARANTINE_FILE), `${message}\n`);
+}
+
+/** Throws a {@link QuarantineError} when the data directory is quarantined. */
+export function refuseQuarantined(dataDir: string): void {
+  const file = join(dataDir, QUARANTINE_FILE);
+  if (!existsSync(file)) return;
+  const message = readFileSync(file, 'utf8').trim();
+  throw new QuarantineError(
+    `the data directory ${dataDir} is ${message} (if the data of the other nodes is wrong instead, remove the file ` +
+      `${QUARANTINE_FILE} in it)`,
+  );
+}
+
+export interface Restored {
+  readonly backup: SnapshotManifest;
+  /** The version of the new cluster. It is higher than any version of the old cluster. */
+  readonly version: Version;
+  readonly cluster: string;
+  readonly warning: string | null;
+}
+
+const SESSIONS_DROPPED =
+  `session tokens are no longer required, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
+  'to keep its session modes, restore it with metadctl restore --keep_sessions';
+
+export const ONE_RESTORE_ADVICE = [
+  'Restore on this node only: each restore makes a separate cluster.',
+  'Start the other nodes with empty data directories and --standby, then run metadctl member add for each.',
+];
+
+interface RestoredNode {
+  readonly dataDir: string;
+  readonly node: NodeId;
+  /** `HOST:PORT` at which other nodes will reach this node. */
+  readonly addr: string;
+  /** Keeps the session modes of an older backup, too. */
+  readonly keepsSessions?: boolean | undefined;
+}
+
+/** Restores a backup from a file or a pipe. A refused backup leaves nothing behind. Rejects with a StoreError. */
+export async function restoreFrom(
+  input: Omit<BackupInput, 'parent'>,
+  target: RestoredNode,
+): Promise<Restored> {
+  refuseExistingData(target.dataDir);
+  // A temporary copy goes to the disk of the data: TMPDIR may be small or read-only.
+  let parent = resolve(target.dataDir);
+  while (!existsSync(parent)) parent = dirname(parent);
+  return await withBackupFile({ ...input, parent }, (backup) => restoreCluster(backup, target));
+}
+
+/**
+ * Creates the data directory of a new cluster with one node from a backup. The cluster and the node get new ids, so the
+ * nodes of the old cluster refuse this node. Blocks the thread. Throws a StoreError.
+ */
+function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: RestoredNode): Restored {
+  let warning: string | null = null;
+  const identity = { node, instance: randomUUID(), cluster: randomUUID() };
+  const nodes = new Map([[node, { addr, instance: identity.instance }]]);
+  const restored = restoreBackup({
+    backup,
+    dataDir,
+    identity,
+    membership: { configs: [[node]], nodes },
+    settings(before, level) {
+      const sessions = restoredSessionSettings(before);
+      // The record stays, so that the new cluster warns until it has a backup of its own.
+      const record = before.filter(([name]) => name === BACKUP_SETTING);
+      if (keepsSessions || level >= KEPT_SESSIONS_LEVEL)
+        return [...sessions, ...restoredIssuerSettings(before), ...record];
+      if (sessions.some(([, mode]) => mode === 'required')) warning = SESSIONS_DROPPED;
+      return [];
+    },
+  });
+  return { ...restored, cluster: identity.cluster, warning };
+}
+
+/** Throws a StoreError if a backup can't be restored to this directory. */
+export function refuseExistingData(dataDir: string): void {
+  if (!['log.db', QUARANTINE_FILE].some((file) => existsSync(join(dataDir, file)))) return;
+  const advice = 'choose an empty directory, or start metad without --restore to use the existing data';
+  throw new StoreError('io', `${dataDir} already contains the data of a node; ${advice}`);
+}
+
+/** Creates the data directory from a backup if the setting `restore` is given. Rejects with a StoreError. */
+export async function restoreIfAsked(
+  { restore, dataDir, id }: NodeConfig,
+  { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
+): Promise<void> {
+  if (restore === null) return;
+  const { file, addr } = restore;
+  const input = { path: file, interruption: () => signal };
+  const { version, cluster, backup, warning } = await restoreFrom(input, { dataDir, node: id, addr });
+  logger.info({ cluster, version, backup: backup.version }, `restored ${inputName(file)} to a new cluster`);
+  logger.info(ONE_RESTORE_ADVICE.join(' '));
+  if (warning !== null) logger.warn(warning);
+}

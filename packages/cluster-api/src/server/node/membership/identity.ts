@@ -1,0 +1,228 @@
+import { randomUUID } from 'node:crypto';
+import type { FoundingProposal, NodeIdentity, Store } from '@metad/kv-store';
+import { EMPTY_MEMBERSHIP, type Membership, type NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { NodeConfig, Start } from '../../config/node-config.ts';
+import type { ClusterCredentials } from '../../peers/handshake/cluster-credentials.ts';
+import type { FoundingView } from '../../peers/handshake/founding-view.ts';
+import { ALL_MOVED } from '../../peers/handshake/repair-advice.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
+import { trustedNodes } from '../consensus/members.ts';
+import type { Node } from '../consensus/node.ts';
+import { FoundingLoop } from '../founding/founding-loop.ts';
+import { JoinLoop } from './join-loop.ts';
+
+export interface OwnIdentityOptions {
+  readonly store: Store;
+  readonly config: NodeConfig;
+  /** `HOST:PORT` at which other nodes reach this node. */
+  readonly advertise: string;
+  readonly credentials: ClusterCredentials;
+  readonly logger: Logger;
+  /** Functions, because these parts need the identity and are created later. */
+  readonly node: () => Node;
+  readonly transport: () => Pick<PeerTransport, 'identify'>;
+}
+
+/** The identity of this node. If it has no cluster yet, it founds one, asks to be added to one, or waits. */
+export class OwnIdentity {
+  readonly #options: OwnIdentityOptions;
+  #identity: NodeIdentity;
+  /** Made before the first connection, so that other members never take this node for one that founds no cluster. */
+  readonly #loop: FoundingLoop | JoinLoop | null;
+
+  /** Throws an IdentityError when the data directory belongs to another node. */
+  constructor(options: OwnIdentityOptions) {
+    const { store, config, advertise, logger } = options;
+    this.#options = options;
+    this.#identity = establishIdentity(store, config);
+    const isRemembered = store.log.identity() !== null;
+    const founders = foundingMembers(this.#identity, config, { isRemembered, advertise });
+    this.#loop = founders === null ? this.#createJoinLoop() : this.#createFoundingLoop(founders);
+    const { instance, cluster } = this.#identity;
+    const { membership } = store.initialState().memberships.at(-1) ?? { membership: EMPTY_MEMBERSHIP };
+    logger.info({ cluster, instance }, describeStart(this.#identity, founders !== null));
+    const warnings = startWarnings(this.#identity, { config, membership, advertise });
+    for (const warning of warnings) logger.warn(warning);
+  }
+
+  get current(): NodeIdentity {
+    return this.#identity;
+  }
+
+  /** This node's view for the other founding members. Null when it is not founding a cluster. */
+  get founding(): FoundingView | null {
+    const loop = this.#loop;
+    return this.#identity.cluster === null && loop instanceof FoundingLoop ? loop.view : null;
+  }
+
+  /** Founds or joins a cluster if this node has none. Call this when the node and its transport are running. */
+  start(): void {
+    const { cluster, proposal } = this.#identity;
+    // The process may have stopped after the decision to found the cluster, and before the first log entry.
+    if (proposal !== undefined && proposal.cluster === cluster) {
+      this.#options.node().bootstrap(proposal.membership);
+    }
+    if (cluster === null) this.#loop?.start();
+  }
+
+  stop(): void {
+    this.#loop?.stop();
+  }
+
+  /** Implements `metadctl found`: allows a new cluster without these members. Returns null, or why that is not possible. */
+  allowFounding(without: readonly NodeId[]): string | null {
+    if (this.#identity.cluster !== null) return 'this node already belongs to a cluster';
+    if (this.#loop instanceof FoundingLoop) return this.#loop.allow(without);
+    return 'this node waits to be added to a cluster; to found a new one, start it without --standby and --join';
+  }
+
+  /** Joins the cluster of the first member that connects to this node. Does nothing if this node has a cluster. */
+  adopt(cluster: string | null): void {
+    if (cluster === null || this.#identity.cluster !== null) return;
+    const { proposal } = this.#identity;
+    if (proposal?.cluster === cluster) this.#found(proposal);
+    else if (this.#save({ ...this.#identity, cluster }))
+      this.#options.logger.info({ cluster }, 'joined a cluster');
+  }
+
+  #createJoinLoop(): JoinLoop | null {
+    const { config, advertise, credentials, logger } = this.#options;
+    if (config.start.type !== 'join') return null;
+    return new JoinLoop({
+      members: config.start.members,
+      node: config.id,
+      addr: advertise,
+      token: credentials.token,
+      security: credentials,
+      isMember: () => this.#identity.cluster !== null,
+      logger,
+    });
+  }
+
+  #createFoundingLoop(members: ReadonlyMap<NodeId, string>): FoundingLoop {
+    const { config, node, transport } = this.#options;
+    return new FoundingLoop({
+      identity: this.#identity,
+      members,
+      isAllowed: config.mayFound || this.#identity.proposal !== undefined,
+      newClusterId: randomUUID,
+      identify: (addr, timeoutMs) => transport().identify(addr, timeoutMs),
+      isEmpty: () => this.#identity.cluster === null && !node().isStopped,
+      agree: (proposal) => this.#save({ ...this.#identity, proposal }),
+      found: (proposal) => this.#found(proposal),
+      onWait: (reason) => node().waitFor(reason),
+    });
+  }
+
+  #found(proposal: FoundingProposal): void {
+    const { cluster, membership } = proposal;
+    if (!this.#save({ ...this.#identity, cluster, proposal })) return;
+    this.#options.logger.info({ cluster, members: [...membership.nodes.keys()] }, 'founding a new cluster');
+    this.#options.node().bootstrap(membership);
+  }
+
+  /** Returns false when the identity can't be saved. Then the node has stopped with the error. */
+  #save(identity: NodeIdentity): boolean {
+    try {
+      this.#options.store.log.saveIdentity(identity);
+    } catch (error) {
+      this.#options.node().fail(error);
+      return false;
+    }
+    this.#identity = identity;
+    return true;
+  }
+}
+
+/** The data directory belongs to another node than the configuration says. The message says what to do. */
+export class IdentityError extends Error {
+  override readonly name = 'IdentityError';
+}
+
+/**
+ * Returns the identity in the data directory. An empty data directory gets a new instance id. A node that waits to be added
+ * saves it at once. A node that founds a cluster saves it when the members have agreed.
+ */
+export function establishIdentity(store: Store, config: NodeConfig): NodeIdentity {
+  const remembered = store.log.identity();
+  if (remembered === null) {
+    const identity = { node: config.id, instance: randomUUID(), cluster: null };
+    if (waitsToBeAdded(config.start)) store.log.saveIdentity(identity);
+    return identity;
+  }
+  refuseOtherNode(remembered, config);
+  return remembered;
+}
+
+export function waitsToBeAdded({ type }: Start): boolean {
+  return type === 'standby' || type === 'join' || type === 'invited';
+}
+
+/** Throws an {@link IdentityError} if the data directory belongs to another node. */
+export function refuseOtherNode({ node }: NodeIdentity, { dataDir, id }: NodeConfig): void {
+  if (node === id) return;
+  throw new IdentityError(
+    `the data directory ${dataDir} belongs to node ${node}, not to node ${id}; ` +
+      `use --id ${node}, or for a new node another --data_dir`,
+  );
+}
+
+/**
+ * Returns the members, this node included, of the cluster that this node founds, with their `HOST:PORT`. Returns null if it
+ * has a cluster, or waits to be added to one.
+ */
+export function foundingMembers(
+  { cluster, proposal }: NodeIdentity,
+  { start, id }: NodeConfig,
+  { isRemembered, advertise }: { readonly isRemembered: boolean; readonly advertise: string },
+): ReadonlyMap<NodeId, string> | null {
+  if (cluster !== null || (isRemembered && proposal === undefined)) return null;
+  if (start.type === 'initialCluster') return start.members;
+  if (proposal === undefined) return new Map([[id, advertise]]);
+  return new Map([...proposal.membership.nodes].map(([node, { addr }]) => [node, addr]));
+}
+
+/** Returns the line for the log when a node starts. */
+export function describeStart({ node, cluster }: NodeIdentity, isFounding: boolean): string {
+  if (cluster !== null) return `node ${node} continues in its cluster`;
+  return isFounding
+    ? `node ${node} has no data and no cluster yet`
+    : `node ${node} waits to be added to a cluster`;
+}
+
+/** Returns a warning about a setting that has no effect because the node already has a cluster, or null. */
+export function describeIgnoredStart(start: Start, membership: Membership): string | null {
+  const nodes = trustedNodes(membership);
+  if (start.type === 'join') return 'join has no effect, because this node already belongs to a cluster';
+  if (start.type !== 'initialCluster') return null;
+  const present = [...nodes].map(([node, { addr }]) => `${node}=${addr}`).join(',');
+  const isSame =
+    nodes.size === start.members.size &&
+    [...start.members].every(([node, addr]) => nodes.get(node)?.addr === addr);
+  return isSame
+    ? null
+    : `initial_cluster has no effect, because this node already belongs to a cluster with the members ${present}; ` +
+        'if their addresses have changed, run metadctl member move';
+}
+
+/** Returns warnings about settings that differ from the membership. */
+export function startWarnings(
+  { node, cluster }: NodeIdentity,
+  options: {
+    readonly config: Pick<NodeConfig, 'start'>;
+    readonly membership: Membership;
+    readonly advertise: string;
+  },
+): string[] {
+  const { config, membership, advertise } = options;
+  const ignored = cluster === null ? null : describeIgnoredStart(config.start, membership);
+  const warnings = ignored === null ? [] : [ignored];
+  const recorded = membership.nodes.get(node)?.addr;
+  if (recorded === undefined || recorded === advertise || config.start.type === 'invited') return warnings;
+  const command = `metadctl member move ${node}=${advertise} ${ALL_MOVED}`;
+  return [
+    ...warnings,
+    `the other nodes look for this node at ${recorded}, but its address is ${advertise}; run ${command}`,
+  ];
+}

@@ -1,0 +1,135 @@
+import { setTimeout } from 'node:timers/promises';
+import type { NodeId } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { readStart, sendRequest } from '../../peers/client-request.ts';
+import type { LinkSecurity } from '../../peers/handshake/cluster-credentials.ts';
+import {
+  ASK,
+  CHALLENGE,
+  type ClusterToken,
+  type SignedHeaders,
+  SignedRequest,
+} from '../../peers/handshake/cluster-token.ts';
+
+/** Header of a request to join: `[ID, "HOST:PORT"]`. With a cluster token, the request and its answer are signed. */
+export const JOIN = 'x-metad-join';
+/** Header of the answer: `yes` when the node is a learner now, else `no`. */
+export const JOINED = 'x-metad-joined';
+
+const RETRY_MS = 1_000;
+const ANSWER_TIMEOUT_MS = 35_000;
+const MAX_ANSWER_BYTES = 2_048;
+
+export interface JoinLoopOptions {
+  /** `HOST:PORT` of the cluster ports of some members. */
+  readonly members: readonly string[];
+  readonly node: NodeId;
+  /** `HOST:PORT` at which other nodes reach this node. */
+  readonly addr: string;
+  readonly token: ClusterToken;
+  readonly security: Pick<LinkSecurity, 'waysTo'>;
+  /** Whether a member has connected to this node: then it belongs to the cluster. */
+  readonly isMember: () => boolean;
+  readonly logger: Logger;
+}
+
+interface JoinAnswer {
+  readonly added: boolean;
+  /** The answer of the member, for the log. */
+  readonly text: string;
+}
+
+/** Implements `--join`: asks one member after the other to add this node as a learner, until a member connects to it. */
+export class JoinLoop {
+  readonly #options: JoinLoopOptions;
+  readonly #abort = new AbortController();
+
+  constructor(options: JoinLoopOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    void this.#run();
+  }
+
+  stop(): void {
+    this.#abort.abort();
+  }
+
+  async #run(): Promise<void> {
+    const { members, logger, isMember } = this.#options;
+    const logged = new Map<string, string>();
+    for (let attempt = 0; !this.#abort.signal.aborted && !isMember(); attempt += 1) {
+      const member = members[attempt % members.length] ?? '';
+      const answer = await this.#ask(member);
+      if (this.#abort.signal.aborted) return;
+      const isNews = logged.get(member) !== answer.text;
+      const level = !isNews ? 'debug' : answer.added ? 'info' : 'warn';
+      logger[level]({ member, answer: answer.text }, answer.added ? 'added as a learner' : 'not added yet');
+      logged.set(member, answer.text);
+      await this.#pause();
+    }
+  }
+
+  async #ask(member: string): Promise<JoinAnswer> {
+    const { node, addr, token } = this.#options;
+    const joining = { [JOIN]: JSON.stringify([node, addr]) };
+    try {
+      const secret = token.value;
+      if (secret === null) return await this.#join(member, joining, () => true);
+      const challenge = await this.#challenge(member);
+      if (typeof challenge !== 'string') return challenge;
+      const signed = new SignedRequest(secret, challenge, joining);
+      return await this.#join(member, signed.headers, (headers) => signed.isAnsweredBy(headers));
+    } catch (error) {
+      return { added: false, text: reasonOf(error) };
+    }
+  }
+
+  /** Gets a challenge to sign. The token itself is never sent, because the address may be wrong. */
+  async #challenge(member: string): Promise<string | JoinAnswer> {
+    const { headers, text } = await this.#send(member, { [CHALLENGE]: ASK });
+    const challenge = headers[CHALLENGE];
+    return typeof challenge === 'string' ? challenge : { added: false, text };
+  }
+
+  async #join(
+    member: string,
+    joining: Readonly<Record<string, string>>,
+    isProvenBy: (headers: SignedHeaders) => boolean,
+  ): Promise<JoinAnswer> {
+    const { headers, text } = await this.#send(member, joining);
+    // Not the cluster port of a node, or an error before the signature was checked.
+    if (headers[JOINED] === undefined) return { added: false, text };
+    if (!isProvenBy(headers))
+      return { added: false, text: 'the answer is not signed with the cluster token' };
+    return { added: headers[JOINED] === 'yes', text };
+  }
+
+  async #send(
+    member: string,
+    sent: Readonly<Record<string, string>>,
+  ): Promise<{ readonly headers: SignedHeaders; readonly text: string }> {
+    const answer = await sendRequest(new URL(`http://${member}/join`), {
+      method: 'POST',
+      headers: sent,
+      headersTimeoutMs: ANSWER_TIMEOUT_MS,
+      silenceTimeoutMs: ANSWER_TIMEOUT_MS,
+      signal: this.#abort.signal,
+      ways: this.#options.security.waysTo(null),
+    });
+    return {
+      headers: answer.headers,
+      text: `${answer.statusCode}: ${await readStart(answer, MAX_ANSWER_BYTES)}`,
+    };
+  }
+
+  /** Returns early when the loop is stopped. */
+  async #pause(): Promise<void> {
+    const { signal } = this.#abort;
+    await setTimeout(RETRY_MS, undefined, { signal }).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    });
+  }
+}

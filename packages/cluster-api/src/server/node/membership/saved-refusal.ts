@@ -1,0 +1,46 @@
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { namingFile, unlessFull } from '@metad/kv-store';
+import { writeDurably } from '../../../common/files/text-file.ts';
+
+/** A file of its own, which earlier releases ignore. */
+const REFUSAL_FILE = 'refused.txt';
+
+/** Why the cluster has refused an invited learner, which it keeps in its data directory. All methods throw a StoreError. */
+export class SavedRefusal {
+  readonly #file: string;
+  #reason: string | null;
+  #isSaved = true;
+
+  constructor(dataDir: string) {
+    const file = join(dataDir, REFUSAL_FILE);
+    this.#file = file;
+    this.#reason = namingFile(file, () =>
+      existsSync(file) ? readFileSync(file, 'utf8').trim() || `${file} gives no reason` : null,
+    );
+  }
+
+  /** Null: the cluster has not refused this learner, or has admitted it since. */
+  get reason(): string | null {
+    return this.#reason;
+  }
+
+  set(reason: string | null): void {
+    if (reason === this.#reason) return;
+    this.#reason = reason;
+    this.#isSaved = false;
+    this.save();
+  }
+
+  /** Saves a reason that has changed. On a full disk the next call tries again. */
+  save(): void {
+    if (this.#isSaved) return;
+    const [file, reason] = [this.#file, this.#reason];
+    this.#isSaved = unlessFull(() => {
+      namingFile(file, () =>
+        reason === null ? rmSync(file, { force: true }) : writeDurably(file, `${reason}\n`),
+      );
+      return true;
+    }, false);
+  }
+}

@@ -1,0 +1,103 @@
+import { type SnapshotManifest, type SnapshotReader, type Store, StoreError } from '@metad/kv-store';
+import type { LogIndex } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { reasonOf } from '../../../common/process/reason.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import { lackOfRoom } from './limits.ts';
+
+export interface SnapshotBuildsOptions {
+  readonly store: Pick<Store, 'snapshots' | 'takeSnapshot' | 'state'>;
+  /** Free room on the disk for snapshots, in bytes. */
+  readonly spareBytes: () => number;
+  /** Called after each attempt. While a state is copied, its file must not be removed. */
+  readonly onEnd: () => void;
+  readonly logger: Logger;
+  readonly metrics: ConsensusMetrics;
+}
+
+/** A damaged snapshot is deleted and taken again. Repeated damage is an error. */
+const MAX_ATTEMPTS = 4;
+
+/** Takes snapshots, one at a time. All callers that can use a snapshot share it. */
+export class SnapshotBuilds {
+  readonly #options: SnapshotBuildsOptions;
+  #building: Promise<SnapshotManifest> | null = null;
+  #stopped = false;
+
+  constructor(options: SnapshotBuildsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Opens a verified snapshot that contains entry `atLeast`, which must be applied. If the newest snapshot is too
+   * old, takes a new one. The caller closes it. Rejects with a StoreError, or with an AbortError when the node stops.
+   */
+  async open(atLeast: LogIndex): Promise<SnapshotReader> {
+    const { snapshots } = this.#options.store;
+    for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
+      const { newest } = snapshots;
+      if (newest === null || newest.last.index < atLeast) {
+        await this.#build();
+        continue;
+      }
+      const reader = await snapshots.openNewest();
+      if (reader !== null && reader.manifest.meta.last.index >= atLeast) return reader;
+      if (reader === null) this.#options.logger.warn({ file: newest.file }, 'deleted a damaged snapshot');
+      await reader?.close();
+    }
+    throw new Error(`no usable snapshot with entry ${atLeast} after ${MAX_ATTEMPTS} attempts`);
+  }
+
+  /** Called when a peer has refused a snapshot. The next `open` verifies it again. */
+  doubt(): void {
+    this.#options.store.snapshots.doubt();
+  }
+
+  /** Like `open`, but returns only the description of the snapshot. */
+  async take(atLeast: LogIndex): Promise<SnapshotManifest> {
+    const reader = await this.open(atLeast);
+    await reader.close();
+    return reader.manifest;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  #build(): Promise<SnapshotManifest> {
+    this.#building ??= this.#buildOne().finally(() => {
+      this.#building = null;
+      this.#options.onEnd();
+    });
+    return this.#building;
+  }
+
+  #checkRoom(): void {
+    const { store, spareBytes } = this.#options;
+    const spare = Math.max(spareBytes(), 0);
+    if (spare >= store.state.bytes) return;
+    throw new StoreError('full', lackOfRoom(store.state.bytes, spare));
+  }
+
+  async #buildOne(): Promise<SnapshotManifest> {
+    const { store, logger, metrics } = this.#options;
+    const started = performance.now();
+    logger.info('taking a snapshot');
+    try {
+      this.#checkRoom();
+      const manifest = await store.takeSnapshot();
+      const ms = Math.round(performance.now() - started);
+      const { bytes, version, meta } = manifest;
+      metrics.snapshots.inc({ event: 'taken' });
+      metrics.snapshotSeconds.observe(ms / 1000);
+      metrics.snapshotBytes.set(bytes);
+      logger.info({ index: meta.last.index, version, bytes, ms }, 'took a snapshot');
+      return manifest;
+    } catch (error) {
+      if (this.#stopped) throw error;
+      metrics.snapshots.inc({ event: 'failed' });
+      logger.error({ reason: reasonOf(error) }, 'could not take a snapshot');
+      throw error;
+    }
+  }
+}

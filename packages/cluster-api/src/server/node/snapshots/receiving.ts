@@ -1,0 +1,239 @@
+import { type SnapshotReceiver, type Store, StoreError } from '@metad/kv-store';
+import type { InstallSnapshot, RaftStatus } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { reasonOf } from '../../../common/process/reason.ts';
+import type { SnapshotChannel } from '../../peers/transport.ts';
+import type { SnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import { lackOfRoom, type SnapshotLimits } from './limits.ts';
+
+type Offer = Extract<SnapshotRequest, { type: 'offer' }>;
+
+export interface SnapshotReceivingOptions {
+  readonly store: Pick<Store, 'snapshots'>;
+  /** Free room on the disk for snapshots, in bytes. */
+  readonly spareBytes: () => number;
+  readonly status: () => RaftStatus;
+  /** Steps the message and installs the snapshot, before it returns. */
+  readonly install: (message: InstallSnapshot) => void;
+  /** Called for an unexpected error. The node stops. */
+  readonly onFault: (error: unknown) => void;
+  readonly limits: SnapshotLimits;
+  readonly logger: Logger;
+  readonly metrics: ConsensusMetrics;
+}
+
+/** The current transfer. */
+interface Incoming {
+  readonly offer: Offer;
+  readonly channel: SnapshotChannel;
+  /** null if this node already has all entries of the snapshot. */
+  readonly receiver: SnapshotReceiver | null;
+  readonly startedAt: number;
+}
+
+/**
+ * Receives snapshots from a leader, one at a time. A newer offer replaces an older one. A snapshot that does not fit
+ * on the disk is refused.
+ */
+export class SnapshotReceiving {
+  readonly #options: SnapshotReceivingOptions;
+  #incoming: Incoming | null = null;
+  /** Processes one frame after the other. */
+  #work: Promise<void> = Promise.resolve();
+  #queuedBytes = 0;
+  /** The partly received snapshot. It is kept when the connection breaks. */
+  #partial: SnapshotReceiver | null = null;
+  #expiry: NodeJS.Timeout | null = null;
+  #stopped = false;
+
+  constructor(options: SnapshotReceivingOptions) {
+    this.#options = options;
+  }
+
+  receive(frame: SnapshotRequest, channel: SnapshotChannel): void {
+    const bytes = frame.type === 'chunk' ? frame.bytes.byteLength : 0;
+    // A correct sender waits for confirmations.
+    if (this.#queuedBytes + bytes > 2 * this.#options.limits.maxWindowBytes) {
+      channel.destroy('the peer sends a snapshot without waiting for confirmations');
+      return;
+    }
+    this.#queuedBytes += bytes;
+    this.#enqueue(async () => {
+      this.#queuedBytes -= bytes;
+      if (!this.#stopped) await this.#carryOut(frame, channel);
+    });
+  }
+
+  /** Resolves when all writes have ended. */
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    await this.#work;
+    await this.#dropPartial();
+  }
+
+  #enqueue(action: () => Promise<void>): void {
+    this.#work = this.#work.then(action).catch((error: unknown) => {
+      if (!this.#stopped) this.#options.onFault(error);
+    });
+  }
+
+  async #carryOut(frame: SnapshotRequest, channel: SnapshotChannel): Promise<void> {
+    try {
+      await this.#handle(frame, channel);
+    } catch (error) {
+      if (this.#stopped || !(error instanceof StoreError)) throw error;
+      // Most likely the disk is full. The log is not affected, so the node goes on.
+      this.#incoming = null;
+      await this.#dropPartial();
+      this.#refuse(frame.id, channel, reasonOf(error));
+    }
+  }
+
+  async #handle(frame: SnapshotRequest, channel: SnapshotChannel): Promise<void> {
+    if (frame.type === 'offer') {
+      await this.#open(frame, channel);
+      return;
+    }
+    const incoming = this.#incoming;
+    // The frame belongs to a transfer that was replaced. Its sender knows.
+    if (incoming === null || incoming.channel !== channel || incoming.offer.id !== frame.id) return;
+    if (this.#options.status().term > incoming.offer.term) {
+      this.#incoming = null;
+      this.#refuse(frame.id, channel, LATER_LEADER);
+    } else if (frame.type === 'chunk') {
+      await this.#write(frame, incoming);
+    } else {
+      await this.#finish(frame.message, incoming);
+    }
+  }
+
+  async #open(offer: Offer, channel: SnapshotChannel): Promise<void> {
+    const { status, logger } = this.#options;
+    const { term, committed } = status();
+    const { index } = offer.meta.last;
+    const isOld = offer.term < Math.max(term, this.#incoming?.offer.term ?? 0);
+    const isKnown = index <= committed;
+    const obstacle = isOld ? LATER_LEADER : isKnown ? null : this.#findObstacle(offer);
+    if (obstacle !== null) {
+      this.#refuse(offer.id, channel, obstacle);
+      return;
+    }
+    this.#tellReplaced(channel);
+    const receiver = isKnown ? null : await this.#receiverOf(offer);
+    this.#incoming = { offer, channel, receiver, startedAt: performance.now() };
+    const { bytes, id } = offer;
+    const offset = receiver?.offset ?? bytes;
+    const peer = channel.peer.node;
+    if (!isKnown) logger.info({ peer, index, bytes, offset }, `receiving a snapshot from node ${peer}`);
+    channel.send({ type: 'progress', id, offset });
+  }
+
+  /** Tells the sender of the replaced transfer to stop. */
+  #tellReplaced(by: SnapshotChannel): void {
+    if (this.#incoming === null) return;
+    const { offer, channel } = this.#incoming;
+    if (channel !== by)
+      channel.send({ type: 'refused', id: offer.id, reason: 'a newer snapshot was offered' });
+  }
+
+  async #receiverOf(offer: Offer): Promise<SnapshotReceiver> {
+    if (this.#partial?.offer.checksum !== offer.checksum) await this.#dropPartial();
+    this.#partial = this.#options.store.snapshots.receive(offer);
+    this.#expiry ??= setTimeout(
+      () => this.#enqueue(() => this.#dropPartial()),
+      this.#options.limits.partialMs,
+    );
+    this.#expiry.refresh();
+    return this.#partial;
+  }
+
+  /** Returns why a snapshot is refused, or null. */
+  #findObstacle({ bytes, checksum }: Offer): string | null {
+    const { limits, spareBytes } = this.#options;
+    if (bytes > limits.maxReceivedBytes)
+      return `the snapshot has ${bytes} bytes, and the limit is ${limits.maxReceivedBytes}`;
+    const here = this.#partial?.hasEnded === false ? this.#partial.offset : 0;
+    const isSame = this.#partial?.offer.checksum === checksum;
+    // The data of another offer will be deleted.
+    const spare = spareBytes() + (isSame ? 0 : here);
+    const wanted = bytes - (isSame ? here : 0);
+    return spare >= wanted ? null : lackOfRoom(wanted, Math.max(spare, 0));
+  }
+
+  async #write(chunk: Extract<SnapshotRequest, { type: 'chunk' }>, incoming: Incoming): Promise<void> {
+    const { receiver, channel, offer } = incoming;
+    if (receiver === null || receiver.hasEnded) return;
+    const { offset } = await receiver.write(chunk.offset, chunk.bytes);
+    this.#expiry?.refresh();
+    this.#options.metrics.snapshotReceivedBytes.inc(chunk.bytes.byteLength);
+    channel.send({ type: 'progress', id: offer.id, offset });
+  }
+
+  async #finish(asked: InstallSnapshot, incoming: Incoming): Promise<void> {
+    const { channel, receiver, offer } = incoming;
+    const { id, meta } = offer;
+    const outcome = receiver && (await this.#verify(receiver, incoming));
+    if (this.#stopped) return;
+    if (outcome?.type === 'incomplete') {
+      channel.send({ type: 'progress', id, offset: outcome.offset });
+      return;
+    }
+    this.#incoming = null;
+    if (outcome?.type === 'refused') {
+      this.#refuse(id, channel, outcome.message);
+      return;
+    }
+    await this.#install({ ...asked, snapshot: meta }, incoming);
+    channel.send({ type: 'done', id });
+  }
+
+  /** Verifies the received file, which takes a while for a large one. */
+  async #verify(receiver: SnapshotReceiver, { channel, offer }: Incoming) {
+    const alive = setInterval(
+      () => channel.send({ type: 'progress', id: offer.id, offset: offer.bytes }),
+      this.#options.limits.progressMs,
+    );
+    try {
+      return await receiver.finish();
+    } finally {
+      clearInterval(alive);
+    }
+  }
+
+  async #install(message: InstallSnapshot, { receiver, startedAt, offer }: Incoming): Promise<void> {
+    const { store, install, logger, metrics } = this.#options;
+    install(message);
+    if (receiver === null) return;
+    const { index } = message.snapshot.last;
+    if (store.snapshots.received !== null) {
+      // The log has reached the snapshot meanwhile, or there is a later leader.
+      await this.#dropPartial();
+      logger.info({ index }, 'the received snapshot is not needed any more');
+      return;
+    }
+    await this.#dropPartial();
+    metrics.snapshots.inc({ event: 'installed' });
+    const ms = Math.round(performance.now() - startedAt);
+    logger.info({ index, bytes: offer.bytes, ms }, 'installed a snapshot');
+  }
+
+  /** Deletes the partly received snapshot. */
+  async #dropPartial(): Promise<void> {
+    const partial = this.#partial;
+    this.#partial = null;
+    if (this.#expiry) clearTimeout(this.#expiry);
+    this.#expiry = null;
+    if (partial?.hasEnded === false) await partial.abandon();
+    this.#options.store.snapshots.dropReceived();
+  }
+
+  #refuse(id: number, channel: SnapshotChannel, reason: string): void {
+    const peer = channel.peer.node;
+    this.#options.metrics.snapshots.inc({ event: 'refused' });
+    this.#options.logger.warn({ peer, reason }, `refused a snapshot from node ${peer}`);
+    channel.send({ type: 'refused', id, reason });
+  }
+}
+
+const LATER_LEADER = 'there is a leader of a later term';

@@ -1,0 +1,240 @@
+import {
+  type InstallSnapshot,
+  isVoter,
+  type LogIndex,
+  logIndex,
+  type Membership,
+  type NodeId,
+} from '@metad/raft-core';
+import type { Logger } from 'pino';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { printable } from '../../peers/handshake/handshake.ts';
+import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
+import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import type { SnapshotBuilds } from './builds.ts';
+import type { SnapshotLimits } from './limits.ts';
+import { SnapshotTransfer, type TransferOutcome } from './transfer.ts';
+
+export interface SnapshotSenderOptions {
+  readonly builds: Pick<SnapshotBuilds, 'open' | 'doubt'>;
+  readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
+  readonly membership: () => Membership;
+  /** The last entry that was removed from the log. A snapshot must contain it. */
+  readonly compacted: () => LogIndex;
+  /** Called once for each peer that `send` was called for, with the result. */
+  readonly report: (peer: NodeId, result: 'sent' | 'failed') => void;
+  readonly limits: SnapshotLimits;
+  readonly logger: Logger;
+  readonly metrics: ConsensusMetrics;
+}
+
+/** A peer that needs a snapshot. */
+interface Task {
+  readonly votes: boolean;
+  readonly isInvited: boolean;
+  readonly abort: AbortController;
+  /** The last message of the core for this peer. */
+  message: InstallSnapshot;
+  /** Entries after this one must stay in the log for the peer. null while it waits. */
+  needed: LogIndex | null;
+  running: {
+    readonly channel: SnapshotChannel;
+    readonly transfer: SnapshotTransfer;
+    readonly id: number;
+  } | null;
+}
+
+/** Sends snapshots to the peers that need one, to a few at the same time, and to voters first. */
+export class SnapshotSender {
+  readonly #options: SnapshotSenderOptions;
+  readonly #tasks = new Map<NodeId, Task>();
+  readonly #waiting: Task[] = [];
+  /** After a failed transfer: the entries that must stay in the log, and until when, in milliseconds. */
+  readonly #resumable = new Map<NodeId, { readonly needed: LogIndex; readonly until: number }>();
+  readonly #stopping = new AbortController();
+  /** Number of consecutive failures of each peer. */
+  readonly #failures = new Map<NodeId, number>();
+  /** The tasks that make others wait. */
+  readonly #active = new Set<Task>();
+  /** See `endInvitedBefore`. */
+  #oldestForInvited = logIndex(0);
+  #lastId = 0;
+
+  constructor(options: SnapshotSenderOptions) {
+    this.#options = options;
+  }
+
+  /** Entries after this one must stay in the log for the snapshots that are being sent. null: none are needed. */
+  get needed(): LogIndex | null {
+    const now = performance.now();
+    let least: LogIndex | null = null;
+    for (const [peer, { until }] of this.#resumable) if (until < now) this.#resumable.delete(peer);
+    for (const { needed } of [...this.#tasks.values(), ...this.#resumable.values()]) {
+      if (needed !== null && (least === null || needed < least)) least = needed;
+    }
+    return least;
+  }
+
+  /** Starts to send a snapshot to `message.to`, or continues the current transfer with the new message. */
+  send(message: InstallSnapshot): void {
+    const current = this.#tasks.get(message.to);
+    if (current) {
+      current.message = message;
+      return;
+    }
+    const membership = this.#options.membership();
+    const task: Task = {
+      votes: isVoter(membership, message.to),
+      isInvited: membership.nodes.get(message.to)?.invitation !== undefined,
+      abort: new AbortController(),
+      message,
+      needed: null,
+      running: null,
+    };
+    this.#tasks.set(message.to, task);
+    this.#waiting.push(task);
+    this.#startNext();
+  }
+
+  receive(answer: SnapshotAnswer, channel: SnapshotChannel): void {
+    const running = this.#tasks.get(channel.peer.node)?.running;
+    // Other answers belong to a transfer that has ended.
+    if (running?.channel === channel && running.id === answer.id) running.transfer.receive(answer);
+  }
+
+  /** Sends invited learners no more snapshots without this entry. They could keep a transfer open, and with it an erased value. */
+  endInvitedBefore(index: LogIndex): void {
+    this.#oldestForInvited = index;
+    for (const { isInvited, running, needed, abort } of this.#tasks.values())
+      if (isInvited && running !== null && (needed ?? index) < index)
+        abort.abort('its file is being replaced');
+  }
+
+  stop(): void {
+    this.#stopping.abort('this node is stopping');
+    this.#waiting.length = 0;
+  }
+
+  #startNext(): void {
+    for (let task = this.#next(); task !== undefined; task = this.#next()) {
+      this.#waiting.splice(this.#waiting.indexOf(task), 1);
+      this.#active.add(task);
+      void this.#carryOut(task);
+    }
+  }
+
+  #next(): Task | undefined {
+    if (this.#stopping.signal.aborted) return undefined;
+    const { maxTransfers, maxLearnerTransfers } = this.#options.limits;
+    const toVoters = [...this.#active].filter(({ votes }) => votes).length;
+    const voter = this.#waiting.find(({ votes }) => votes);
+    if (voter !== undefined) return toVoters < maxTransfers ? voter : undefined;
+    return toVoters === 0 && this.#active.size < maxLearnerTransfers ? this.#waiting[0] : undefined;
+  }
+
+  /** Lets the next task start when this one is slow. Returns a function that ends the watch. */
+  #watchSpeed(task: Task, transfer: SnapshotTransfer): () => void {
+    const { slowMs, chunkBytes, chunksAhead } = this.#options.limits;
+    let last = 0;
+    const timer = setInterval(() => {
+      if (transfer.confirmed - last < chunkBytes * chunksAhead && this.#active.delete(task))
+        this.#startNext();
+      last = transfer.confirmed;
+    }, slowMs);
+    return () => clearInterval(timer);
+  }
+
+  async #carryOut(task: Task): Promise<void> {
+    const peer = task.message.to;
+    const { builds, logger, metrics, limits, report } = this.#options;
+    const outcome = await this.#attempt(task);
+    this.#active.delete(task);
+    if (this.#stopping.signal.aborted) return;
+    metrics.snapshots.inc({ event: outcome.type === 'sent' ? 'sent' : 'notSent' });
+    this.#startNext();
+    if (outcome.type === 'sent') {
+      this.#resumable.delete(peer);
+      this.#failures.delete(peer);
+    } else {
+      if (task.needed !== null) {
+        this.#resumable.set(peer, { needed: task.needed, until: performance.now() + limits.resumeMs });
+      }
+      const reason = outcome.type === 'broken' ? 'the connection is closed' : printable(outcome.reason);
+      logger.warn({ peer, reason }, `could not send a snapshot to node ${peer}`);
+    }
+    if (outcome.type === 'refused') builds.doubt();
+    // The core would ask again after the next heartbeat, which is too soon for most problems.
+    if (outcome.type === 'failed' || outcome.type === 'refused') await this.#pause(this.#retryMs(peer));
+    this.#tasks.delete(peer);
+    if (!this.#stopping.signal.aborted) report(peer, outcome.type === 'sent' ? 'sent' : 'failed');
+  }
+
+  async #attempt(task: Task): Promise<TransferOutcome> {
+    // An absent learner is not worth a new snapshot.
+    if (task.isInvited && this.#options.transport.snapshotChannel(task.message.to) === null)
+      return { type: 'broken' };
+    const compacted = this.#options.compacted();
+    task.needed = compacted;
+    try {
+      const reader = await this.#options.builds.open(
+        logIndex(Math.max(compacted, task.isInvited ? this.#oldestForInvited : 0)),
+      );
+      try {
+        task.needed = reader.manifest.meta.last.index;
+        return await this.#transfer(task, reader);
+      } finally {
+        task.running = null;
+        await reader.close();
+      }
+    } catch (error) {
+      return { type: 'failed', reason: reasonOf(error) };
+    }
+  }
+
+  async #transfer(task: Task, reader: Awaited<ReturnType<SnapshotBuilds['open']>>): Promise<TransferOutcome> {
+    const { transport, limits, logger, metrics } = this.#options;
+    const peer = task.message.to;
+    const channel = transport.snapshotChannel(peer);
+    if (channel === null) return { type: 'broken' };
+    const { bytes, meta } = reader.manifest;
+    this.#lastId += 1;
+    const transfer = new SnapshotTransfer({
+      id: this.#lastId,
+      reader,
+      channel,
+      limits,
+      message: () => task.message,
+      onSent: (count) => metrics.snapshotSentBytes.inc(count),
+      signal: AbortSignal.any([this.#stopping.signal, task.abort.signal]),
+    });
+    task.running = { channel, transfer, id: this.#lastId };
+    const started = performance.now();
+    logger.info({ peer, index: meta.last.index, bytes }, `sending a snapshot to node ${peer}`);
+    const outcome = await transfer.run().finally(this.#watchSpeed(task, transfer));
+    const ms = Math.round(performance.now() - started);
+    if (outcome.type === 'sent')
+      logger.info({ peer, index: meta.last.index, bytes, ms }, `sent a snapshot to node ${peer}`);
+    return outcome;
+  }
+
+  #retryMs(peer: NodeId): number {
+    const { retryMs, maxRetryMs } = this.#options.limits;
+    const failures = this.#failures.get(peer) ?? 0;
+    this.#failures.set(peer, failures + 1);
+    return Math.min(retryMs * 2 ** failures, maxRetryMs);
+  }
+
+  #pause(ms: number): Promise<void> {
+    const { signal } = this.#stopping;
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', end);
+        resolve();
+      };
+      const timer = setTimeout(end, ms);
+      signal.addEventListener('abort', end);
+    });
+  }
+}

@@ -1,0 +1,148 @@
+import type { SnapshotManifest, Store } from '@metad/kv-store';
+import type { InstallSnapshot, LogIndex } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { SnapshotSettings } from '../../config/node-config.ts';
+import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
+import { isSnapshotRequest, type SnapshotFrame } from '../../peers/wire/snapshot-frame.ts';
+import type { Node } from '../consensus/node.ts';
+import type { DiskReserve } from '../disk/disk-reserve.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import { SnapshotBuilds } from './builds.ts';
+import { FileRewrites } from './file-rewrites.ts';
+import { LayoutConversion } from './layout-conversion.ts';
+import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
+import { LogUpkeep } from './log-upkeep.ts';
+import { SnapshotReceiving } from './receiving.ts';
+import { SnapshotSender } from './sender.ts';
+
+export interface SnapshotsOptions {
+  readonly store: Store;
+  readonly disk: Pick<DiskReserve, 'check' | 'room'>;
+  readonly node: Node;
+  readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
+  readonly settings: SnapshotSettings;
+  /** 0 = no limit. */
+  readonly maxStateBytes: number;
+  readonly limits?: Partial<SnapshotLimits>;
+  readonly tickMs: number;
+  readonly logger: Logger;
+  readonly metrics: ConsensusMetrics;
+}
+
+/** Takes, sends and receives the snapshots of a node, and keeps its log short. */
+export class Snapshots {
+  readonly rewrites: FileRewrites;
+  readonly #options: SnapshotsOptions;
+  readonly #builds: SnapshotBuilds;
+  readonly #sender: SnapshotSender;
+  readonly #receiving: SnapshotReceiving;
+  readonly #upkeep: LogUpkeep;
+  #ticker: NodeJS.Timeout | null = null;
+  /** Number of readers that have not opened the current state file yet. */
+  #readersBehind = 0;
+
+  constructor(options: SnapshotsOptions) {
+    this.#options = options;
+    const { store, node, transport, disk, settings, maxStateBytes, logger, metrics } = options;
+    const limits = { ...DEFAULT_SNAPSHOT_LIMITS, ...options.limits };
+    const onFault = (error: unknown) => node.fail(error);
+    const status = () => node.status();
+    const spareBytes = () => disk.check().spareBytes;
+    const onEnd = () => this.#removeReplaced();
+    this.#builds = new SnapshotBuilds({ store, spareBytes, logger, metrics, onEnd });
+    this.#sender = new SnapshotSender({
+      builds: this.#builds,
+      transport,
+      membership: () => status().membership.membership,
+      compacted: () => store.log.compacted.index,
+      report: (peer, result) => node.reportSnapshot(peer, result),
+      limits,
+      logger,
+      metrics,
+    });
+    this.#receiving = new SnapshotReceiving({
+      store,
+      spareBytes,
+      status,
+      install: (message) => node.installSnapshot(message),
+      onFault,
+      limits,
+      logger,
+      metrics,
+    });
+    this.#upkeep = new LogUpkeep({
+      store,
+      settings,
+      status,
+      neededForSnapshots: () => earlier(this.#sender.needed, this.rewrites.needed),
+      compact: (upTo) => node.compactLog(upTo),
+      isTight: () => disk.room.isTight,
+      onFault,
+      logger,
+    });
+    this.rewrites = new FileRewrites({
+      store,
+      node,
+      upkeep: this.#upkeep,
+      conversion: new LayoutConversion({ store, self: node.id, disk, maxStateBytes, logger }),
+      spareBytes,
+      removeReplaced: onEnd,
+      sender: this.#sender,
+      logger,
+    });
+  }
+
+  start(): void {
+    this.#upkeep.start();
+    this.#ticker = setInterval(() => {
+      this.#upkeep.tick();
+      this.rewrites.tick();
+    }, this.#options.tickMs);
+  }
+
+  /** Stops all transfers. Resolves once none of them uses the store any more. */
+  async stop(): Promise<void> {
+    if (this.#ticker) clearInterval(this.#ticker);
+    this.#upkeep.stop();
+    this.#sender.stop();
+    this.#builds.stop();
+    this.#options.store.snapshots.close();
+    await Promise.all([this.#receiving.stop(), this.rewrites.stop()]);
+  }
+
+  /** Sends a snapshot to a peer, as the core demands. */
+  send(message: InstallSnapshot): void {
+    this.#sender.send(message);
+  }
+
+  receive(frame: SnapshotFrame, channel: SnapshotChannel): void {
+    if (isSnapshotRequest(frame)) this.#receiving.receive(frame, channel);
+    else this.#sender.receive(frame, channel);
+  }
+
+  /** Takes a snapshot of at least the current state, and compacts the log. Rejects with a StoreError. */
+  async take(): Promise<SnapshotManifest> {
+    const manifest = await this.#builds.take(this.#options.store.state.applied.index);
+    await this.#upkeep.compact();
+    return manifest;
+  }
+
+  /** A reader must open a new state file. It calls `readerReopened` when it has done so. */
+  readerBehind(): void {
+    this.#readersBehind += 1;
+  }
+
+  readerReopened(): void {
+    this.#readersBehind -= 1;
+    this.#removeReplaced();
+  }
+
+  #removeReplaced(): void {
+    const { store, node } = this.#options;
+    if (this.#readersBehind === 0 && !node.isStopped) store.removeReplacedStates();
+  }
+}
+
+function earlier(one: LogIndex | null, other: LogIndex | null): LogIndex | null {
+  return one === null || (other !== null && other < one) ? other : one;
+}

@@ -1,0 +1,79 @@
+import http, { type IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { connect, type Ways } from '../tls/connect.ts';
+
+/** No answer began within `headersTimeoutMs`. */
+export class HeadersTimeoutError extends Error {}
+
+const HTTPS_PORT = 443;
+
+export interface RequestOptions {
+  readonly method: 'GET' | 'HEAD' | 'POST';
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+  /** Maximum time until the answer begins. */
+  readonly headersTimeoutMs: number;
+  /** Maximum pause within the answer. */
+  readonly silenceTimeoutMs: number;
+  readonly signal: AbortSignal;
+  /** The ways to connect, in order; see `connect`. Default: without TLS. */
+  readonly ways?: Ways;
+}
+
+/**
+ * Sends a request on a new connection. Resolves when the answer begins. The caller must read or destroy its body. Rejects
+ * with a HeadersTimeoutError, an abort error, or the error of the connection.
+ */
+export async function sendRequest(url: URL, options: RequestOptions): Promise<IncomingMessage> {
+  const { method, headers = {}, body, headersTimeoutMs, silenceTimeoutMs, signal, ways = [null] } = options;
+  const deadline = new AbortController();
+  const late = new HeadersTimeoutError(`no answer within ${headersTimeoutMs} ms`);
+  const timer = setTimeout(() => deadline.abort(late), headersTimeoutMs);
+  try {
+    const socket = await openConnection(url, ways, AbortSignal.any([signal, deadline.signal]));
+    return await new Promise((resolve, reject) => {
+      const createConnection = () => socket;
+      const request = http.request(url, { protocol: 'http:', method, headers, signal, createConnection });
+      deadline.signal.addEventListener('abort', () => request.destroy(late));
+      request.on('error', reject);
+      request.on('response', (response) => {
+        response.setTimeout(silenceTimeoutMs, () => {
+          response.destroy(new Error(`no data for ${silenceTimeoutMs} ms`));
+        });
+        resolve(response);
+      });
+      request.end(body);
+    });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** Rejects with the reason of the signal if that is aborted first. */
+function openConnection({ hostname, port }: URL, ways: Ways, signal: AbortSignal): Promise<Socket> {
+  const host = hostname.replace(/^\[(.*)\]$/, '$1');
+  return new Promise((resolve, reject) => {
+    const giveUp = connect({ host, port: Number(port) || HTTPS_PORT }, ways, (outcome) => {
+      signal.removeEventListener('abort', abort);
+      if (outcome instanceof Error) reject(outcome);
+      else resolve(outcome.socket);
+    });
+    function abort(): void {
+      giveUp();
+      reject(signal.reason);
+    }
+    signal.addEventListener('abort', abort);
+  });
+}
+
+/** Reads at most the first `maxBytes` of an answer. */
+export async function readStart(body: AsyncIterable<Buffer>, maxBytes: number): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    chunks.push(chunk);
+    bytes += chunk.byteLength;
+    if (bytes >= maxBytes) break;
+  }
+  return Buffer.concat(chunks).toString('utf8', 0, maxBytes);
+}

@@ -1,0 +1,207 @@
+import {
+  type ClientRequest,
+  request as httpRequest,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+} from 'node:http';
+import type { Duplex } from 'node:stream';
+import { reasonOf } from '../../common/process/reason.ts';
+import { parseDialAddress } from '../../common/values/address.ts';
+import { type Connection, connect, type Ways } from '../tls/connect.ts';
+import { ASK, CHALLENGE, SignedRequest } from './handshake/cluster-token.ts';
+import { printable, readRefusal, TOKEN_ADVICE } from './handshake/handshake.ts';
+import { dialledProof, type LinkProof } from './handshake/link-proof.ts';
+import { type PeerIdentity, type RefusedPeer, readIdentity } from './handshake/peer-identity.ts';
+import { chooseProtocol, type ProtocolRange } from './wire/protocol.ts';
+
+export type DialOutcome =
+  /** The connection is open. `head` holds the first bytes that followed the answer. The caller owns the socket. */
+  | {
+      readonly type: 'opened';
+      readonly peer: PeerIdentity;
+      readonly socket: Duplex;
+      readonly head: Buffer;
+      readonly protocol: number;
+      readonly proof: LinkProof;
+    }
+  | { readonly type: 'identified'; readonly peer: PeerIdentity }
+  /** A node answered and refused this one. */
+  | RefusedPeer
+  /** No node answered, or it can't accept connections now. */
+  | { readonly type: 'failed'; readonly reason: string };
+
+export interface DialOptions {
+  /** `host:port` */
+  readonly addr: string;
+  readonly headers: Readonly<Record<string, string>>;
+  /** The protocols that `headers` offer. */
+  readonly protocols: ProtocolRange;
+  /** The cluster token, or null: neither end has to prove one. */
+  readonly token: string | null;
+  /** Plain, unless given. */
+  readonly ways?: Ways;
+  /** For the whole exchange. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Sends an HTTP Upgrade request. With a token it first asks for a challenge, over a connection of its own. Calls
+ * `settle` once, later, unless the returned function is called before. That function closes everything that is open.
+ */
+export function dial(options: DialOptions, settle: (outcome: DialOutcome) => void): () => void {
+  const { timeoutMs } = options;
+  /** Closes what is open. */
+  let close = (): void => undefined;
+  const timer = setTimeout(() => finish(failed(`no answer within ${timeoutMs} ms`)), timeoutMs);
+  let isOpen = true;
+  const cancel = (): void => {
+    if (!isOpen) return;
+    isOpen = false;
+    clearTimeout(timer);
+    close();
+  };
+  const finish = (outcome: DialOutcome): void => {
+    if (!isOpen) {
+      if (outcome.type === 'opened') outcome.socket.destroy();
+      return;
+    }
+    // An open connection belongs to the caller. Any other is closed.
+    if (outcome.type === 'opened') close = () => undefined;
+    cancel();
+    settle(outcome);
+  };
+  const target = parseDialAddress(options.addr);
+  if (!target) {
+    queueMicrotask(() => finish(failed(`"${printable(options.addr)}" is not an address; write HOST:PORT`)));
+    return cancel;
+  }
+  const open = (ways: Ways, proceed: (connection: Connection) => void): void => {
+    close = connect(target, ways, (outcome) => {
+      if (outcome instanceof Error) finish(failed(printable(reasonOf(outcome))));
+      else proceed(outcome);
+    });
+  };
+  const ask = ({ socket }: Connection, headers: Readonly<Record<string, string>>): ClientRequest => {
+    const asked = httpRequest({ ...target, path: '/', headers, createConnection: () => socket });
+    const destroy = (): void => void asked.destroy();
+    asked.on('error', (error) => {
+      if (close === destroy) finish(failed(printable(reasonOf(error))));
+    });
+    asked.end();
+    close = destroy;
+    return asked;
+  };
+  const askForUpgrade = (
+    connection: Connection,
+    headers: Readonly<Record<string, string>>,
+    isProvenBy: ProofCheck,
+  ): void => {
+    const asked = ask(connection, headers);
+    asked.on('upgrade', (response, socket, head) => {
+      const proof = dialledProof(socket, connection.way, options.token);
+      finish(readUpgrade({ response, socket, head, proof }, options.protocols, isProvenBy));
+    });
+    asked.on('response', (response) => readAnswer(response, isProvenBy, finish));
+  };
+  const { headers, token, ways = [null] } = options;
+  open(ways, (first) => {
+    if (token === null) {
+      askForUpgrade(first, headers, () => true);
+      return;
+    }
+    const asked = ask(first, { Connection: 'Upgrade', Upgrade: headers.Upgrade ?? '', [CHALLENGE]: ASK });
+    readChallenge(asked, finish, (challenge) => {
+      // This needs a new connection: the server closes the first one after its answer.
+      open([first.way], (second) => {
+        const signed = new SignedRequest(token, challenge, headers, second.binding);
+        askForUpgrade(second, signed.headers, (answer) => signed.isAnsweredBy(answer));
+      });
+      asked.destroy();
+    });
+  });
+  return cancel;
+}
+
+/** Whether the sender of these headers has proved that it knows the cluster token. */
+type ProofCheck = (headers: IncomingHttpHeaders) => boolean;
+
+function readChallenge(
+  asked: ClientRequest,
+  finish: (outcome: DialOutcome) => void,
+  proceed: (challenge: string) => void,
+): void {
+  asked.on('upgrade', (_, socket) => {
+    socket.destroy();
+    finish(UNPROVEN);
+  });
+  asked.on('response', (response) => {
+    const challenge = response.headers[CHALLENGE];
+    if (typeof challenge === 'string') proceed(challenge);
+    else readAnswer(response, () => false, finish);
+  });
+}
+
+const MAX_ANSWER_BYTES = 4096;
+
+interface Upgraded {
+  readonly response: IncomingMessage;
+  readonly socket: Duplex;
+  readonly head: Buffer;
+  readonly proof: LinkProof;
+}
+
+function readUpgrade(
+  { response, socket, head, proof }: Upgraded,
+  offered: ProtocolRange,
+  isProvenBy: ProofCheck,
+): DialOutcome {
+  const peer = readIdentity(response.headers);
+  const protocol = chooseProtocol(response.headers.upgrade, offered);
+  const isProven = isProvenBy(response.headers);
+  if (peer && protocol !== null && isProven) return { type: 'opened', peer, protocol, socket, head, proof };
+  socket.destroy();
+  if (!isProven) return UNPROVEN;
+  return failed(
+    peer
+      ? 'the node has chosen a peer protocol that was not offered'
+      : 'the answer does not contain the identity of a node',
+  );
+}
+
+/** Reads an answer other than 101: an identity, or a refusal with its reason as text. */
+function readAnswer(
+  response: IncomingMessage,
+  isProvenBy: ProofCheck,
+  finish: (outcome: DialOutcome) => void,
+): void {
+  const status = response.statusCode ?? 0;
+  const peer = status === 200 ? readIdentity(response.headers) : null;
+  if (peer) {
+    finish(isProvenBy(response.headers) ? { type: 'identified', peer } : UNPROVEN);
+    return;
+  }
+  const cause = readRefusal(isProvenBy(response.headers) ? response.headers : {});
+  let text = '';
+  const conclude = (): void => {
+    const reason = `HTTP ${status}: ${printable(text) || 'no reason given'}`;
+    if (status < 400 || status >= 500) finish(failed(reason));
+    else finish({ type: 'refused', reason, ...cause });
+  };
+  response.setEncoding('utf8');
+  response.on('data', (chunk: string) => {
+    text += chunk;
+    if (text.length > MAX_ANSWER_BYTES) conclude();
+  });
+  response.on('end', conclude);
+  response.on('error', conclude);
+}
+
+const UNPROVEN: DialOutcome = {
+  type: 'refused',
+  reason: `the node that answers does not prove the cluster token: ${TOKEN_ADVICE}`,
+  without: null,
+};
+
+function failed(reason: string): DialOutcome {
+  return { type: 'failed', reason };
+}

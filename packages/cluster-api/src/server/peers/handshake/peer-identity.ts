@@ -1,0 +1,157 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { FIRST_FEATURE_LEVEL, MAX_FEATURE_LEVEL, type PeerDisk } from '@metad/kv-store';
+import { type LogId, logIndex, type NodeId, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
+import { KEY } from '../../invitations/key-pair.ts';
+import { decodeFoundingView, encodeFoundingView, type FoundingView } from './founding-view.ts';
+
+export const NODE = 'x-metad-node';
+export const INSTANCE = 'x-metad-instance';
+export const RUN = 'x-metad-run';
+const CLUSTER = 'x-metad-cluster';
+const MEMBERSHIP = 'x-metad-membership';
+const FOUNDING = 'x-metad-founding';
+const KNOWN_LEVEL = 'x-metad-known-level';
+const ALLOWED_LEVEL = 'x-metad-allowed-level';
+const PUBLIC_KEY = 'x-metad-key';
+const REMEMBERS = 'x-metad-remembers';
+
+/** The identity of a node. Both ends of a peer connection exchange it before any frame is read. */
+export interface PeerIdentity {
+  readonly node: NodeId;
+  /**
+   * A random id of the data directory. An empty directory gets a new one, and a copied directory has the same one.
+   */
+  readonly instance: string;
+  /** A random id of the process. It tells two processes with copies of one data directory apart. */
+  readonly run: string;
+  /** null on a standby that has not joined a cluster. */
+  readonly cluster: string | null;
+  /** The log id of the last membership that the node knows to be committed, or ZERO_LOG_ID. */
+  readonly membership: LogId;
+  readonly levels: SupportedLevels;
+  /** The public key by which invited learners know this node. Absent before release 0.4.0. */
+  readonly key?: string;
+  /** Present while the node founds a cluster. */
+  readonly founding?: FoundingView;
+  /** What this node remembers of the other node's disk. */
+  readonly remembers?: PeerDisk;
+}
+
+/** The feature levels that a node supports. */
+export interface SupportedLevels {
+  /** The highest level that its release knows. */
+  readonly known: number;
+  /** The highest level that the cluster may rise to. An operator can limit it below `known`. */
+  readonly allowed: number;
+}
+
+/**
+ * The feature levels that this node supports. `max_feature_level` limits what the cluster may rise to, not what this
+ * node can read.
+ */
+export function supportedLevels(maxFeatureLevel: number | null): SupportedLevels {
+  return {
+    known: MAX_FEATURE_LEVEL,
+    allowed: Math.min(maxFeatureLevel ?? MAX_FEATURE_LEVEL, MAX_FEATURE_LEVEL),
+  };
+}
+
+export type Admission = { readonly type: 'admitted' } | RefusedPeer;
+
+export interface RefusedPeer {
+  readonly type: 'refused';
+  readonly reason: string;
+  /** The log id of a committed membership that does not contain the peer, if that is the reason. Otherwise null. */
+  readonly without: LogId | null;
+  /** Set if the two nodes belong to different clusters. */
+  readonly isOtherCluster?: true;
+}
+
+export function identityHeaders(identity: PeerIdentity): Record<string, string> {
+  const { node, instance, run, cluster, membership, levels, key, founding, remembers } = identity;
+  const headers: Record<string, string> = {
+    [NODE]: String(node),
+    [INSTANCE]: instance,
+    [RUN]: run,
+    [MEMBERSHIP]: logIdText(membership),
+    [KNOWN_LEVEL]: String(levels.known),
+    [ALLOWED_LEVEL]: String(levels.allowed),
+  };
+  if (cluster !== null) headers[CLUSTER] = cluster;
+  if (key !== undefined) headers[PUBLIC_KEY] = key;
+  if (founding !== undefined) headers[FOUNDING] = encodeFoundingView(founding);
+  if (remembers !== undefined) headers[REMEMBERS] = peerDiskText(remembers);
+  return headers;
+}
+
+/** Returns null if the headers lack the node id, the instance or the run. */
+export function readIdentity(headers: IncomingHttpHeaders): PeerIdentity | null {
+  const node = readNode(headers[NODE]);
+  const instance = headers[INSTANCE];
+  const run = headers[RUN];
+  const cluster = headers[CLUSTER] ?? null;
+  if (node === null || !isName(instance) || !isName(run) || (cluster !== null && !isName(cluster)))
+    return null;
+  const membership = readLogIdText(headers[MEMBERSHIP]) ?? ZERO_LOG_ID;
+  const identity = { node, instance, run, cluster, membership, levels: readLevels(headers) };
+  const founding = decodeFoundingView(headers[FOUNDING]);
+  const remembers = readPeerDiskText(headers[REMEMBERS]);
+  const key = KEY.safeParse(headers[PUBLIC_KEY]).data;
+  return {
+    ...identity,
+    ...(key === undefined ? {} : { key }),
+    ...(founding === null ? {} : { founding }),
+    ...(remembers === null ? {} : { remembers }),
+  };
+}
+
+export function readNode(value: string | string[] | undefined): NodeId | null {
+  return typeof value === 'string' && /^[1-9]\d{0,14}$/.test(value) ? nodeId(Number(value)) : null;
+}
+
+/** A node that does not report its levels has an old release, which knows only the first level. */
+function readLevels(headers: IncomingHttpHeaders): SupportedLevels {
+  const known = readLevel(headers[KNOWN_LEVEL]) ?? FIRST_FEATURE_LEVEL;
+  return { known, allowed: Math.min(known, readLevel(headers[ALLOWED_LEVEL]) ?? FIRST_FEATURE_LEVEL) };
+}
+
+function readLevel(value: string | string[] | undefined): number | null {
+  return typeof value === 'string' && /^[1-9]\d{0,2}$/.test(value) ? Number(value) : null;
+}
+
+export function logIdText({ term, leader, index }: LogId): string {
+  return `${term}.${leader}.${index}`;
+}
+
+export function readLogIdText(value: string | string[] | undefined): LogId | null {
+  const match = typeof value === 'string' ? /^(\d{1,15})\.(\d{1,15})\.(\d{1,15})$/.exec(value) : null;
+  if (!match) return null;
+  const leader = Number(match[2]);
+  return {
+    term: term(Number(match[1])),
+    leader: leader === 0 ? ZERO_LOG_ID.leader : nodeId(leader),
+    index: logIndex(Number(match[3])),
+  };
+}
+
+function peerDiskText({ instance, mark }: PeerDisk): string {
+  return `${instance} ${mark.term}.${mark.matched}.${mark.committed}`;
+}
+
+function readPeerDiskText(value: string | string[] | undefined): PeerDisk | null {
+  const match =
+    typeof value === 'string' ? /^([\w.:-]{1,128}) (\d{1,15})\.(\d{1,15})\.(\d{1,15})$/.exec(value) : null;
+  if (!match) return null;
+  const [, instance = '', inTerm, matched, committed] = match;
+  const mark = {
+    term: term(Number(inTerm)),
+    matched: logIndex(Number(matched)),
+    committed: logIndex(Number(committed)),
+  };
+  return { instance, mark };
+}
+
+/** Whether the value is an instance, run or cluster id. */
+function isName(value: string | string[] | undefined): value is string {
+  return typeof value === 'string' && /^[\w.:-]{1,128}$/.test(value);
+}

@@ -1,0 +1,107 @@
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { SecureContext, TLSSocket } from 'node:tls';
+import type { NodeId } from '@metad/raft-core';
+import { parseDialAddress } from '../../../common/values/address.ts';
+import { sharedKeyOptions } from '../../tls/connect.ts';
+import { sharedKeyOf } from '../../tls/shared-key.ts';
+import { answerHead } from '../handshake/handshake.ts';
+import { NODE } from '../handshake/peer-identity.ts';
+import {
+  chooseProtocol,
+  PEER_PROTOCOL_VERSION,
+  type ProtocolRange,
+  protocolName,
+  protocolOffer,
+} from '../wire/protocol.ts';
+
+// The connection of an invited learner is a plain HTTP Upgrade with TLS inside, so it needs to know nothing of the port's own
+// TLS. The pre-shared key only spares the voter a certificate. The secrecy comes from the ephemeral key exchange, without
+// which OpenSSL uses no such key. Nobody is authenticated before the dialogue.
+
+const PUBLIC_KEY = sharedKeyOf('invited learners');
+const INVITED = 'x-metad-invited';
+const PROTOCOLS: ProtocolRange = { oldest: 3, newest: PEER_PROTOCOL_VERSION };
+
+export interface Encrypted {
+  readonly socket: TLSSocket;
+  /** The peer protocol of the frames that follow the dialogue. */
+  readonly protocol: number;
+}
+
+export function isFromLearner({ headers }: IncomingMessage): boolean {
+  return headers[INVITED] !== undefined;
+}
+
+/** The learner's end. `signal` closes the connection, also after this has resolved. */
+export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): Promise<Encrypted> {
+  return new Promise((resolve, reject) => {
+    const target = parseDialAddress(addr);
+    if (target === null) throw new Error('it is not an address');
+    const headers = {
+      Connection: 'Upgrade',
+      Upgrade: protocolOffer(PROTOCOLS),
+      [INVITED]: '1',
+      [NODE]: self,
+    };
+    const request = httpRequest({ ...target, headers, agent: false, signal });
+    request.on('error', reject).end();
+    request.on('response', ({ statusCode }) => {
+      reject(new Error(`it answers HTTP ${statusCode}: ${MEANINGS[statusCode ?? 0] ?? NO_VOTER}`));
+      request.destroy();
+    });
+    request.on('upgrade', (response, plain) => {
+      const protocol = chooseProtocol(response.headers.upgrade, PROTOCOLS);
+      const socket = tls().connect({ socket: plain, ...sharedKeyOptions(PUBLIC_KEY) });
+      signal.addEventListener('abort', () => socket.destroy());
+      whenSecure(socket, 'secureConnect').then(
+        () => protocol !== null && resolve({ socket, protocol }),
+        reject,
+      );
+      if (protocol === null) socket.destroy();
+    });
+  });
+}
+
+const NO_VOTER = 'it is not the cluster port of a node that takes invited learners';
+const MEANINGS: Readonly<Record<number, string>> = {
+  426: 'the releases are too far apart',
+  503: 'it is starting, stopping or busy',
+};
+
+let context: SecureContext | undefined;
+
+/** The voter's end. Rejects when the connection is closed first. */
+export async function acceptEncrypted({ headers }: IncomingMessage, plain: Duplex): Promise<Encrypted> {
+  const protocol = chooseProtocol(headers.upgrade, PROTOCOLS);
+  if (protocol === null) {
+    decline(plain, '426 Upgrade Required');
+    throw new Error('it supports no peer protocol of this release');
+  }
+  plain.write(
+    answerHead('101 Switching Protocols', { Connection: 'Upgrade', Upgrade: protocolName(protocol) }),
+  );
+  context ??= tls().createSecureContext({ minVersion: 'TLSv1.3' });
+  const options = { isServer: true, secureContext: context, pskCallback: () => PUBLIC_KEY.key };
+  const socket = new (tls().TLSSocket)(plain, options);
+  await whenSecure(socket, 'secure');
+  return { socket, protocol };
+}
+
+export function decline(plain: Duplex, status: string): void {
+  plain.end(answerHead(status, { Connection: 'close', 'Content-Length': '0' }), () => plain.destroy());
+}
+
+function whenSecure(socket: TLSSocket, event: 'secure' | 'secureConnect'): Promise<void> {
+  return new Promise((resolve, reject) => {
+    socket.once(event, resolve);
+    // The listener stays: without one, an error would end the process.
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('the connection was closed before TLS had begun')));
+  });
+}
+
+/** Loaded late, like in `base/tls`. */
+function tls(): typeof import('node:tls') {
+  return process.getBuiltinModule('node:tls');
+}

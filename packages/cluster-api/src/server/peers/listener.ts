@@ -1,0 +1,171 @@
+import type { IncomingMessage } from 'node:http';
+import { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { bindingOf } from '../tls/connect.ts';
+import type { PeerEvent } from './events.ts';
+import type { LinkSecurity } from './handshake/cluster-credentials.ts';
+import { CHALLENGE, type ClusterToken } from './handshake/cluster-token.ts';
+import { answerHead, judgeUpgrade, type Refusal, type UpgradeVerdict } from './handshake/handshake.ts';
+import { acceptedProof, type LinkProof } from './handshake/link-proof.ts';
+import { type Admission, identityHeaders, type PeerIdentity } from './handshake/peer-identity.ts';
+import type { PeerHandlers } from './transport.ts';
+import { type ProtocolRange, protocolName, protocolOffer } from './wire/protocol.ts';
+
+export interface ListenerOptions {
+  readonly handlers: Pick<PeerHandlers, 'identity'> & {
+    readonly admit: (peer: PeerIdentity) => Admission;
+  };
+  readonly token: ClusterToken;
+  readonly security: LinkSecurity;
+  readonly protocols: ProtocolRange;
+  /** How long a refused node may take to read the reason. */
+  readonly closeTimeoutMs: number;
+  readonly onEvent: (event: PeerEvent) => void;
+  /** Called when a peer is accepted. The callee owns the socket. */
+  readonly onOpened: (peer: PeerIdentity, connection: AcceptedConnection) => void;
+}
+
+export interface AcceptedConnection {
+  readonly socket: Duplex;
+  readonly head: Buffer;
+  readonly remote: string;
+  /** The newest peer protocol that both ends support. */
+  readonly protocol: number;
+  readonly proof: LinkProof;
+}
+
+/**
+ * Accepts peer connections: answers each Upgrade request on the cluster port. All incoming connections between nodes
+ * arrive in `handle`, as any kind of duplex stream.
+ */
+export class PeerListener {
+  readonly #options: ListenerOptions;
+  /** Sockets that are closing after an answer. */
+  readonly #leaving = new Set<Duplex>();
+  #running = false;
+  #notRunning = NOT_RUNNING;
+
+  constructor(options: ListenerOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#running = true;
+  }
+
+  stop(reason = NOT_RUNNING.reason): void {
+    this.#running = false;
+    this.#notRunning = { ...NOT_RUNNING, reason };
+    for (const socket of this.#leaving) socket.destroy();
+  }
+
+  /** Answers every request. Never throws, whatever is wrong with the request or its connection. */
+  handle(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    const { handlers, onEvent, onOpened } = this.#options;
+    // A connection that breaks needs no answer. The 'close' event cleans up.
+    socket.on('error', () => socket.destroy());
+    const remote = remoteOf(socket);
+    const verdict = this.#judge(request, socket);
+    switch (verdict.type) {
+      case 'accepted':
+        socket.write(answerHead('101 Switching Protocols', this.#upgradeHeaders(verdict)));
+        onOpened(verdict.peer, {
+          socket,
+          head,
+          remote,
+          protocol: verdict.protocol,
+          proof: acceptedProof(socket, verdict.token),
+        });
+        return;
+      case 'identify':
+        this.#answer(socket, '200 OK', verdict.sign(identityHeaders(handlers.identity())));
+        return;
+      case 'challenge':
+        this.#answer(socket, STATUS[401], { [CHALLENGE]: verdict.challenge });
+        return;
+      case 'refused': {
+        const { node, status, reason, headers, isOtherCluster } = verdict;
+        onEvent({
+          type: 'linkRefused',
+          node,
+          direction: 'accepted',
+          remote,
+          reason,
+          ...(isOtherCluster && { isOtherCluster }),
+        });
+        this.#answer(socket, STATUS[status], { ...this.#refusalHeaders(status), ...headers }, reason);
+        return;
+      }
+    }
+  }
+
+  #judge(request: IncomingMessage, socket: Duplex): UpgradeVerdict {
+    if (!this.#running) return this.#notRunning;
+    const { handlers, protocols, token, security } = this.#options;
+    return judgeUpgrade({
+      protocols,
+      headers: request.headers,
+      gate: token.gate,
+      binding: bindingOf(socket),
+      judgeLink: (node) => security.judgeLink(acceptedProof(socket, null), node),
+      self: handlers.identity(),
+      admit: (peer) => handlers.admit(peer),
+    });
+  }
+
+  #upgradeHeaders({
+    peer,
+    protocol,
+    sign,
+  }: Extract<UpgradeVerdict, { type: 'accepted' }>): Record<string, string> {
+    const identity = identityHeaders(this.#options.handlers.identity(peer.node));
+    return { Connection: 'Upgrade', ...sign({ Upgrade: protocolName(protocol), ...identity }) };
+  }
+
+  #refusalHeaders(status: Refusal['status']): Record<string, string> {
+    return status === 426 ? { Upgrade: protocolOffer(this.#options.protocols) } : {};
+  }
+
+  /** Sends a complete answer and closes the connection. After `closeTimeoutMs` it is destroyed. */
+  #answer(socket: Duplex, status: string, headers: Record<string, string>, text = ''): void {
+    const body = text === '' ? '' : `${text}\n`;
+    const head = answerHead(status, {
+      ...headers,
+      Connection: 'close',
+      'Content-Type': 'text/plain; charset=utf-8',
+      'Content-Length': String(Buffer.byteLength(body)),
+    });
+    const timer = setTimeout(() => socket.destroy(), this.#options.closeTimeoutMs);
+    this.#leaving.add(socket);
+    socket.on('close', () => {
+      clearTimeout(timer);
+      this.#leaving.delete(socket);
+    });
+    // Read and discard the rest of the request. Unread data would reset the connection before the client has read the
+    // answer.
+    socket.on('end', () => socket.destroy());
+    socket.resume();
+    socket.end(head + body);
+  }
+}
+
+const STATUS: Readonly<Record<Refusal['status'], string>> = {
+  400: '400 Bad Request',
+  401: '401 Unauthorized',
+  409: '409 Conflict',
+  426: '426 Upgrade Required',
+  503: '503 Service Unavailable',
+};
+
+const NOT_RUNNING: Refusal = {
+  type: 'refused',
+  status: 503,
+  reason: 'this node takes no part in the cluster now: try again later',
+  node: null,
+};
+
+export function remoteOf(socket: Duplex): string {
+  if (!(socket instanceof Socket) || socket.remoteAddress === undefined) return 'unknown';
+  const { remoteAddress, remotePort } = socket;
+  return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
+}

@@ -1,0 +1,59 @@
+import { startWorker } from '@metad/kv-store';
+import type { DestinationStream, Logger } from 'pino';
+import { limitExitTime } from '../../common/process/exit.ts';
+import { LogQueue } from './log-queue.ts';
+import { countDroppedLogLines, droppedLogLines } from './vitals.ts';
+
+/** How long an exit waits for the reader of the log. */
+const FLUSH_TIMEOUT_MS = 3_000;
+const REPORT_INTERVAL_MS = 1_000;
+
+const queue = new LogQueue();
+
+/** Returns standard output as a stream that never waits. */
+export function logStream(): DestinationStream {
+  startLogThread();
+  return {
+    write(line) {
+      if (!queue.maybeAdd(line)) countDroppedLogLines(1);
+    },
+  };
+}
+
+/** Starts the log thread, unless it runs. It ends with the calling thread. */
+export function startLogThread(): void {
+  if (!queue.claimWriter()) return;
+  startWorker(import.meta.url, 'log-worker', {}).unref();
+  process.once('exit', () => {
+    if (!queue.waitUntilWritten(FLUSH_TIMEOUT_MS)) limitExitTime();
+  });
+}
+
+/** Logs how many lines were dropped, at any log level, whenever the log flows again. */
+export function reportDroppedLines(logger: Logger): void {
+  const unfiltered = logger.child({}, { level: 'warn' });
+  let reported = 0;
+  const report = (): void => {
+    const dropped = droppedLogLines() - reported;
+    if (dropped === 0 || !queue.isFlowing) return;
+    reported += dropped;
+    unfiltered.warn(
+      { dropped, total: reported },
+      `dropped ${dropped} log lines: standard output did not accept them`,
+    );
+  };
+  setInterval(report, REPORT_INTERVAL_MS).unref();
+  process.prependOnceListener('exit', report);
+}
+
+/**
+ * Sends standard error to the log. Node.js prints the warnings of all threads through this stream of the main thread, and
+ * would wait there for a terminal or a file.
+ */
+export function logStandardError(logger: Logger): void {
+  const unfiltered = logger.child({ stream: 'stderr' }, { level: 'warn' });
+  process.stderr._write = (chunk: string | Buffer, _encoding, done) => {
+    unfiltered.warn(String(chunk).trimEnd());
+    done();
+  };
+}

@@ -1,0 +1,65 @@
+import type { ValueList, WritePreview } from '@metad/metad-api/client';
+import { amountOf, MORE_EFFECTS, subjectOf } from '../../shared/reach.ts';
+import { Text } from '../parts/text.tsx';
+
+const MAX_LISTED = 50;
+const MAX_UNFOLDED = 2;
+
+/** The values that a write would show or hide, for each host, address and range whose mapping or rules it changes. */
+export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'effectsTruncated'> | null }) {
+  const { effects = [], effectsTruncated } = of ?? {};
+  const all = (
+    <>
+      {effects.map((effect) => (
+        <section key={subjectOf(effect)} class="effects" aria-label={subjectOf(effect)}>
+          <p class="muted">
+            Present values that <Text of={subjectOf(effect)} /> may read:
+          </p>
+          <GainsAndLosses gains={effect.gains} losses={effect.losses} />
+        </section>
+      ))}
+      {effectsTruncated && <p class="muted">{MORE_EFFECTS}</p>}
+    </>
+  );
+  if (effects.length <= MAX_UNFOLDED) return all;
+  return (
+    <details>
+      <summary>What each gains and loses</summary>
+      <div class="stack">{all}</div>
+    </details>
+  );
+}
+
+export function GainsAndLosses({ gains, losses }: Readonly<Record<'gains' | 'losses', ValueList>>) {
+  return (
+    <div class="effect">
+      <Paths verb="Gains" tone="good" values={gains} />
+      <Paths verb="Loses" tone="bad" values={losses} />
+    </div>
+  );
+}
+
+function Paths({
+  verb,
+  tone,
+  values,
+}: {
+  readonly verb: string;
+  readonly tone: string;
+  readonly values: ValueList;
+}) {
+  const listed = values.paths.slice(0, MAX_LISTED);
+  return (
+    <div>
+      <h3 class={values.count === 0 ? 'muted' : tone}>{`${verb} ${amountOf(values)}`}</h3>
+      <ul aria-label={verb}>
+        {listed.map((path) => (
+          <li key={path}>
+            <Text of={path} />
+          </li>
+        ))}
+        {values.count > listed.length && <li class="muted">and {values.count - listed.length} more</li>}
+      </ul>
+    </div>
+  );
+}

@@ -1,0 +1,58 @@
+import type { Grant } from '../../shared/grant.ts';
+import { type Key, parseKey } from '../../shared/grant-edit.ts';
+import { printable } from '../../shared/text.ts';
+import { findExcess, MAX_LIST_CHARACTERS } from '../parts/limits.ts';
+
+// A mapping is edited as lines of KEY=PATH. Only the lines that differ are applied, so that other keys keep a colleague's changes.
+
+export const KEYS_HINT = 'One KEY=PATH on each line. Of several paths, later ones win.';
+
+export function keysText({ mapping }: Pick<Grant, 'mapping'>): string {
+  return [...mapping].map(([key, target]) => `${printable(`${key.slice(1)}=${target}`)}\n`).join('');
+}
+
+function linesIn(text: string): string[] {
+  return text.split('\n').flatMap((line) => line.trim() || []);
+}
+
+/** The keys that differ between a mapping and its edited text, or what is wrong with the text. */
+export function changedKeys(
+  mapping: Grant['mapping'],
+  text: string,
+): { readonly keys: readonly Key[]; readonly fault: string | null } {
+  const excess = findExcess(text, MAX_LIST_CHARACTERS);
+  if (excess !== null) return { keys: [], fault: excess };
+  const old = new Map([...mapping].map((key) => [keysText({ mapping: new Map([key]) }).trim(), key[0]]));
+  const lines = [...new Set(linesIn(text))];
+  const added = lines.filter((line) => !old.has(line));
+  const invalid = added.find((line) => parseKey(line) === null);
+  if (invalid !== undefined)
+    return {
+      keys: [],
+      fault: `“${printable(invalid.slice(0, 100))}” is not KEY=PATH, such as role=/roles/web.`,
+    };
+  const names = lines.map((line) => old.get(line) ?? parseKey(line)?.[0]);
+  const twice = names.find((name, i) => names.indexOf(name) < i);
+  if (twice !== undefined)
+    return {
+      keys: [],
+      fault: `${printable(twice.slice(1, 100))} has two lines. For layers, write KEY=/A,/B.`,
+    };
+  const removed = [...mapping.keys()].filter((key) => !names.includes(key)).map((key): Key => [key, null]);
+  return { keys: [...removed, ...added.map(parseKey).filter((key) => key !== null)], fault: null };
+}
+
+/** Warns of each key that a colleague has changed in another way since the user began. */
+export function overrideWarnings(
+  keys: readonly Key[],
+  { base, present }: Readonly<Record<'base' | 'present', Grant['mapping']>>,
+): string[] {
+  return keys
+    .filter(
+      ([key, mine]) =>
+        ![base.get(key), mine].some((target) => String(target ?? '') === String(present.get(key) ?? '')),
+    )
+    .map(
+      ([key]) => `Somebody else has changed the key ${key.slice(1)} meanwhile. Your change replaces theirs.`,
+    );
+}

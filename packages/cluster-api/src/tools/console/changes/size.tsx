@@ -1,0 +1,76 @@
+import type { WritePreview } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import type { Difference } from '../../shared/differences.ts';
+import { describeReach } from '../../shared/reach.ts';
+import { count } from '../parts/text.tsx';
+import { groupsOf, groupsOfDifferences, VERBS } from './summary.ts';
+
+const LIST = new Intl.ListFormat('en');
+const TITLES = { added: 'Adds', changed: 'Changes', removed: 'Removes' };
+
+/**
+ * The beginning of every review. If the write takes anything away, this has the class `destructive`, which makes the button of its
+ * dialog or card red.
+ */
+export function Size({
+  preview,
+  differences,
+  children,
+}: {
+  readonly preview: WritePreview | null;
+  readonly differences: readonly Difference[];
+  readonly children?: ComponentChildren;
+}) {
+  const previewed = preview === null ? [] : groupsOf(preview.changes, preview.records);
+  const groups = previewed.length > 0 ? previewed : groupsOfDifferences(differences);
+  const { reach, effects = [], truncated = false } = preview ?? {};
+  const refused = reach?.refused ?? 0;
+  const [gains, losses] = [effectText(preview, 'gains'), effectText(preview, 'losses')];
+  const isDestructive =
+    groups.some(({ verb }) => verb === 'removed') ||
+    refused > 0 ||
+    effects.some((one) => one.losses.count > 0);
+  return (
+    <section class={isDestructive ? 'size destructive' : 'size'} aria-label="Size of the change">
+      <p class="row">
+        {VERBS.map((verb) => {
+          const parts = groups
+            .filter((one) => one.verb === verb)
+            .map(({ names, noun }) => count(names.length, noun));
+          return (
+            parts.length > 0 && (
+              <strong key={verb} class={verb}>
+                {`${TITLES[verb]} ${truncated ? 'at least ' : ''}${LIST.format(parts)}`}
+              </strong>
+            )
+          );
+        })}
+        {truncated && groups.length === 0 && (
+          <strong class="changed">Changes more than a preview lists</strong>
+        )}
+      </p>
+      <p>{reach ? describeReach(reach) : 'Your token may not see whom this reaches.'}</p>
+      {refused > 0 && (
+        <p class="bad">
+          <strong>{`${reach?.refusedExact ? '' : 'At least '}${count(refused, 'guest')} would be refused.`}</strong>
+        </p>
+      )}
+      {gains && <p>{gains}</p>}
+      {losses && <p>{losses}</p>}
+      {children}
+    </section>
+  );
+}
+
+/** `2 of them gain access to values, up to 3 each.` Null if nobody does. */
+function effectText(preview: WritePreview | null, side: 'gains' | 'losses'): string | null {
+  const lists = preview?.effects?.map((effect) => effect[side]).filter((list) => list.count > 0) ?? [];
+  if (lists.length === 0) return null;
+  const verb = side === 'gains' ? 'gain' : 'lose';
+  const most = count(Math.max(...lists.map((list) => list.count)), 'value');
+  const more = lists.every(({ exact }) => exact) ? '' : ' or more';
+  const who = `${preview?.effectsTruncated ? 'At least ' : ''}${lists.length} of them`;
+  return lists.length === 1
+    ? `${who} ${verb}s access to ${most}${more}.`
+    : `${who} ${verb} access, each to up to ${most}${more}.`;
+}

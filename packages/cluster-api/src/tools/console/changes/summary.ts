@@ -1,0 +1,81 @@
+import type { Change, JsonValue, RecordChange } from '@metad/metad-api/client';
+import { type Difference, signOf } from '../../shared/differences.ts';
+
+// A write has many rows for one thing that an operator has done. These functions count the things.
+
+export const VERBS = ['added', 'changed', 'removed'] as const;
+export type Verb = (typeof VERBS)[number];
+
+/** The largest things first. */
+const NOUNS = ['host', 'network', 'range', 'boot file', 'value', 'mapping', 'rule list', 'record'] as const;
+export type Noun = (typeof NOUNS)[number];
+
+export interface Group {
+  readonly verb: Verb;
+  readonly noun: Noun;
+  /** Of hosts, networks and ranges; paths of values; addresses of mappings and rules; `HOST/FILE`. */
+  readonly names: readonly string[];
+}
+
+const RECORD_NOUNS: Readonly<Record<string, Noun>> = {
+  host: 'host',
+  range: 'range',
+  network: 'network',
+  file: 'boot file',
+};
+
+function verbOf({ before, after }: { readonly before: unknown; readonly after?: unknown }): Verb {
+  if (before === null) return 'added';
+  return after === null ? 'removed' : 'changed';
+}
+
+function addressesOf(host: JsonValue | undefined): readonly string[] {
+  return Object(host).addresses ?? [];
+}
+
+/** The files, mappings and rules that come or go with a host or its address are a part of that host. */
+export function groupsOf(changes: readonly Change[], records: readonly RecordChange[] = []): Group[] {
+  const hosts = records.filter(({ kind }) => kind === 'host');
+  const verbs = new Map(hosts.map((host) => [host.path, verbOf(host)]));
+  const owned = new Set(
+    hosts.flatMap(({ before, after }) => [...addressesOf(before), ...addressesOf(after)]),
+  );
+  const found = new Map<string, Set<string>>();
+  const note = (verb: Verb, noun: Noun, name: string): void => {
+    found.set(`${verb} ${noun}`, (found.get(`${verb} ${noun}`) ?? new Set<string>()).add(name));
+  };
+  for (const record of records) {
+    const { kind, path } = record;
+    const [host = ''] = path.split('/');
+    if ((kind === 'file' || kind === 'session') && (verbs.get(host) ?? 'changed') !== 'changed') continue;
+    if (kind === 'session') note('changed', 'host', path);
+    // A network exists without settings too.
+    else note(kind === 'network' ? 'changed' : verbOf(record), RECORD_NOUNS[kind] ?? 'record', path);
+  }
+  for (const change of changes) {
+    const address = change.path.split('/').find(Boolean) ?? '';
+    if (change.kind === 'data') note(verbOf(change), 'value', change.path);
+    else if (!owned.has(address)) note('changed', change.kind === 'rule' ? 'rule list' : 'mapping', address);
+  }
+  return NOUNS.flatMap((noun) =>
+    VERBS.flatMap((verb) => {
+      const names = found.get(`${verb} ${noun}`);
+      return names === undefined ? [] : { verb, noun, names: [...names] };
+    }),
+  );
+}
+
+/** For a write whose preview is missing, or shows the token nothing. */
+export function groupsOfDifferences(differences: readonly Difference[]): Group[] {
+  const verbs = { '+': 'added', '~': 'changed', '-': 'removed' } as const;
+  const groups = Map.groupBy(differences, (one) => `${signOf(one)} ${one.kind === 'data'}`);
+  return [...groups.values()].flatMap(([first, ...others]) =>
+    first === undefined
+      ? []
+      : {
+          verb: verbs[signOf(first)],
+          noun: first.kind === 'data' ? 'value' : 'record',
+          names: [first, ...others].map(({ place }) => place),
+        },
+  );
+}

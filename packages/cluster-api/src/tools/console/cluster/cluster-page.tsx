@@ -1,0 +1,212 @@
+import { useState } from 'preact/hooks';
+import {
+  type ClusterView,
+  describeTolerance,
+  hasCaughtUp,
+  isInvited,
+  type Member,
+} from '../../shared/cluster-view.ts';
+import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../shared/invited.ts';
+import { lastBackupOf } from '../../shared/last-backup.ts';
+import { formatBytes, formatSpan, printable } from '../../shared/text.ts';
+import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
+import { Empty, Loaded } from '../parts/notice.tsx';
+import { count, Text } from '../parts/text.tsx';
+import { useSession } from '../state/session.ts';
+import { Charts } from './charts.tsx';
+import { Health } from './health.tsx';
+import { Invitations } from './invitations.tsx';
+import { MemberCommands } from './member-commands.tsx';
+import { Topology, toneOf } from './topology.tsx';
+import { useClusterView } from './use-cluster-view.ts';
+
+const REFRESH_MS = 2000;
+const INVITATION_LEVEL = 4;
+
+export function ClusterPage() {
+  const { contact } = useSession();
+  const read = useClusterView(REFRESH_MS);
+  const asked = read.value?.asked;
+  // The session notices a dead node long before this read gives up.
+  const isOld = read.error !== undefined || contact === 'lost';
+  return (
+    <>
+      <PageHead title="Cluster">
+        {asked && (
+          <span class="muted">
+            as node {asked.id} {isOld ? 'last saw it' : 'sees it'}
+          </span>
+        )}
+      </PageHead>
+      <Loaded read={read}>
+        {(view) =>
+          view.members.length > 0 ? (
+            <Overview view={view} isOld={isOld} />
+          ) : (
+            <Empty icon="cluster" title="This node has no cluster yet">
+              <p>
+                {printable(
+                  view.asked.waits_for ?? 'It waits to be added. Run metadctl member add at a member.',
+                )}
+              </p>
+            </Empty>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+/** `isOld`: the node does not answer any more, so nothing may look well. */
+function Overview({ view, isOld }: { readonly view: ClusterView; readonly isOld: boolean }) {
+  const { scopes } = useSession();
+  return (
+    <>
+      {isOld ? (
+        <Card title="Health" actions={<Badge tone="bad">unknown</Badge>}>
+          <p class="padded">Node {view.asked.id} does not answer. The members had these cluster addresses:</p>
+          <Facts
+            rows={view.members.map(({ id, address }) => [`Node ${id}`, <Text key={id} of={address} />])}
+          />
+        </Card>
+      ) : (
+        <>
+          <Summary view={view} />
+          <div class="columns cluster">
+            <div class="stack">
+              <Card title="Nodes and links">
+                <Topology view={view} />
+              </Card>
+              <Charts node={view.asked.id} />
+            </div>
+            <Health view={view} />
+          </div>
+          <Members view={view} />
+        </>
+      )}
+      {scopes.admin && view.asked.feature_level >= INVITATION_LEVEL && <Invitations isHidden={isOld} />}
+    </>
+  );
+}
+
+function Members({ view }: { readonly view: ClusterView }) {
+  const [showsAll, setShowsAll] = useState(false);
+  const chosen = chooseRows(view, (learner) => isUnwell(learner, view));
+  const members = [...view.members, ...(showsAll ? view.invited : chosen)];
+  return (
+    <Card title="Members" actions={view.isChanging && <Badge tone="warn">the voters are changing</Badge>}>
+      <Table
+        label="All members"
+        heads={['Node', 'Role', 'Address', 'Links', 'Lag', 'Version', 'Free disk', 'Release']}
+      >
+        {members.map((member) => (
+          <MemberRow key={member.id} member={member} view={view} />
+        ))}
+      </Table>
+      {chosen.length < view.invited.length && (
+        <footer class="row">
+          <span class="muted">{summarizeInvited(view)}</span>
+          <button type="button" onClick={() => setShowsAll(!showsAll)}>
+            {showsAll ? 'Show fewer' : 'Show all'}
+          </button>
+        </footer>
+      )}
+      <MemberCommands members={members} />
+    </Card>
+  );
+}
+
+function Summary({ view }: { readonly view: ClusterView }) {
+  const { leader, members, invited, voters, faultTolerance, asked } = view;
+  const all = [...members, ...invited];
+  // The leader vouches for an invited learner that has no link with this node.
+  const answering = all.filter(
+    ({ silence, isConnected }) => silence === null || (silence.cause === 'noLink' && isConnected),
+  ).length;
+  const learners = all.filter(({ isVoter }) => !isVoter).length;
+  // The leader may be known, although it does not answer.
+  const leaderId = leader?.id ?? asked.current_leader;
+  const backup = lastBackupOf(view);
+  const tiles = [
+    leaderId === null
+      ? ['Leader', 'None', 'nothing can be written', 'bad']
+      : [
+          'Leader',
+          `Node ${leaderId}`,
+          leader === null ? 'it does not answer' : `in term ${leader.current_term}`,
+          leader === null ? 'warn' : '',
+        ],
+    leaderId === null
+      ? ['Failures it can stand', '0', 'it needs a majority of the voters', 'bad']
+      : [
+          'Failures it can stand',
+          String(faultTolerance),
+          describeTolerance(view),
+          !view.hasQuorum ? 'bad' : faultTolerance === 0 ? 'warn' : '',
+        ],
+    [
+      'Members that answer',
+      `${answering} of ${all.length}`,
+      `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
+      answering < all.length ? 'warn' : '',
+    ],
+    backup === null
+      ? ['Last backup', 'None', 'none is recorded', '']
+      : [
+          'Last backup',
+          `${formatSpan(backup.age_ms)} ago`,
+          `${backup.overdue ? 'overdue, ' : ''}version ${backup.version}, ${backup.encrypted ? 'encrypted' : 'not encrypted'}`,
+          backup.overdue ? 'warn' : '',
+        ],
+    ['Release', printable(asked.release), `feature level ${asked.feature_level}`, ''],
+  ];
+  return (
+    <dl class="tiles">
+      {tiles.map(([name, value, note, tone]) => (
+        <div key={name} class="card">
+          <dt>{name}</dt>
+          <dd class={`figure ${tone}`}>{value}</dd>
+          <dd class="muted">{note}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {
+  const { id, role, address, status, lag } = member;
+  const links = Object.values(status?.links ?? {});
+  const silence = isInvited(member) ? describeSilence(member, view) : null;
+  return (
+    <tr>
+      <th scope="row">{id}</th>
+      <td>
+        <Badge tone={toneOf(member, view)}>{role}</Badge>
+      </td>
+      <td>
+        <Text of={address} />
+      </td>
+      {silence !== null ? (
+        <td colSpan={5} class={toneOf(member, view) === 'warn' ? 'warn' : 'muted'}>
+          {printable(silence)}
+        </td>
+      ) : status === null ? (
+        <td colSpan={5} class="bad">
+          {member.isConnected ? 'connected, but does not answer' : 'not connected'}
+        </td>
+      ) : (
+        <>
+          <td>{links.length === 0 ? '–' : `${links.filter(Boolean).length} of ${links.length}`}</td>
+          <td class={lag === null || hasCaughtUp(member) ? '' : 'warn'}>
+            {lag?.toLocaleString('en') ?? '–'}
+          </td>
+          <td>{status.version ?? '–'}</td>
+          <td class={status.disk_short ? 'bad' : ''}>
+            {status.disk_free_bytes === null ? '–' : formatBytes(status.disk_free_bytes)}
+          </td>
+          <td>{printable(status.release)}</td>
+        </>
+      )}
+    </tr>
+  );
+}

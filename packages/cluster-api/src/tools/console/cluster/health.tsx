@@ -1,0 +1,98 @@
+import type { ClusterView } from '../../shared/cluster-view.ts';
+import { readGuestFaults } from '../../shared/guests.ts';
+import { type Finding, testCluster, warningsOf } from '../../shared/health.ts';
+import { printable } from '../../shared/text.ts';
+import { Icon } from '../parts/icon.tsx';
+import { Badge, Card } from '../parts/layout.tsx';
+import { count } from '../parts/text.tsx';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+/** Each time, the node compares the guests of all members. */
+const GUESTS = { everyMs: 10_000, isCostly: true };
+
+const PASSED: Readonly<Record<string, string>> = {
+  leader: 'There is a leader',
+  writes: 'The cluster takes writes',
+  connections: 'All members are connected',
+  current: 'No member is stale',
+  quarantine: 'No member is in quarantine',
+  failures: 'Enough voters are running',
+  lag: 'No member is far behind',
+  disks: 'No disk hangs or is nearly full',
+  releases: 'The members run one release',
+  threads: 'No thread is stuck',
+  strays: 'No node of another cluster connects',
+};
+
+/** The tests and warnings of `metadctl check health`. */
+export function Health({ view }: { readonly view: ClusterView }) {
+  const { client } = useSession();
+  const guests = useRead('guests', (options) => readGuestFaults(client.fleet, options), GUESTS);
+  const tests = testCluster(view);
+  const failed = tests.filter(({ passed }) => !passed);
+  const warnings = byRemedy(warningsOf(view, guests.value));
+  return (
+    <Card
+      title="Health"
+      actions={
+        <>
+          {failed.length === 0 ? (
+            <Badge tone="good">all tests pass</Badge>
+          ) : (
+            <Badge tone="bad">{count(failed.length, 'failed test')}</Badge>
+          )}
+          {warnings.length > 0 && <Badge tone="warn">{count(warnings.length, 'warning')}</Badge>}
+        </>
+      }
+    >
+      <ul class="findings">
+        {[...byRemedy(failed), ...warnings].map(
+          ([first, ...others]) =>
+            first && <Problem key={`${first.test} ${first.remedy}`} finding={first} others={others} />,
+        )}
+        {tests
+          .filter(({ passed }) => passed)
+          .map(({ test }) => (
+            <li key={test}>
+              <Icon name="check" />
+              {PASSED[test] ?? test}
+            </li>
+          ))}
+        {view.invited.length > 0 && <li class="muted">These tests leave out invited learners.</li>}
+      </ul>
+    </Card>
+  );
+}
+
+/** One cause often fails several tests, and nodes with the same settings have the same warnings. */
+function byRemedy(findings: readonly Finding[]): Finding[][] {
+  return [...Map.groupBy(findings, ({ remedy }) => remedy).values()];
+}
+
+function Problem({
+  finding: { test, passed, fault = '', remedy = '' },
+  others,
+}: {
+  readonly finding: Finding;
+  readonly others: readonly Finding[];
+}) {
+  return (
+    <li class={passed ? 'warn' : 'bad'}>
+      <Icon name="warning" />
+      <div>
+        <strong>{test}</strong>
+        <p>{printable(fault)}.</p>
+        {others.length > 0 && (
+          <details>
+            <summary>{others.length} more with this remedy</summary>
+            {[...new Set(others.map((other) => other.fault ?? ''))].map((text) => (
+              <p key={text}>{printable(text)}.</p>
+            ))}
+          </details>
+        )}
+        <p class="muted">To repair it, {printable(remedy)}.</p>
+      </div>
+    </li>
+  );
+}

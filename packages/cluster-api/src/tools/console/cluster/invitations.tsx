@@ -1,0 +1,201 @@
+import type { Invitation, NewInvitation } from '@metad/metad-api/client';
+import { useState } from 'preact/hooks';
+import { formatSpan, shortTime } from '../../shared/text.ts';
+import { Check, Command, Copy, submitting } from '../parts/controls.tsx';
+import { Field } from '../parts/fields.tsx';
+import { Badge, Card, Dialog, Table } from '../parts/layout.tsx';
+import { Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { Block, count, shortened, Text } from '../parts/text.tsx';
+import { isKind, useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+const MAX_TERM_CHARACTERS = 40;
+/** Those of `metadctl member invite`. */
+const STANDARD = { uses: '1', expires: '1h', removeAfter: '1d', reports: false, tokens: false };
+const REFRESH_MS = 5000;
+
+/** Like `metadctl member invite`, `invitations` and `revoke`. Only for an admin. An open dialog stays while the list is hidden. */
+export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
+  const { client } = useSession();
+  const [isInviting, setInviting] = useState(false);
+  const [changes, setChanges] = useState(0);
+  const [error, setError] = useState<unknown>(null);
+  const read = useRead(String(changes), ({ signal }) => client.cluster.invitations({ signal }), {
+    everyMs: REFRESH_MS,
+    keepsLast: true,
+  });
+  const refresh = (): void => setChanges((last) => last + 1);
+  const revoke = (id: string): void => {
+    if (!confirm(`Revoke the invitation ${id}? Its learners stay members.`)) return;
+    setError(null);
+    client.cluster.revokeInvitation(id).then(refresh, setError);
+  };
+  const invite = (
+    <button type="button" onClick={() => setInviting(true)}>
+      Invite a learner
+    </button>
+  );
+  const list = (
+    <Card title="Invitations" actions={invite}>
+      <Failure error={error} />
+      <Loaded read={read}>
+        {(all) => {
+          const valid = all.filter(({ state }) => state === 'valid');
+          return valid.length === 0 ? (
+            <p class="padded muted">
+              None is valid. With one, a learner joins by itself, and serves metadata without voting.
+            </p>
+          ) : (
+            <Table
+              label="Valid invitations"
+              heads={['Id', 'Used', 'Expires', 'Removal after', 'Passes on', 'Author', 'Change']}
+            >
+              {valid.map((one) => (
+                <Row key={one.id} invitation={one} onRevoke={() => revoke(one.id)} />
+              ))}
+            </Table>
+          );
+        }}
+      </Loaded>
+    </Card>
+  );
+  return (
+    <>
+      {!isHidden && list}
+      {isInviting && <InviteDialog onMade={refresh} onClose={() => setInviting(false)} />}
+    </>
+  );
+}
+
+function Row({ invitation, onRevoke }: { readonly invitation: Invitation; readonly onRevoke: () => void }) {
+  const { id, used, uses, expires, removeAfterSeconds, author } = invitation;
+  const rights = (['reports', 'tokens'] as const).filter((right) => invitation[right]);
+  return (
+    <tr>
+      <th scope="row">
+        <Text of={id} />
+      </th>
+      <td>{`${used} of ${uses ?? 'unlimited'}`}</td>
+      <td>{expires === null ? 'never' : shortTime(expires)}</td>
+      <td>{removeAfterSeconds === null ? 'never' : formatSpan(removeAfterSeconds * 1000)}</td>
+      <td>
+        {rights.length === 0 ? <span class="muted">–</span> : <Badge tone="warn">{rights.join(', ')}</Badge>}
+      </td>
+      <td>
+        <bdi>{shortened(author)}</bdi>
+      </td>
+      <td class="changes">
+        <button type="button" class="bad" aria-label={`Revoke ${id}`} onClick={onRevoke}>
+          Revoke
+        </button>
+      </td>
+    </tr>
+  );
+}
+
+function InviteDialog({ onMade, onClose }: Readonly<Record<'onMade' | 'onClose', () => void>>) {
+  const { client } = useSession();
+  const [form, setForm] = useState(STANDARD);
+  const [state, setState] = useState<{ isBusy?: true; error?: unknown; made?: NewInvitation }>({});
+  const bind = (part: 'uses' | 'expires' | 'removeAfter') => ({
+    limit: MAX_TERM_CHARACTERS,
+    value: form[part],
+    onInput: (text: string) => setForm({ ...form, [part]: text }),
+  });
+  const limitIn = (text: string) => (['unlimited', 'never'].includes(text.trim()) ? null : text.trim());
+  const uses = limitIn(form.uses);
+  const invite = (): void => {
+    setState({ isBusy: true });
+    const limits = {
+      uses: uses === null ? null : Number(uses),
+      expires: limitIn(form.expires),
+      removeAfter: limitIn(form.removeAfter),
+    };
+    void client.cluster
+      .invite({ ...form, ...limits })
+      .then(
+        (made) => setState({ made }),
+        (error: unknown) => setState({ error }),
+      )
+      .finally(onMade);
+  };
+  if (state.made) return <Made invitation={state.made} onClose={onClose} />;
+  const send = (
+    <button type="submit" form="invite" class="primary" disabled={state.isBusy}>
+      Make the invitation
+    </button>
+  );
+  return (
+    <Dialog title="Invite a learner" onClose={onClose} actions={send}>
+      <form id="invite" class="stack" onSubmit={submitting(invite)}>
+        <Field
+          label="Learners"
+          hint="How many may join, or unlimited."
+          fault={
+            uses === null || /^[1-9]\d{0,14}$/.test(uses) ? null : 'Enter a number from 1, or unlimited.'
+          }
+          {...bind('uses')}
+        />
+        <Field
+          label="Expires"
+          hint="A time such as 1h or 90d, a date such as 2027-01-31, or never."
+          {...bind('expires')}
+        />
+        <Field
+          label="Removal after"
+          hint="How long one of them may be absent, such as 15m, or never."
+          {...bind('removeAfter')}
+        />
+        <Check
+          label="They pass on the reports of guests"
+          checked={form.reports}
+          onChange={(reports) => setForm({ ...form, reports })}
+        />
+        <Check
+          label="They pass on requests for identity tokens"
+          checked={form.tokens}
+          onChange={(tokens) => setForm({ ...form, tokens })}
+        />
+      </form>
+      {(form.reports || form.tokens) && (
+        <Notice tone="warn" title="Root on such a learner can do that in the name of any host" />
+      )}
+      {isKind(state.error, 'unknownOutcome') ? (
+        <Notice tone="bad" title="No answer arrived">
+          <p>An invitation may have been made, but its secret is lost. Revoke it, and make another.</p>
+        </Notice>
+      ) : (
+        <Failure error={state.error} />
+      )}
+    </Dialog>
+  );
+}
+
+function Made({
+  invitation: { invitation, uses, addresses },
+  onClose,
+}: {
+  readonly invitation: NewInvitation;
+  readonly onClose: () => void;
+}) {
+  return (
+    <Dialog
+      title={`An invitation for ${uses === null ? 'any number of learners' : count(uses, 'learner')}`}
+      closing="Close"
+      onClose={onClose}
+    >
+      <Notice tone="warn" title="Whoever has it can join and read all data. It is never shown again." />
+      <div class="command">
+        <Block label="Invitation" of={invitation} />
+        <Copy text={invitation} label="Copy the invitation" />
+      </div>
+      <p>Save it in a file on the new machine, and start the learner with an empty data directory:</p>
+      <div class="row">
+        <Command text="metad --invitation_file FILE" />
+      </div>
+      <p class="muted">
+        That machine must reach <Text of={addresses.join(', ')} />.
+      </p>
+    </Dialog>
+  );
+}

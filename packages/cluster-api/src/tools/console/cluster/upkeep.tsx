@@ -1,0 +1,81 @@
+import { type ClusterView, listNodes } from '../../shared/cluster-view.ts';
+import { findExpiryFaults } from '../../shared/expiries.ts';
+import { testCluster } from '../../shared/health.ts';
+import { describeBackup, findBackupFaults, lastBackupOf } from '../../shared/last-backup.ts';
+import { Icon } from '../parts/icon.tsx';
+import { Card } from '../parts/layout.tsx';
+import { Loaded } from '../parts/notice.tsx';
+import { count } from '../parts/text.tsx';
+import { LINKS } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
+import { useClusterView } from './use-cluster-view.ts';
+
+const REFRESH_MS = 5000;
+
+/** What could stop the service soon: the cluster's tests, the last backup, and whatever expires. */
+export function Upkeep() {
+  const { contact } = useSession();
+  const read = useClusterView(REFRESH_MS);
+  if (contact === 'lost') return null;
+  return (
+    <Card title="Upkeep" actions={<a href={LINKS.cluster}>Open Cluster</a>}>
+      <Loaded read={read.error === undefined ? read : { ...read, value: undefined }}>
+        {(view) => {
+          const failed = testCluster(view).filter(({ passed }) => !passed);
+          const expiries = findExpiryFaults(view);
+          const unknown = view.members.filter(({ status }) => !status?.expiries);
+          return (
+            <ul class="findings">
+              {failed.length === 0 ? (
+                <Line text="the cluster passes all tests" />
+              ) : (
+                <Line
+                  tone="bad"
+                  text={`the cluster fails ${count(failed.length, 'test')}: ${failed.map(({ test }) => test).join(', ')}`}
+                />
+              )}
+              <Backup view={view} />
+              {unknown.length > 0 ? (
+                <Line tone="muted" text={`what expires at ${listNodes(unknown)} is not known`} />
+              ) : (
+                expiries.length === 0 && <Line text="no certificate, invitation or credential expires soon" />
+              )}
+              {expiries.map(({ fault, remedy }) => (
+                <Line key={fault} tone="warn" text={fault} remedy={remedy} />
+              ))}
+            </ul>
+          );
+        }}
+      </Loaded>
+    </Card>
+  );
+}
+
+function Backup({ view }: { readonly view: ClusterView }) {
+  const last = lastBackupOf(view);
+  if (last === null) return <Line tone="muted" text="no backup is recorded" />;
+  const [overdue] = findBackupFaults(view);
+  const text = `the last backup was made ${describeBackup(last)}`;
+  return overdue ? <Line tone="warn" text={text} remedy={overdue.remedy} /> : <Line text={text} />;
+}
+
+/** Without a tone, all is well. */
+function Line({
+  tone,
+  text,
+  remedy,
+}: {
+  readonly tone?: 'muted' | 'warn' | 'bad';
+  readonly text: string;
+  readonly remedy?: string;
+}) {
+  return (
+    <li class={tone}>
+      <Icon name={tone === undefined ? 'check' : tone === 'muted' ? 'info' : 'warning'} />
+      <div>
+        <p>{text}.</p>
+        {remedy && <p class="muted">{remedy}.</p>}
+      </div>
+    </li>
+  );
+}

@@ -1,0 +1,246 @@
+import type { BatchCondition } from '@metad/metad-api/client';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { differencesOf, type Values } from '../../shared/values.ts';
+import { Reach } from '../changes/readers.tsx';
+import { onReviewKey, Switch } from '../parts/controls.tsx';
+import { Differences } from '../parts/differences.tsx';
+import { TextArea } from '../parts/fields.tsx';
+import { useFocusReturn } from '../parts/layout.tsx';
+import { findExcess } from '../parts/limits.ts';
+import { Failure, messageOf, Notice } from '../parts/notice.tsx';
+import { count, shortened } from '../parts/text.tsx';
+import { mayDiscard } from '../state/drafts.ts';
+import { may } from '../state/scopes.ts';
+import { isKind, useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { useLateSuccess, useWrite } from '../state/use-write.ts';
+import {
+  type Content,
+  FORMATS,
+  findValueAbove,
+  MAX_CHARACTERS,
+  mergeValues,
+  operationsOf,
+  type Source,
+  sourceOf,
+  valuesIn,
+} from './content.ts';
+import { UncoveredValues, useUncovered, withUncovered } from './removal.tsx';
+
+const YAML_START = /^[\w.-]+:\s/;
+
+export interface Draft extends Source {
+  /** The content that the user has edited. */
+  readonly base: Content;
+}
+
+export function draftOf(base: Content): Draft {
+  return { base, ...sourceOf(base.path, base.values) };
+}
+
+interface Props {
+  readonly draft: Draft;
+  /** The newest content. Undefined while it is unknown. */
+  readonly present: Content | undefined;
+  readonly onChange: (draft: Draft | null) => void;
+  readonly onSaved: (version: number) => void;
+}
+
+/** Edits a value as text, or a branch as YAML. A save needs a look at the differences first. */
+export function Editor({ draft, present = draft.base, onChange, onSaved }: Props) {
+  const { client } = useSession();
+  const { base, format, text } = draft;
+  const { path } = base;
+  const [review, setReview] = useState<Values | null>(null);
+  const [overridden, setOverridden] = useState<readonly string[]>([]);
+  const [invalid, setInvalid] = useState<string | null>(null);
+  const theirs = useMemo(
+    () => differencesOf({ path, before: base.values, after: present.values }),
+    [base, present],
+  );
+  const isOvertaken = theirs.length > 0 || !present.isComplete;
+  // While the content equals the base, its newest version is the condition. A change that was reversed is no conflict.
+  const condition: BatchCondition =
+    base.values.size === 0 ? { path, absent: true } : { path, version: present.version };
+  const mine = review === null ? [] : differencesOf({ path, before: base.values, after: review });
+  const uncovered = useUncovered({ ...base, version: present.version }, mine);
+  const write = useWrite([text, format, condition]);
+  const isApplied =
+    review !== null &&
+    present.isComplete &&
+    differencesOf({ path, before: present.values, after: review }).length === 0;
+  useLateSuccess(write, isApplied, () => onChange(null));
+  useFocusReturn();
+  const area = useRef<HTMLTextAreaElement>(null);
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => (review === null ? area : heading).current?.focus(), [review === null]);
+
+  // YAML's names and quotes make the text longer than the values.
+  const excess = findExcess(text, 2 * MAX_CHARACTERS);
+  const parse = (): Values | null => {
+    try {
+      setInvalid(null);
+      return excess !== null ? null : valuesIn(path, draft);
+    } catch (error) {
+      setInvalid(messageOf(error));
+      return null;
+    }
+  };
+  const merge = (): void => {
+    const mine = parse();
+    if (mine === null) return;
+    const merged = mergeValues({ base: base.values, mine, theirs: present.values });
+    onChange({ ...sourceOf(path, merged.values), base: present });
+    setReview(merged.values);
+    setOverridden(merged.overridden);
+    write.clear();
+  };
+  const batch =
+    review !== null &&
+    mine.length > 0 &&
+    uncovered.value !== undefined &&
+    withUncovered(
+      { if: [condition], do: operationsOf({ path, before: base.values, after: review }) },
+      uncovered.value,
+    );
+  const save = async () => {
+    const result = batch && (await write.send('Saved', (options) => client.batch(batch, options)));
+    if (!result) return;
+    onChange(null);
+    onSaved(result.version);
+  };
+  const discard = (): void => {
+    if (mayDiscard(text !== sourceOf(path, base.values).text)) onChange(null);
+  };
+  return (
+    <>
+      <div class="padded stack">
+        {isOvertaken && !write.isBusy && (
+          <Notice tone="warn" title="This has changed since you began">
+            <Differences of={present.isComplete ? theirs : []} first={10} />
+            <p>
+              Your text is kept.{' '}
+              {present.isComplete
+                ? 'Both changes are merged line by line, and you see the result before you save.'
+                : 'But the branch is now too large to edit as a whole. Copy your text, and edit its parts.'}
+            </p>
+            {present.isComplete && (
+              <button type="button" onClick={merge}>
+                Apply my changes on top
+              </button>
+            )}
+          </Notice>
+        )}
+        {base.values.size === 0 && <HiddenValue path={path} />}
+        {review === null ? (
+          <>
+            {base.values.size === 0 && path !== '/' && (
+              <Switch
+                label="Format"
+                options={FORMATS}
+                value={format}
+                onChange={(next) => onChange({ ...draft, format: next })}
+              />
+            )}
+            <TextArea
+              area={area}
+              isExact={format === 'Value'}
+              class="source"
+              aria-label={format}
+              rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
+              value={text}
+              onInput={(next) => onChange({ ...draft, text: next })}
+              onKeyDown={onReviewKey(() => setReview(parse()))}
+            />
+            {base.values.size === 0 && format === 'Value' && YAML_START.test(text) && (
+              <Notice tone="warn" title="This looks like YAML, and would be stored as one value">
+                <button type="button" onClick={() => onChange({ ...draft, format: 'YAML' })}>
+                  Store a value for each key
+                </button>
+              </Notice>
+            )}
+            {excess !== null && <Notice tone="bad" title={`${excess} Use metadctl put.`} />}
+            {invalid !== null && (
+              <Notice tone="bad" title="This is not valid YAML">
+                <p>{invalid}</p>
+              </Notice>
+            )}
+          </>
+        ) : (
+          <>
+            <h3 ref={heading} tabIndex={-1}>
+              {mine.length === 0 ? 'Nothing changes' : count(mine.length, 'change')}
+            </h3>
+            {batch && <Reach batch={batch} differences={mine} path={path} />}
+            {overridden.length > 0 && (
+              <Notice tone="warn" title="You both changed the same lines, and yours replace theirs">
+                <p>Check the differences of {shortened(overridden.join(', '))}.</p>
+              </Notice>
+            )}
+            <Differences of={mine} />
+            <UncoveredValues read={uncovered} />
+          </>
+        )}
+        {!(isOvertaken && isKind(write.error, 'preconditionFailed')) && <Failure error={write.error} />}
+      </div>
+      <footer class="actions in-view">
+        <span class="muted grow">
+          {write.isBusy && 'Saving…'}
+          {review === null &&
+            (format === 'YAML'
+              ? 'YAML or JSON. Every value is text.'
+              : 'The text is stored exactly as it is.')}
+        </span>
+        <button type="button" disabled={write.isBusy} onClick={discard}>
+          Discard
+        </button>
+        {review === null ? (
+          <button
+            key="review"
+            type="button"
+            class="primary"
+            aria-keyshortcuts="Control+Enter"
+            onClick={() => setReview(parse())}
+          >
+            Review changes
+          </button>
+        ) : (
+          <>
+            <button
+              type="button"
+              disabled={write.isBusy}
+              onClick={() => {
+                write.clear();
+                setOverridden([]);
+                setReview(null);
+              }}
+            >
+              Back to the text
+            </button>
+            <button
+              type="button"
+              class="primary"
+              disabled={!batch || isOvertaken || write.isBusy}
+              onClick={() => void save()}
+            >
+              Save
+            </button>
+          </>
+        )}
+      </footer>
+    </>
+  );
+}
+
+function HiddenValue({ path }: { readonly path: string }) {
+  const { client, scopes } = useSession();
+  const { value: above } = useRead(path, (options) =>
+    findValueAbove(client, path, { ...options, mayRead: (up) => may(scopes, 'read', up) }),
+  );
+  if (!above) return null;
+  return (
+    <Notice tone="warn" title={`${shortened(above)} is a value`}>
+      <p>Values below it hide it from clients, but it stays stored. Delete it first if it is a secret.</p>
+    </Notice>
+  );
+}

@@ -1,0 +1,179 @@
+import type {
+  FleetActivity,
+  Grant,
+  HostActivity,
+  HostStanding,
+  RosterHost,
+  RosterSort,
+} from '@metad/metad-api/client';
+import { grantOf } from '../../shared/grant.ts';
+import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
+import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
+import { Empty } from '../parts/notice.tsx';
+import { Ago, shortened, Text } from '../parts/text.tsx';
+import { type HostFilter, LINKS } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { explainStanding, STATES } from './states.ts';
+
+const MAX_LISTED = 3;
+
+/** The rows don't wait for their activity, which a silent member can delay. */
+export function HostTable({
+  hosts,
+  filter,
+}: {
+  readonly hosts: readonly RosterHost[];
+  readonly filter: HostFilter;
+}) {
+  const { client } = useSession();
+  const ids = hosts.map(({ id }) => id);
+  const read = useRead(ids.join(), (options) => client.fleet.activity(ids, options), {
+    everyMs: REQUESTS_REFRESH_MS,
+    keepsLast: true,
+  });
+  const activity = read.error === undefined ? read.value : undefined;
+  const by = (sort: RosterSort, text: string): SortingHead => {
+    const isChosen = filter.sort === sort;
+    const link = LINKS.hosts({ ...filter, sort, descending: isChosen && !filter.descending });
+    return { text, link, order: isChosen ? (filter.descending ? 'descending' : 'ascending') : undefined };
+  };
+  const heads = [
+    by('name', 'Name'),
+    by('state', 'State'),
+    by('asked', 'Last asked'),
+    by('address', 'Addresses'),
+    by('tenant', 'Tenant'),
+    'Keys in /self',
+    'Boot files',
+    'Reported',
+  ];
+  return (
+    <div class="host-list">
+      <Table label="Hosts" heads={heads}>
+        {hosts.map((host) => (
+          <HostRow key={host.name} host={host} activity={activity} filter={filter} />
+        ))}
+      </Table>
+    </div>
+  );
+}
+
+function HostRow({
+  host,
+  activity,
+  filter,
+}: {
+  readonly host: RosterHost;
+  readonly activity: FleetActivity | undefined;
+  readonly filter: HostFilter;
+}) {
+  const { id, name, addresses, tenant, instanceId, files, differs, standing } = host;
+  const own = activity?.hosts.find((one) => one.id === id);
+  const text = filter.query.trim().toLowerCase();
+  const isFoundById =
+    text !== '' && !name.toLowerCase().includes(text) && instanceId.toLowerCase().includes(text);
+  return (
+    <tr>
+      <th scope="row">
+        <a href={LINKS.host(name)}>
+          <bdi>{shortened(name)}</bdi>
+        </a>
+      </th>
+      <td class="state">{standing ? <State of={standing} /> : <span class="muted">–</span>}</td>
+      <td class="when asked">{own && <Asked of={own} isComplete={activity?.complete ?? false} />}</td>
+      <td>
+        {addresses.length === 0 ? <span class="muted">none</span> : <Text of={some(addresses)} />}
+        {isFoundById && (
+          <div class="muted">
+            <Text of={instanceId} />
+          </div>
+        )}
+      </td>
+      <td>
+        {tenant !== undefined && (
+          <a href={LINKS.hosts({ ...filter, tenant })}>
+            <Text of={tenant} />
+          </a>
+        )}
+      </td>
+      <td>
+        <Keys of={host} /> {Object.keys(differs).length > 0 && <Badge tone="warn">addresses differ</Badge>}
+      </td>
+      <td>{files.join(', ') || <span class="muted">–</span>}</td>
+      <td class="when reported">{own && <Reported of={own} />}</td>
+    </tr>
+  );
+}
+
+function State({ of }: { readonly of: HostStanding }) {
+  const reason = explainStanding(of);
+  return (
+    <>
+      <Badge tone={STATES[of.state].tone}>{of.state}</Badge>{' '}
+      {of.failure && <Badge tone={STATES.failed.tone}>failed</Badge>}
+      {reason !== '' && (
+        <small>
+          <bdi>{shortened(reason)}</bdi>
+        </small>
+      )}
+    </>
+  );
+}
+
+export function NoHosts({ isEarlier }: { readonly isEarlier: boolean }) {
+  return isEarlier ? (
+    <Empty icon="hosts" title="Hosts need feature level 3">
+      <p>
+        Upgrade all nodes. Until then, search the hosts for a whole address to see what its mapping and rules
+        give it.
+      </p>
+    </Empty>
+  ) : (
+    <Empty icon="hosts" title="There are no hosts yet">
+      <p>
+        A host is a machine with its addresses. With the scope rules, add one on the page Hosts or with{' '}
+        <code>metadctl host add</code>.
+      </p>
+    </Empty>
+  );
+}
+
+function Asked({
+  of: { asked, status, waiting },
+  isComplete,
+}: {
+  readonly of: HostActivity;
+  readonly isComplete: boolean;
+}) {
+  if (waiting) return <Badge tone="good">waits now</Badge>;
+  if (asked === null)
+    return isComplete ? (
+      <span class="muted">never</span>
+    ) : (
+      <span class="muted" title="A node is silent, or has lost requests">
+        unknown
+      </span>
+    );
+  return (
+    <>
+      <Ago iso={asked} /> {status !== null && status >= 400 && <Badge tone="warn">{status}</Badge>}
+    </>
+  );
+}
+
+function Reported({ of: { reported, mayReport } }: { readonly of: HostActivity }) {
+  if (reported !== null) return <Ago iso={reported} />;
+  return <span class="muted">{mayReport ? 'not yet' : 'reports are off'}</span>;
+}
+
+export function Keys({ of }: { readonly of: Grant }) {
+  return <bdi>{shortened(some([...grantOf(of).mapping.keys()].map((key) => key.slice(1))))}</bdi>;
+}
+
+function some(names: readonly string[]): string {
+  return (
+    names.slice(0, MAX_LISTED).join(', ') +
+    (names.length > MAX_LISTED ? ` +${names.length - MAX_LISTED}` : '')
+  );
+}

@@ -1,0 +1,106 @@
+import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { canonicalPath, ROOT } from '@metad/kv-store/internal/path';
+import type {
+  CredentialScopes,
+  HistoryEntry,
+  HistoryOptions,
+  HistoryPage,
+  MetadManageClient,
+} from '@metad/metad-api/client';
+import { differencesIn } from '../../shared/differences.ts';
+import type { Linked } from '../parts/differences.tsx';
+import { type HistoryFilter, LINKS } from '../state/route.ts';
+import { may, maySeeHosts } from '../state/scopes.ts';
+import type { SignedIn } from '../state/session.ts';
+import type { ReadOptions } from '../state/use-read.ts';
+
+/** Each takes two searches of the history. A change of a host's mapping or rules shows at all its addresses. */
+const MAX_ADDRESSES = 2;
+
+type Source = readonly [tree: HistoryOptions['tree'], path: string];
+type Page = Pick<HistoryPage, 'changes' | 'next'>;
+
+export async function readHistory(
+  signedIn: SignedIn,
+  filter: HistoryFilter,
+  options: ReadOptions & { readonly before: number | undefined; readonly limit: number },
+): Promise<Page> {
+  const author = filter.author || undefined;
+  const sources = await sourcesOf(signedIn, filter, options);
+  const pages = await Promise.all(
+    sources.map(([tree, path]) => signedIn.client.history(path, { ...options, tree, author, partial: true })),
+  );
+  return joinPages(pages, options.limit);
+}
+
+/** All parts of one version that the token may read. Null if the history lacks it. */
+export async function readEntry(
+  client: MetadManageClient,
+  version: number,
+  options: ReadOptions,
+): Promise<HistoryEntry | null> {
+  const { changes } = await client.history(ROOT, {
+    ...options,
+    before: version + 1,
+    limit: 1,
+    partial: true,
+  });
+  return changes.find((one) => one.version === version) ?? null;
+}
+
+/** A host's history has its record and files, its own data, and the mapping and rules of its present addresses. */
+async function sourcesOf(
+  { client, scopes }: SignedIn,
+  { kind, name }: HistoryFilter,
+  options: ReadOptions,
+): Promise<Source[]> {
+  if (kind === 'all') return [[undefined, ROOT]];
+  if (kind !== 'host' || name === '') return [[kind, canonicalPath(name)]];
+  const host = await client.hosts.get(name, options);
+  const addresses = host.found ? host.value.addresses.slice(0, MAX_ADDRESSES) : [];
+  return [
+    ['host', `/${name}`],
+    ...(may(scopes, 'read', dataPathOf(name)) ? [['data', dataPathOf(name)] as const] : []),
+    ...addresses.flatMap((one) => [['mapping', `/${one}`] as const, ['rule', `/${one}`] as const]),
+  ];
+}
+
+/** The result ends where the first of the pages ends, because older versions may lack that page's part. */
+function joinPages(pages: readonly Page[], limit: number): Page {
+  const end = Math.max(0, ...pages.map(({ next }) => next ?? 0));
+  const complete = pages.flatMap(({ changes }) => changes).filter(({ version }) => version >= end);
+  const all = [...Map.groupBy(complete, ({ version }) => version).values()]
+    .map((parts) => ({
+      ...(parts[0] as HistoryEntry),
+      changed: parts.some(({ changed }) => changed === null)
+        ? null
+        : parts.flatMap(({ changed }) => changed ?? []),
+      records: parts.flatMap(({ records = [] }) => records),
+      erased: parts.flatMap(({ erased = [] }) => erased),
+    }))
+    .sort((a, b) => b.version - a.version);
+  const changes = all.slice(0, limit);
+  return { changes, next: all.length > limit ? (changes.at(-1)?.version ?? null) : end || null };
+}
+
+/** The differences of a version, each with the page of its place. */
+export function linkedDifferences(
+  { changed, records = [] }: HistoryEntry,
+  scopes: CredentialScopes,
+): Linked[] {
+  const linkOf = ({ kind, path }: { readonly kind: string; readonly path: string }): string | undefined => {
+    if (kind === 'data') return LINKS.data(path);
+    if (!maySeeHosts(scopes)) return undefined;
+    const name = path.split('/').find(Boolean) ?? '';
+    if (kind === 'mapping' || kind === 'rule') return LINKS.client(name);
+    return kind === 'range' || kind === 'network' ? LINKS.networks : LINKS.host(name);
+  };
+  return [
+    ...(changed ?? []).flatMap((change) =>
+      differencesIn([change]).map((one) => ({ ...one, link: linkOf(change) })),
+    ),
+    ...records.flatMap((record) =>
+      differencesIn([], [record]).map((one) => ({ ...one, link: linkOf(record) })),
+    ),
+  ];
+}

@@ -1,0 +1,57 @@
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
+import { branchesOf, recordDifferences } from '../../shared/differences.ts';
+import { type Group, groupsOf } from '../changes/summary.ts';
+import { count, shortened } from '../parts/text.tsx';
+import { labelOf } from '../state/wording.ts';
+
+const MAX_NAMED = 3;
+const MAX_NAME_CHARACTERS = 80;
+const LIST = new Intl.ListFormat('en');
+
+const short = (name: string): string => shortened(name, MAX_NAME_CHARACTERS);
+
+/** `alice removed web-1`. It has no values, which may be secrets. */
+export function sentenceOf(entry: HistoryEntry): string {
+  const { author, changed, records = [], erased = [] } = entry;
+  // The address of the author is beside the sentence.
+  const who = short(author.replace(/ \([\da-f.:]+\)$/, '')) || 'Somebody';
+  if (changed === null) return `${who} changed too much to list${branchesOf(entry)}`;
+  const clauses = [...Map.groupBy(groupsOf(changed, records), ({ verb }) => verb)].map(
+    ([verb, groups]) => `${verb} ${LIST.format(groups.map((group) => objectOf(group, records)))}`,
+  );
+  if (erased.length > 0) clauses.push(`changed ${count(erased.length, 'value')} whose past is erased`);
+  return `${who} ${clauses.join('; ')}`;
+}
+
+function objectOf({ noun, names, verb }: Group, records: readonly RecordChange[]): string {
+  const [first = ''] = names;
+  if (noun === 'value' && names.length > 1) {
+    const branch = commonBranch(names);
+    return count(names.length, noun) + (branch === ROOT ? '' : ` in ${short(branch)}`);
+  }
+  if (names.length > MAX_NAMED) return count(names.length, noun);
+  const listed = LIST.format(names.map(short));
+  const plural = names.length === 1 ? '' : 's';
+  if (noun === 'boot file')
+    return LIST.format(names.map((name) => name.split('/').reverse().map(short).join(' of ')));
+  if (noun === 'mapping') return `the mapping${plural} of ${listed}`;
+  if (noun === 'rule list') return `the rules of ${listed}`;
+  const subject = noun === 'host' || noun === 'value' ? listed : `the ${noun}${plural} ${listed}`;
+  const record = records.find(({ kind, path }) => kind === noun && path === first);
+  return verb === 'changed' && names.length === 1 && record ? subject + membersOf(record) : subject;
+}
+
+/** ` (session tokens)` */
+function membersOf({ before, after }: RecordChange): string {
+  const names = recordDifferences('', before, after).flatMap((one) =>
+    one.member ? labelOf(one).replace(/ of $/, '') : [],
+  );
+  return after === undefined || names.length === 0 ? '' : ` (${short(names.join(', '))})`;
+}
+
+function commonBranch([first = ROOT, ...others]: readonly string[]): string {
+  let branch = first;
+  for (const path of others) while (!isAtOrBelow(path, branch)) branch = parentOf(branch) ?? ROOT;
+  return branch;
+}

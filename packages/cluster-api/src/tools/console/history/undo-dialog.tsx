@@ -1,0 +1,140 @@
+import { ROOT } from '@metad/kv-store/internal/path';
+import type { HistoryEntry } from '@metad/metad-api/client';
+import { useState } from 'preact/hooks';
+import { branchesOf } from '../../shared/differences.ts';
+import { undoDifferences } from '../../shared/previews.ts';
+import { Effects } from '../changes/effects.tsx';
+import { Size } from '../changes/size.tsx';
+import { Check } from '../parts/controls.tsx';
+import { Differences } from '../parts/differences.tsx';
+import { Dialog } from '../parts/layout.tsx';
+import { Failure, Loaded, messageOf, Notice, Warnings } from '../parts/notice.tsx';
+import { may, maySeeHosts } from '../state/scopes.ts';
+import { isKind, useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { useWrite } from '../state/use-write.ts';
+import { warningsIn } from '../state/wording.ts';
+import { readEntry } from './read-history.ts';
+import { sentenceOf } from './sentence.ts';
+
+const OVERRIDES = [
+  ['overwrite', 'Overwrite later changes of the same paths'],
+  ['expose', 'Restore it even if newer rules or mappings show it to other hosts'],
+] as const;
+
+export function UndoDialog({
+  entry: listed,
+  onClose,
+}: {
+  readonly entry: HistoryEntry;
+  readonly onClose: () => void;
+}) {
+  const { client, scopes } = useSession();
+  const { version } = listed;
+  const [overrides, setOverrides] = useState<{ overwrite?: boolean; expose?: boolean }>({});
+  const read = useRead(
+    JSON.stringify([version, overrides]),
+    async (options) => {
+      // The history of a path lists only a part of a version, but an undo reverses all of it.
+      const entry = (await readEntry(client, version, options)) ?? listed;
+      try {
+        return {
+          entry,
+          preview: await client.dryRun.undo(version, {
+            ...options,
+            ...overrides,
+            reach: maySeeHosts(scopes),
+          }),
+          refusal: null,
+        };
+      } catch (refusal) {
+        if (isKind(refusal, 'unavailable')) throw refusal;
+        return { entry, preview: null, refusal };
+      }
+    },
+    { isCostly: true },
+  );
+  const refusal = read.value?.refusal ?? null;
+  const write = useWrite([version, overrides]);
+  const undo = async () => {
+    if (
+      await write.send(`Undid version ${version}`, (options) =>
+        client.undo(version, { ...options, ...overrides }),
+      )
+    )
+      onClose();
+  };
+  const isContested =
+    isKind(refusal ?? write.error, 'preconditionFailed') || Object.keys(overrides).length > 0;
+  return (
+    <Dialog
+      title={`Undo version ${version}?`}
+      onClose={onClose}
+      choices={
+        <>
+          {refusal === null && <Failure error={write.error} />}
+          {isContested &&
+            OVERRIDES.map(([name, text]) => (
+              <Check
+                key={name}
+                label={text}
+                checked={overrides[name] ?? false}
+                onChange={(checked) => setOverrides({ ...overrides, [name]: checked })}
+              />
+            ))}
+        </>
+      }
+      actions={
+        <button
+          type="button"
+          class="primary"
+          disabled={write.isBusy || read.value === undefined || refusal !== null}
+          onClick={() => void undo()}
+        >
+          Undo
+        </button>
+      }
+    >
+      <Loaded read={read}>
+        {({ entry, preview }) => {
+          if (isKind(refusal, 'preconditionFailed'))
+            return (
+              <Notice tone="warn" title="A later change is in the way">
+                <p>{messageOf(refusal)}</p>
+              </Notice>
+            );
+          if (refusal !== null) return <Failure error={refusal} />;
+          const changes = undoDifferences(entry, preview);
+          return (
+            <>
+              <Size preview={preview} differences={changes ?? []} />
+              <p>
+                It reverses this: <bdi>{sentenceOf(entry)}</bdi>.
+              </p>
+              {placesIn(entry) > placesIn(listed) && (
+                <Notice
+                  tone="warn"
+                  title="This version changed more than the list shows. All of it is undone."
+                />
+              )}
+              <Warnings of={warningsIn(preview)} />
+              <Effects of={preview} />
+              {changes === null ? (
+                <p>This restores too many values to list{branchesOf(entry)}.</p>
+              ) : (
+                <Differences of={changes} first={20} />
+              )}
+            </>
+          );
+        }}
+      </Loaded>
+      {!may(scopes, 'read', ROOT) && (
+        <p class="muted">The version may also have changed paths that your token can't read.</p>
+      )}
+    </Dialog>
+  );
+}
+
+function placesIn({ changed, records = [] }: HistoryEntry): number {
+  return changed === null ? Number.POSITIVE_INFINITY : changed.length + records.length;
+}

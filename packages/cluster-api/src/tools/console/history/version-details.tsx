@@ -1,0 +1,74 @@
+import type {
+  BootFile,
+  HistoryEntry,
+  JsonValue,
+  MetadManageClient,
+  RecordChange,
+} from '@metad/metad-api/client';
+import { fileOf } from '../../shared/differences.ts';
+import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
+import { Differences, type Linked } from '../parts/differences.tsx';
+import { LINKS } from '../state/route.ts';
+import { maySeeHosts } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { ONCE, type ReadOptions, useRead } from '../state/use-read.ts';
+import { linkedDifferences } from './read-history.ts';
+
+const FIRST_DIFFERENCES = { brief: 10, whole: 20 };
+/** Each takes two searches of the history. */
+const MAX_FILES = 5;
+
+/** The differences of a version. A boot file shows its text where that is still kept, and else its size and hash. */
+export function VersionDetails({
+  entry,
+  isBrief,
+}: {
+  readonly entry: HistoryEntry;
+  readonly isBrief: boolean;
+}) {
+  const { client, scopes } = useSession();
+  const { records = [] } = entry;
+  const files = records.filter(({ kind }) => kind === 'file').slice(0, MAX_FILES);
+  const { value: texts = new Map<string, Linked>() } = useRead(
+    JSON.stringify(files),
+    async (options) => {
+      const found = new Map<string, Linked>();
+      for (const file of files) {
+        const [host = '', name = ''] = file.path.split('/');
+        const [from, to] = await Promise.all([
+          readText(client, file, 'before', options),
+          readText(client, file, 'after', options),
+        ]);
+        const link = maySeeHosts(scopes) ? LINKS.host(host) : undefined;
+        if (from !== undefined && to !== undefined)
+          found.set(file.path, { ...fileOf(host, name), from, to, link });
+      }
+      return found;
+    },
+    ONCE,
+  );
+  const others = records.filter(({ kind, path }) => kind !== 'file' || !texts.has(path));
+  return (
+    <Differences
+      of={[...texts.values(), ...linkedDifferences({ ...entry, records: others }, scopes)]}
+      first={FIRST_DIFFERENCES[isBrief ? 'brief' : 'whole']}
+      isBrief={isBrief}
+    />
+  );
+}
+
+/** Null: there was no file. Undefined: it is no longer kept, too large, or not text. */
+async function readText(
+  client: MetadManageClient,
+  record: RecordChange,
+  side: 'before' | 'after',
+  options: ReadOptions,
+): Promise<string | null | undefined> {
+  const described: JsonValue | undefined = record[side];
+  if (described === null) return null;
+  const { size, sha256 } = Object(described);
+  if (typeof sha256 !== 'string' || size > MAX_FILE_CHARACTERS) return undefined;
+  const [host = '', file] = record.path.split('/');
+  const stored = await client.hosts.file(host, file as BootFile, { ...options, sha256 });
+  return stored.found ? (textIn(stored.value) ?? undefined) : undefined;
+}

@@ -1,0 +1,170 @@
+import { canonicalPath } from '@metad/kv-store/internal/path';
+import { grantDifferences, NO_GRANT } from '../../shared/grant.ts';
+import { editGrant } from '../../shared/grant-edit.ts';
+import { FormCard } from '../changes/form-card.tsx';
+import { changedKeys, KEYS_HINT } from '../changes/keys.ts';
+import { KeysField } from '../changes/keys-field.tsx';
+import { Review } from '../changes/review.tsx';
+import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
+import { Check } from '../parts/controls.tsx';
+import { Differences } from '../parts/differences.tsx';
+import { Field, wordsIn } from '../parts/fields.tsx';
+import { Card, PageHead } from '../parts/layout.tsx';
+import { MAX_LIST_CHARACTERS, MAX_NAME_CHARACTERS } from '../parts/limits.ts';
+import { Forbidden } from '../parts/notice.tsx';
+import { Completing } from '../parts/paths.tsx';
+import { useDraft } from '../state/drafts.ts';
+import { LINKS, navigate } from '../state/route.ts';
+import { bootPathOf, has, may } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { firstUserData } from './boot-plans.ts';
+import { ADDRESSES_HINT, TAKE_OVER } from './edit-host.tsx';
+import { firstGrantOf, planHost } from './host-plans.ts';
+
+const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
+/** Until a tenant is typed, it is that of the host that this one is like. */
+type Draft = typeof BLANK & { readonly takesOver?: boolean; readonly tenant?: string };
+
+type Given = Readonly<Record<'address' | 'like', string>>;
+
+/** `address` and `like` fill in those fields. */
+export function AddHostPage(given: Given) {
+  const { scopes } = useSession();
+  return (
+    <>
+      <PageHead title="Add a host" parent={['Hosts', LINKS.hosts()]} />
+      {has(scopes, 'rules') ? <Form {...given} /> : <Forbidden needs="the scope rules" />}
+    </>
+  );
+}
+
+function Form({ address, like: linked }: Given) {
+  const { client, scopes } = useSession();
+  const [draft, setDraft] = useDraft<Draft>(`new host ${address} ${linked}`.trim());
+  const form: Draft = { ...BLANK, addresses: address, like: linked, ...draft };
+  const bind = (field: keyof typeof BLANK) => ({
+    value: form[field],
+    onInput: (text: string) => setDraft({ ...form, [field]: text }),
+  });
+  const name = form.name.trim();
+  const { userData, takesOver = false } = form;
+  const added = wordsIn(form.addresses);
+  const { keys, fault } = changedKeys(NO_GRANT.mapping, form.keys);
+  const like = form.like.trim();
+  const { value: model } = useRead(like, async (options) => {
+    if (like === '' || like.length > MAX_NAME_CHARACTERS) return null;
+    const { items } = await client.hosts.page({ ...options, prefix: like, pageSize: 1 });
+    return items.find((host) => host.name === like) ?? null;
+  });
+  const tenant = form.tenant ?? model?.tenant ?? '';
+  const paths = form.forbidden
+    .slice(0, MAX_LIST_CHARACTERS)
+    .split('\n')
+    .flatMap((line) => line.trim() || []);
+  const origin = { like, tenant: tenant.trim(), forbid: paths.map(canonicalPath) };
+  const boot = userData === '' ? null : firstUserData(name, userData);
+  const leave = (link: string): void => {
+    setDraft(null);
+    navigate(link);
+  };
+  const review = (close: () => void) => (
+    <Review
+      title={`Add ${name}?`}
+      words={['Add the host', 'Added the host']}
+      plan={(planning) =>
+        planHost({ name, base: null, added, removed: [], keys, takesOver, boot, origin }, planning)
+      }
+      choices={origin.tenant}
+      onDone={() => leave(LINKS.host(name))}
+      onClose={close}
+    />
+  );
+  return (
+    <div class="columns even">
+      <FormCard
+        title="The new host"
+        isChanged={draft !== null}
+        isComplete={name !== '' && added.length > 0}
+        review={review}
+        onDiscard={() => leave(LINKS.hosts())}
+      >
+        <Field label="Name" placeholder="web-3" limit={MAX_NAME_CHARACTERS} {...bind('name')} />
+        <Field
+          label="Addresses"
+          placeholder="10.0.0.13"
+          hint={ADDRESSES_HINT}
+          limit={MAX_LIST_CHARACTERS}
+          {...bind('addresses')}
+        />
+        <Check
+          label={TAKE_OVER}
+          checked={takesOver}
+          onChange={(next) => setDraft({ ...form, takesOver: next })}
+        />
+        <div class="columns even">
+          <Field
+            label="Like the host"
+            placeholder="web-1"
+            hint="Optional. It gets the mapping, rules, tenant and session mode of that host."
+            fault={like !== '' && model === null ? 'There is no host with this name.' : null}
+            limit={MAX_NAME_CHARACTERS}
+            {...bind('like')}
+          />
+          <Field
+            label="Tenant"
+            hint="Optional. The OpenStack project."
+            limit={MAX_NAME_CHARACTERS}
+            value={tenant}
+            onInput={(text) => setDraft({ ...form, tenant: text })}
+          />
+        </div>
+        <KeysField
+          label="More keys in /self"
+          placeholder={'role=/roles/web\nconfig=/sites/a,/roles/web'}
+          hint={`Optional. ${KEYS_HINT}`}
+          fault={fault}
+          rows={3}
+          {...bind('keys')}
+        />
+        <Completing text={form.forbidden}>
+          <Field
+            label="Forbidden paths"
+            placeholder="/roles/web/secret"
+            hint="Optional. One on each line."
+            fault={paths.every((path) => path.startsWith('/')) ? null : 'A path starts with /.'}
+            rows={2}
+            limit={MAX_LIST_CHARACTERS}
+            {...bind('forbidden')}
+          />
+        </Completing>
+        {(may(scopes, 'write', bootPathOf(name)) || userData !== '') && (
+          <Field
+            label="user-data"
+            placeholder="#cloud-config"
+            hint="Optional. The boot file for cloud-init."
+            rows={6}
+            isExact
+            limit={MAX_FILE_CHARACTERS}
+            {...bind('userData')}
+          />
+        )}
+      </FormCard>
+      <Card title="It will get">
+        <div class="padded">
+          {name === '' ? (
+            <p class="muted">Enter a name to see its mapping and its rules.</p>
+          ) : (
+            <Differences
+              of={grantDifferences(
+                name,
+                NO_GRANT,
+                editGrant(firstGrantOf(name, model ?? null), { path: keys, forbid: origin.forbid }),
+              )}
+            />
+          )}
+        </div>
+      </Card>
+    </div>
+  );
+}

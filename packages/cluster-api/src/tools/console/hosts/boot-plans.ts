@@ -1,0 +1,66 @@
+import type { BootFile } from '@metad/metad-api/client';
+import { fileOf } from '../../shared/differences.ts';
+import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
+import type { BatchPlan } from '../../shared/previews.ts';
+import { mergeText } from '../changes/merge-text.ts';
+import type { Planning } from '../changes/review.tsx';
+import { textIn } from '../parts/boot-text.ts';
+import { readExisting } from './host-plans.ts';
+
+export interface FileEdit {
+  readonly file: BootFile;
+  /** The text at which the user began. Null: the file was missing. */
+  readonly base: string | null;
+  /** Null removes the file. */
+  readonly text: string | null;
+}
+
+export function firstUserData(host: string, text: string): BootChange {
+  const differences = [{ ...fileOf(host, 'user-data'), from: null, to: text }];
+  return { differences, warnings: [], cloudInit: { 'user-data': text }, operations: [] };
+}
+
+/** A write replaces all boot files, so the others are sent back byte for byte. */
+export async function planFile(
+  name: string,
+  { file, base, text }: FileEdit,
+  planning: Planning,
+): Promise<BatchPlan> {
+  const before = await readExisting(name, planning);
+  const stored = new Map<BootFile, Uint8Array>();
+  for (const one of before.record?.files ?? []) {
+    const state = await planning.client.hosts.file(name, one, { signal: planning.signal });
+    if (state.found) stored.set(one, state.value);
+  }
+  const bytes = stored.get(file);
+  const theirs = bytes && textIn(bytes);
+  const from = bytes === undefined ? null : (theirs ?? `(${bytes.length} bytes that are not text)`);
+  const merged =
+    base !== null && text !== null && typeof theirs === 'string'
+      ? mergeText({ base, mine: text, theirs })
+      : null;
+  const to = merged?.text ?? text;
+  const others = [...stored].flatMap(([one, content]) =>
+    one === file ? [] : [[one, { base64: base64Of(content) }]],
+  );
+  const warnings: string[] = [];
+  if (text !== null && from !== base)
+    warnings.push(
+      `Somebody else has changed this file meanwhile. ${merged?.overrides === false ? 'Both changes are merged.' : 'Your lines replace some of theirs.'}`,
+    );
+  if (to !== null && before.clients.some(({ mapping }) => mapping.has('/cloud-init')))
+    warnings.push(
+      'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',
+    );
+  const boot = {
+    differences: from === to ? [] : [{ ...fileOf(name, file), from, to }],
+    warnings,
+    cloudInit: Object.fromEntries([...others, ...(to === null ? [] : [[file, to]])]),
+    operations: [],
+  };
+  return planChange({ before, clients: before.clients, boot });
+}
+
+function base64Of(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+}

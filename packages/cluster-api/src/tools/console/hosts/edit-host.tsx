@@ -1,0 +1,115 @@
+import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import type { ManagedHost } from '@metad/metad-api/client';
+import { useState } from 'preact/hooks';
+import { grantOf } from '../../shared/grant.ts';
+import { FormCard } from '../changes/form-card.tsx';
+import { changedKeys, KEYS_HINT, keysText } from '../changes/keys.ts';
+import { KeysField } from '../changes/keys-field.tsx';
+import { Review } from '../changes/review.tsx';
+import { Check } from '../parts/controls.tsx';
+import { Field, wordsIn } from '../parts/fields.tsx';
+import { MAX_LIST_CHARACTERS } from '../parts/limits.ts';
+import { shortened } from '../parts/text.tsx';
+import { useDraft } from '../state/drafts.ts';
+import { LINKS, navigate } from '../state/route.ts';
+import { may } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { type HostBase, planEnd, planHost } from './host-plans.ts';
+
+export const ADDRESSES_HINT = 'Separate several by spaces. Write 10.0.0.13@red for another network.';
+export const TAKE_OVER = 'Take addresses from their present owners';
+
+interface Draft {
+  readonly base: HostBase;
+  readonly addresses: string;
+  readonly keys: string;
+  readonly takesOver: boolean;
+}
+
+export const useHostDraft = (name: string) => useDraft<Draft>(`host ${name}`);
+
+export function draftOf(host: ManagedHost): Draft {
+  const base = { addresses: host.addresses, mapping: grantOf(host).mapping };
+  return { base, addresses: host.addresses.join(' '), keys: keysText(base), takesOver: false };
+}
+
+export function HostEditor({
+  name,
+  draft,
+  onChange,
+}: {
+  readonly name: string;
+  readonly draft: Draft;
+  readonly onChange: (draft: Draft | null) => void;
+}) {
+  const { base, takesOver } = draft;
+  const typed = wordsIn(draft.addresses);
+  const added = typed.filter((address) => !base.addresses.includes(address));
+  const removed = base.addresses.filter((address) => !typed.includes(address));
+  const { keys, fault } = changedKeys(base.mapping, draft.keys);
+  const review = (close: () => void) => (
+    <Review
+      title={`Change ${shortened(name)}?`}
+      words={['Save', 'Saved the host']}
+      plan={(planning) => planHost({ name, base, added, removed, keys, takesOver }, planning)}
+      onDone={() => onChange(null)}
+      onClose={close}
+    />
+  );
+  return (
+    <FormCard
+      title="Edit the addresses and the mapping"
+      isChanged={added.length + removed.length + keys.length > 0 || fault !== null}
+      review={review}
+      onDiscard={() => onChange(null)}
+    >
+      <Field
+        label="Addresses"
+        hint={ADDRESSES_HINT}
+        limit={MAX_LIST_CHARACTERS}
+        value={draft.addresses}
+        onInput={(addresses) => onChange({ ...draft, addresses })}
+      />
+      {added.length > 0 && (
+        <Check
+          label={TAKE_OVER}
+          checked={takesOver}
+          onChange={(next) => onChange({ ...draft, takesOver: next })}
+        />
+      )}
+      <KeysField
+        label="Keys in /self"
+        hint={`${KEYS_HINT} The rules follow the paths.`}
+        fault={fault}
+        rows={Math.min(base.mapping.size + 2, 12)}
+        value={draft.keys}
+        onInput={(text) => onChange({ ...draft, keys: text })}
+      />
+    </FormCard>
+  );
+}
+
+export function RemoveHost({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
+  const { scopes } = useSession();
+  const [withData, setWithData] = useState(false);
+  const path = dataPathOf(name);
+  return (
+    <Review
+      title={`Remove ${shortened(name)}?`}
+      words={['Remove the host', 'Removed the host']}
+      isRemoval
+      choices={String(withData)}
+      plan={(planning) => planEnd(name, withData, planning)}
+      onDone={() => navigate(LINKS.hosts())}
+      onClose={onClose}
+    >
+      {may(scopes, 'write', path) && may(scopes, 'read', path) && (
+        <Check
+          label={`Remove its data at ${shortened(path)}, too`}
+          checked={withData}
+          onChange={setWithData}
+        />
+      )}
+    </Review>
+  );
+}

@@ -1,0 +1,89 @@
+import type { HostReport, ManagedHost } from '@metad/metad-api/client';
+import type { Grant } from '../../shared/grant.ts';
+import { Badge, Card, Facts } from '../parts/layout.tsx';
+import { useEmptyTargets } from '../parts/paths.tsx';
+import { DataLink, shortened, Text, Time } from '../parts/text.tsx';
+
+function lines(texts: readonly string[]) {
+  return texts.length === 0
+    ? null
+    : texts.map((text) => (
+        <div key={text}>
+          <Text of={text} />
+        </div>
+      ));
+}
+
+export function Details({
+  host: { addresses, networks, instanceId, tenant, session, identity },
+}: {
+  readonly host: ManagedHost;
+}) {
+  return (
+    <Card title="Details">
+      <Facts
+        rows={[
+          ['Addresses', lines(addresses)],
+          ['Networks', lines(networks)],
+          ['Instance id', lines([instanceId])],
+          ['Tenant', tenant && lines([tenant])],
+          ['Session tokens', session],
+          ['Audiences', lines(identity?.audiences ?? [])],
+          [
+            'Claims',
+            lines(Object.entries(identity?.claims ?? {}).map(([name, value]) => `${name}=${value}`)),
+          ],
+        ]}
+      />
+    </Card>
+  );
+}
+
+export function Mapping({ grant: { mapping } }: { readonly grant: Grant }) {
+  const empty = useEmptyTargets([...mapping.values()].flat());
+  const rows = [...mapping].map(([key, target]) => {
+    const layers = [target].flat();
+    const links = layers.map((path, i) => (
+      <div key={i}>
+        <DataLink path={path} /> {layers.length > 1 && <span class="muted">layer {i + 1}</span>}{' '}
+        {empty.includes(path) && <Badge tone="warn">no data</Badge>}
+      </div>
+    ));
+    return [shortened(`/self${key}`), links] as const;
+  });
+  return (
+    <Card title="Mapping">
+      {rows.length === 0 ? <p class="padded muted">None, so its /self is empty.</p> : <Facts rows={rows} />}
+    </Card>
+  );
+}
+
+export function ReportBadge({ report: { boot, allowed } }: { readonly report: HostReport }) {
+  if (boot !== null) return <Badge tone="good">has reported</Badge>;
+  return allowed ? <Badge tone="warn">has not reported</Badge> : <Badge>reports are off</Badge>;
+}
+
+export function Report({ report: { boot, password, allowed } }: { readonly report: HostReport }) {
+  return (
+    <Card title="Report of the guest">
+      {boot === null && password === null ? (
+        <p class="padded muted">
+          {allowed
+            ? 'None yet. The guest reports at the end of its boot, if its user-data has phone_home.'
+            : 'No network of this host allows reports. The page Networks turns them on.'}
+        </p>
+      ) : (
+        <Facts
+          rows={[
+            ['Booted', boot && <Time key="time" iso={boot.time} />],
+            ['From', boot && lines([boot.address])],
+            ['Host name', boot && lines([boot.hostname])],
+            ['FQDN', boot && lines([boot.fqdn])],
+            ['SSH host keys', boot && lines(boot.keys)],
+            ['Password', password && 'reported; read it with metadctl host password'],
+          ]}
+        />
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,187 @@
+import type { HostReport, ManagedHost } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { allowedOutsideSelf } from '../../shared/explanation.ts';
+import { grantOf } from '../../shared/grant.ts';
+import { HistoryList } from '../history/history-list.tsx';
+import { Select } from '../parts/controls.tsx';
+import { Card, PageHead } from '../parts/layout.tsx';
+import { Empty, Loaded, Notice, Warnings } from '../parts/notice.tsx';
+import { LINKS } from '../state/route.ts';
+import { has, mayChangeHost } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { BootFiles } from './boot-files.tsx';
+import { FileEditor, useFileDraft } from './edit-boot-file.tsx';
+import { draftOf, HostEditor, RemoveHost, useHostDraft } from './edit-host.tsx';
+import { Details, Mapping, Report, ReportBadge } from './host-facts.tsx';
+import { Requests } from './requests.tsx';
+import { LeftRules, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
+import { Sees } from './sees.tsx';
+
+const PARENT = ['Hosts', LINKS.hosts()] as const;
+
+const HISTORY_VERSIONS = 5;
+
+/** `path` is the explained one. */
+export function HostPage({ name, path }: { readonly name: string; readonly path: string }) {
+  const { client, scopes } = useSession();
+  const read = useRead(name, async (options) => {
+    const [host, report] = await Promise.all([
+      client.hosts.get(name, options),
+      client.reports.get(name, options),
+    ]);
+    return { host, report: report.found ? report.value : null };
+  });
+  const [draft, setDraft] = useHostDraft(name);
+  const [fileDraft, setFileDraft] = useFileDraft(name);
+  const [isRemoving, setRemoving] = useState(false);
+  const present = read.value?.host.found ? read.value.host.value : null;
+  const changes = present !== null && mayChangeHost(scopes, present) && (
+    <>
+      <button type="button" disabled={draft !== null} onClick={() => setDraft(draftOf(present))}>
+        Edit host
+      </button>
+      <button type="button" class="bad" onClick={() => setRemoving(true)}>
+        Remove host
+      </button>
+    </>
+  );
+  const actions = (
+    <>
+      {present !== null && has(scopes, 'rules') && (
+        <a class="button" href={LINKS.addHost('', name)}>
+          Add one like this
+        </a>
+      )}
+      {changes}
+    </>
+  );
+  // The editors stay if somebody removes the host, so that their text is not lost.
+  const fileEditor = fileDraft && (
+    <FileEditor host={name} present={present?.files ?? []} draft={fileDraft} onChange={setFileDraft} />
+  );
+  const filter = { kind: 'host', name, author: '' } as const;
+  return (
+    <>
+      <PageHead title={name} parent={PARENT} actions={actions}>
+        {read.value?.report && <ReportBadge report={read.value.report} />}
+      </PageHead>
+      {draft && <HostEditor name={name} draft={draft} onChange={setDraft} />}
+      <Loaded read={read}>
+        {({ host, report }) => (
+          <>
+            {host.found ? (
+              <Host host={host.value} version={host.version} report={report} path={path}>
+                {(address) =>
+                  fileEditor || <BootFiles host={host.value} address={address} onEdit={setFileDraft} />
+                }
+              </Host>
+            ) : (
+              <>
+                <Empty icon="hosts" title="There is no such host">
+                  <p>If it was removed, its history can bring it back.</p>
+                </Empty>
+                <LeftRules host={name} />
+                {fileEditor}
+              </>
+            )}
+            {host.found && <Requests of={{ host: name }} />}
+            <Card title="History" actions={<a href={LINKS.history(filter)}>Open in History</a>}>
+              <HistoryList filter={filter} limit={HISTORY_VERSIONS} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+      {isRemoving && <RemoveHost name={name} onClose={() => setRemoving(false)} />}
+    </>
+  );
+}
+
+/** An address that a range or a plain mapping serves. */
+export function ClientPage({ address, path }: { readonly address: string; readonly path: string }) {
+  return (
+    <>
+      <PageHead title={address} parent={PARENT} />
+      <Sees
+        address={address}
+        path={path}
+        linkOf={(next) => LINKS.client(address, next)}
+        otherPaths={[]}
+        namesOwner
+      />
+      <Requests of={{ address }} />
+    </>
+  );
+}
+
+function Host({
+  host,
+  version,
+  report,
+  path,
+  children: bootFilesAt,
+}: {
+  readonly host: ManagedHost;
+  readonly version: number;
+  readonly report: HostReport | null;
+  readonly path: string;
+  readonly children: (address: string | undefined) => ComponentChildren;
+}) {
+  const { addresses, differs, warnings = [] } = host;
+  const [chosen, setChosen] = useState('');
+  const address = addresses.includes(chosen) ? chosen : addresses[0];
+  const grant = grantOf(differs[address ?? ''] ?? host);
+  const rules = useRulesDraft({ host, version, grant });
+  return (
+    <>
+      <Warnings title="Guests may ignore a part of the boot files" of={warnings} />
+      {Object.keys(differs).length > 0 && (
+        <Notice tone="warn" title="The addresses of this host differ">
+          <p>
+            This page shows the chosen address. To make them equal, run{' '}
+            <code>metadctl host edit NAME --like ADDRESS</code>.
+          </p>
+        </Notice>
+      )}
+      {host.next !== undefined && (
+        <Notice tone="warn" title="A released address of this host had other rules or keys">
+          <p>
+            The next address in its network sees no more than it did. See <code>metadctl host show NAME</code>
+            .
+          </p>
+        </Notice>
+      )}
+      <div class="columns host">
+        <div class="stack">
+          <RulesEditor {...rules} address={address} />
+          {address === undefined ? (
+            <div class="card">
+              <Empty icon="hosts" title="This host has no address">
+                <p>So it sees nothing yet. Edit the host to give it one, or let a DHCP hook bind one.</p>
+              </Empty>
+            </div>
+          ) : (
+            <Sees
+              address={address}
+              path={path}
+              linkOf={(next) => LINKS.host(host.name, next)}
+              otherPaths={allowedOutsideSelf(grant)}
+            >
+              {addresses.length > 1 && (
+                <Select label="As address" options={addresses} value={address} onChange={setChosen} />
+              )}
+            </Sees>
+          )}
+          {bootFilesAt(address)}
+          {report && <Report report={report} />}
+        </div>
+        <div class="stack">
+          <Details host={host} />
+          <Mapping grant={grant} />
+          <Rules {...rules} />
+        </div>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,35 @@
+import { dataPathOf } from '@metad/kv-store/internal/host-model';
+import { canonicalPath, isAtOrBelow, segmentsOf } from '@metad/kv-store/internal/path';
+import type { AccessRule } from '@metad/metad-api/client';
+import { ownRules, withDerivedRules } from '../../shared/derived-rules.ts';
+import type { Grant } from '../../shared/grant.ts';
+
+/**
+ * The mapping and rules of the host `model`, for the host `name`. Each has its own data in the same place of its grant. What the model
+ * may not read of its own data stays forbidden for the new host too, if a wider rule would allow it.
+ */
+export function grantLike(
+  { mapping, rules }: Grant,
+  { model, name }: Readonly<Record<'model' | 'name', string>>,
+): Grant {
+  const [from, to] = [dataPathOf(model), dataPathOf(name)];
+  const moved = (given: string): string => {
+    const path = canonicalPath(given);
+    return isAtOrBelow(path, from) ? to + path.slice(from.length) : given;
+  };
+  const targets = [...mapping].map(
+    ([key, target]) => [key, typeof target === 'string' ? moved(target) : target.map(moved)] as const,
+  );
+  if (rules === null) return { mapping: new Map(targets), rules };
+  const own = ownRules(rules);
+  const copied = own.map(({ path, mode }) => ({ path: moved(path), mode }));
+  const mayReach = ({ path, mode }: AccessRule): boolean =>
+    mode === 1 && segmentsOf(from).every((part, i) => [undefined, '*', part].includes(segmentsOf(path)[i]));
+  const kept = copied.some(mayReach)
+    ? own.filter(({ path, mode }) => mode === 0 && isAtOrBelow(path, from))
+    : [];
+  // Of two rules for one path, the forbidding one stays.
+  const byPath = new Map<string, AccessRule>();
+  for (const rule of [...copied, ...kept]) if (byPath.get(rule.path)?.mode !== 0) byPath.set(rule.path, rule);
+  return { mapping: new Map(targets), rules: withDerivedRules([...byPath.values()]) };
+}

@@ -1,0 +1,82 @@
+import { isAtOrBelow } from '@metad/kv-store/internal/path';
+import type { AccessRule, MetadManageClient } from '@metad/metad-api/client';
+import { Access } from '@metad/metad-api/internal/access';
+import { ownRules, withDerivedRules } from '../../shared/derived-rules.ts';
+import { MAX_VALUES } from '../../shared/explanation.ts';
+import { type Grant, targetsOf } from '../../shared/grant.ts';
+import type { ReadOptions } from '../state/use-read.ts';
+
+/** Each takes one request. */
+const MAX_BRANCHES = 20;
+
+/** The present values whose visibility a change of rules would turn. */
+export interface Effect {
+  readonly gains: readonly string[];
+  readonly losses: readonly string[];
+  /** The branches that are too large or too many to be checked in full. */
+  readonly unchecked: readonly string[];
+}
+
+/** The node lists the values below each changed rule. Its own matcher then judges them, here in the browser. */
+export async function readEffect(
+  client: MetadManageClient,
+  { address, before, after }: { readonly address: string; readonly before: Grant; readonly after: Grant },
+  options: ReadOptions,
+): Promise<Effect> {
+  const branches = changedBranches(before, after);
+  // In a large branch, the host's own values might not be among the first.
+  const own = targetsOf(after).filter((target) =>
+    branches.some((branch) => branch !== target && isAtOrBelow(target, branch)),
+  );
+  const asked = [...own, ...branches];
+  const answers = await Promise.all(
+    asked
+      .slice(0, MAX_BRANCHES)
+      .map((path) => client.explain({ ip: address, path, limit: MAX_VALUES }, options)),
+  );
+  const paths = [
+    ...new Set(
+      answers.flatMap((answer) => answer.branches.flatMap(({ leaves }) => leaves.map(({ data }) => data))),
+    ),
+  ].sort();
+  const [old, next] = [accessOf(before), accessOf(after)];
+  return {
+    gains: paths.filter((path) => next.allows(path) && !old.allows(path)),
+    losses: paths.filter((path) => old.allows(path) && !next.allows(path)),
+    unchecked: asked.filter((_, i) => answers[i]?.truncated ?? true),
+  };
+}
+
+function accessOf(grant: Grant): Access {
+  return grant.rules === null ? Access.ofTargets(targetsOf(grant)) : Access.ofRules(grant.rules);
+}
+
+/** A rule decides only at and below its path, up to the first `*`. */
+function changedBranches(before: Grant, after: Grant): string[] {
+  const [old, next] = [rulesOf(before), rulesOf(after)];
+  const lacking = (list: readonly AccessRule[], other: readonly AccessRule[]) =>
+    list.filter(({ path, mode }) => other.findLast((rule) => rule.path === path)?.mode !== mode);
+  // In a target, `*` is a name. In the rule with the same path, it is a wildcard.
+  const widened =
+    (before.rules === null) === (after.rules === null) ? [] : next.filter(({ path }) => path.includes('*'));
+  const changed = [...lacking(old, next), ...lacking(next, old), ...widened];
+  return [...new Set(changed.map(({ path }) => path.replace(/\/\*(\/.*)?$/s, '') || '/'))];
+}
+
+function rulesOf(grant: Grant): readonly AccessRule[] {
+  return grant.rules ?? targetsOf(grant).map((path) => ({ path, mode: 1 }));
+}
+
+/** Applies my changes of `base` to their rules. Where both changed the rule of a path, mine wins. */
+export function mergeRules(
+  { base, mine }: Readonly<Record<'base' | 'mine', Grant['rules']>>,
+  theirs: Grant,
+): Grant['rules'] {
+  if (mine === null) return base === null ? theirs.rules : null;
+  const modesOf = (rules: Grant['rules']) =>
+    new Map(ownRules(rulesOf({ ...theirs, rules })).map(({ path, mode }) => [path, mode]));
+  const [old, next] = [modesOf(base), modesOf(mine)];
+  const isMine = ({ path }: AccessRule): boolean => old.get(path) !== next.get(path);
+  const kept = ownRules(rulesOf(theirs)).filter((rule) => !isMine(rule));
+  return withDerivedRules([...kept, ...ownRules(mine).filter(isMine)]);
+}

@@ -1,0 +1,289 @@
+import { canonicalPath } from '@metad/kv-store/internal/path';
+import type { AccessRule, ManagedHost, ValueList } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { ownRules } from '../../shared/derived-rules.ts';
+import { MAX_VALUES } from '../../shared/explanation.ts';
+import { type Grant, grantDocument } from '../../shared/grant.ts';
+import { editGrant } from '../../shared/grant-edit.ts';
+import { ruleText } from '../../shared/text.ts';
+import { targetOf } from '../../shared/values.ts';
+import { GainsAndLosses } from '../changes/effects.tsx';
+import { Reach } from '../changes/readers.tsx';
+import { submitting, VERBATIM } from '../parts/controls.tsx';
+import { Differences } from '../parts/differences.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { Badge, Card, useFocusReturn } from '../parts/layout.tsx';
+import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
+import { Failure, Loaded, Notice } from '../parts/notice.tsx';
+import { Completing } from '../parts/paths.tsx';
+import { count, shortened, Text } from '../parts/text.tsx';
+import { mayDiscard, useDraft } from '../state/drafts.ts';
+import { mayChangeHost } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { useLateSuccess, useWrite } from '../state/use-write.ts';
+import { mergeRules, readEffect } from './rule-effect.ts';
+
+interface Draft {
+  /** The host's rules when the user last looked at them. */
+  readonly base: Grant['rules'];
+  readonly rules: Grant['rules'];
+  /** The path of the next rule. */
+  readonly typed: string;
+}
+
+interface Subject {
+  readonly host: ManagedHost;
+  /** The version at which the host was read. */
+  readonly version: number;
+  readonly grant: Grant;
+}
+
+interface Editing extends Subject {
+  readonly draft: Draft | null;
+  readonly setDraft: (draft: Draft | null) => void;
+}
+
+const useDraftOf = (host: string) => useDraft<Draft>(`rules ${host}`);
+
+export function useRulesDraft(subject: Subject): Editing {
+  const [draft, setDraft] = useDraftOf(subject.host.name);
+  return { ...subject, draft, setDraft };
+}
+
+/** The unsaved rules of a host that somebody has removed. */
+export function LeftRules({ host }: { readonly host: string }) {
+  const [draft, setDraft] = useDraftOf(host);
+  if (draft === null) return null;
+  const discard = (
+    <button type="button" onClick={() => mayDiscard(true) && setDraft(null)}>
+      Discard
+    </button>
+  );
+  return (
+    <Card title="Your unsaved rules" actions={discard}>
+      <RuleList rules={draft.rules} />
+    </Card>
+  );
+}
+
+const isSame = (one: Grant['rules'], other: Grant['rules']): boolean =>
+  JSON.stringify(one) === JSON.stringify(other);
+
+export function Rules({ host, grant: { rules }, draft, setDraft }: Editing) {
+  const { scopes } = useSession();
+  const edit = mayChangeHost(scopes, host) && (
+    <button
+      type="button"
+      disabled={draft !== null}
+      onClick={() => setDraft({ base: rules, rules, typed: '' })}
+    >
+      Edit rules
+    </button>
+  );
+  return (
+    <Card title="Rules" actions={edit}>
+      <RuleList rules={rules} />
+    </Card>
+  );
+}
+
+function RuleList({
+  rules,
+  action,
+}: {
+  readonly rules: Grant['rules'];
+  readonly action?: (rule: AccessRule) => ComponentChildren;
+}) {
+  if (rules === null) return <p class="padded muted">None, so it may read what its mapping shows.</p>;
+  if (rules.length === 0) return <p class="padded muted">The list is empty, so it may read nothing.</p>;
+  const own = new Set(ownRules(rules));
+  return (
+    <ol class="rules">
+      {rules.map((rule, i) => (
+        <li key={i}>
+          <span class="muted">{i + 1}</span>
+          {rule.mode === 1 ? <Badge tone="good">allow</Badge> : <Badge tone="bad">forbid</Badge>}
+          <Text of={rule.path} />
+          {own.has(rule) ? action?.(rule) : <span class="muted">follows from a rule with *</span>}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+export function RulesEditor({ draft, ...rest }: Editing & { readonly address: string | undefined }) {
+  return draft && <Editor draft={draft} {...rest} />;
+}
+
+function Editor({
+  host,
+  version,
+  grant,
+  address,
+  draft,
+  setDraft,
+}: Editing & { readonly draft: Draft; readonly address: string | undefined }) {
+  const { client } = useSession();
+  const { base, rules, typed } = draft;
+  const write = useWrite([rules, version]);
+  const after = { ...grant, rules };
+  const excess = findExcess(typed, MAX_PATH_CHARACTERS);
+  const isPath = typed.startsWith('/') && excess === null;
+  const input = useRef<HTMLInputElement>(null);
+  const change = (parts: Partial<Draft>): void => {
+    write.clear();
+    setDraft({ ...draft, ...parts });
+    // The pressed button is now gone or disabled.
+    input.current?.focus();
+  };
+  const add = (kind: 'allow' | 'forbid') =>
+    change({ rules: editGrant(after, { [kind]: [canonicalPath(typed)] }).rules, typed: '' });
+  const isUnchanged = isSame(rules, grant.rules);
+  // The page is live, so most conflicts show before the user saves. The condition catches the others.
+  const isOvertaken = !isSame(base, grant.rules) && !isUnchanged;
+  const isReady = !isUnchanged && !isOvertaken;
+  useLateSuccess(write, isUnchanged, () => setDraft(null));
+  useFocusReturn();
+  useEffect(() => input.current?.focus(), []);
+  const save = async () => {
+    const isDone = await write.send('Saved the rules', (options) =>
+      client.hosts.patch(host.name, { rules }, { ...options, onlyIf: { version } }),
+    );
+    if (isDone) setDraft(null);
+  };
+  return (
+    <Card
+      title="Edit the rules"
+      actions={
+        rules !== null && (
+          <button type="button" onClick={() => change({ rules: null })}>
+            Allow only its mapping
+          </button>
+        )
+      }
+    >
+      <RuleList
+        rules={rules}
+        action={(rule) => (
+          <button
+            type="button"
+            class="quiet"
+            aria-label={`Remove ${ruleText(rule)}`}
+            onClick={() => change({ rules: editGrant(after, { remove_rule: [rule.path] }).rules })}
+          >
+            <Icon name="close" />
+          </button>
+        )}
+      />
+      <Completing text={typed}>
+        <form class="toolbar" onSubmit={submitting(() => undefined)}>
+          <input
+            type="text"
+            class="grow"
+            ref={input}
+            aria-label="Path of a new rule"
+            placeholder="/roles/web/secret"
+            value={typed}
+            onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
+            {...VERBATIM}
+          />
+          <button type="button" disabled={!isPath} onClick={() => add('allow')}>
+            Allow
+          </button>
+          <button type="button" disabled={!isPath} onClick={() => add('forbid')}>
+            Forbid
+          </button>
+        </form>
+      </Completing>
+      <div class="padded stack">
+        {isUnchanged && (
+          <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
+        )}
+        {isReady && (
+          <Reach
+            batch={{
+              do: [
+                {
+                  patch: targetOf('/v1/hosts', `/${host.name}`),
+                  value: { rules: grantDocument(after).rules },
+                },
+              ],
+            }}
+          />
+        )}
+        {isReady && address !== undefined && <Preview address={address} before={grant} after={after} />}
+        {(Object.keys(host.differs).length > 0 || host.next !== undefined) && (
+          <Notice
+            tone="warn"
+            title="All addresses get these rules. The preview is only for the chosen one."
+          />
+        )}
+        {isOvertaken && (
+          <Notice tone="warn" title="Somebody else has changed the rules meanwhile">
+            <Differences of={[{ kind: 'rule', place: 'their change', from: base, to: grant.rules }]} />
+            <button
+              type="button"
+              onClick={() => change({ base: grant.rules, rules: mergeRules({ base, mine: rules }, grant) })}
+            >
+              Apply my changes on top
+            </button>
+          </Notice>
+        )}
+        {isReady && <Failure error={write.error} />}
+      </div>
+      <footer class="actions in-view">
+        <span class="muted grow">
+          {typed !== '' &&
+            (isPath
+              ? 'Allow or forbid the typed path before you save.'
+              : (excess ?? 'A path starts with /.'))}
+        </span>
+        <button type="button" onClick={() => mayDiscard(!isUnchanged || typed !== '') && setDraft(null)}>
+          {isUnchanged ? 'Close' : 'Discard'}
+        </button>
+        <button
+          type="button"
+          class="primary"
+          disabled={!isReady || typed !== '' || write.isBusy}
+          onClick={() => void save()}
+        >
+          Save rules
+        </button>
+      </footer>
+    </Card>
+  );
+}
+
+function Preview(change: { readonly address: string; readonly before: Grant; readonly after: Grant }) {
+  const { client } = useSession();
+  const key = JSON.stringify([
+    change.address,
+    change.before.rules,
+    change.after.rules,
+    [...change.after.mapping],
+  ]);
+  const read = useRead(key, (options) => readEffect(client, change, options));
+  return (
+    <Loaded read={read}>
+      {({ gains, losses, unchecked }) => (
+        <>
+          <GainsAndLosses gains={listOf(gains)} losses={listOf(losses)} />
+          {unchecked.length > 0 && (
+            <Notice tone="warn" title="It may gain or lose more">
+              <p>
+                The preview checks up to {count(MAX_VALUES, 'value')} of a branch. It is incomplete for{' '}
+                {shortened(unchecked.join(', '))}.
+              </p>
+            </Notice>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function listOf(paths: readonly string[]): ValueList {
+  return { count: paths.length, paths, exact: true };
+}

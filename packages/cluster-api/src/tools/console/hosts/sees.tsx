@@ -1,0 +1,256 @@
+import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
+import type { ExplainedLeaf, Explanation } from '@metad/metad-api/client';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { MAX_VALUES, reasonOf, refusalText } from '../../shared/explanation.ts';
+import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
+import { Badge, Card, Table } from '../parts/layout.tsx';
+import { findExcess, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
+import { Empty, Loaded, Notice } from '../parts/notice.tsx';
+import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
+import { LINKS, navigate, SELF } from '../state/route.ts';
+import { has } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+const VIEWS = ['Explained', 'Response'] as const;
+const MAX_OTHER_PATHS = 5;
+
+interface Question {
+  readonly address: string;
+  readonly path: string;
+}
+
+/** Answers "what does it see, and why?". The node decides; the console only shows its explanation. */
+export function Sees({
+  address,
+  path,
+  linkOf,
+  otherPaths,
+  namesOwner = false,
+  children,
+}: {
+  readonly address: string;
+  readonly path: string;
+  /** The explained path is in the page's link, so that it survives a reload. */
+  readonly linkOf: (path: string) => string;
+  /** The paths outside `/self` that its rules allow. */
+  readonly otherPaths: readonly string[];
+  readonly namesOwner?: boolean;
+  readonly children?: ComponentChildren;
+}) {
+  const [view, setView] = useState<(typeof VIEWS)[number]>('Explained');
+  const [edit, setEdit] = useState<{ readonly of: string; readonly text: string } | null>(null);
+  const typed = edit?.of === path ? edit.text : path;
+  const excess = findExcess(typed, MAX_PATH_CHARACTERS);
+  const ask = (text: string): void => {
+    setEdit(null);
+    navigate(linkOf(canonicalPath(text || SELF)), { replace: true });
+  };
+  return (
+    <Card
+      title="What it sees"
+      actions={<Switch label="View" options={VIEWS} value={view} onChange={setView} />}
+    >
+      <form class="toolbar" onSubmit={submitting(() => ask(typed))}>
+        {children}
+        <input
+          type="text"
+          class="grow"
+          aria-label="Path that it reads"
+          value={typed}
+          onInput={(event) => setEdit({ of: path, text: event.currentTarget.value })}
+          {...VERBATIM}
+        />
+        <button type="submit" disabled={excess !== null}>
+          Explain
+        </button>
+        {[SELF, ...otherPaths.slice(0, MAX_OTHER_PATHS)]
+          .filter((other) => other !== path)
+          .map((other) => (
+            <button key={other} type="button" class="chip" onClick={() => ask(other)}>
+              {other === '/' ? 'everything' : <Text of={other} />}
+            </button>
+          ))}
+      </form>
+      {excess !== null && <Notice tone="bad" title={excess} />}
+      <Refusals address={address} />
+      {view === 'Explained' ? (
+        <Explained address={address} path={path} namesOwner={namesOwner} />
+      ) : (
+        <Response address={address} path={path} />
+      )}
+    </Card>
+  );
+}
+
+/** They decide before any rule does, so both views show them. */
+function Refusals({ address }: Pick<Question, 'address'>) {
+  const { client } = useSession();
+  const read = useRead(address, (options) => client.explain({ ip: address, path: SELF, limit: 1 }, options));
+  const refusals = read.value?.refusals ?? [];
+  if (refusals.length === 0) return null;
+  const isCertain = refusals.some(({ certain }) => certain);
+  return (
+    <Notice
+      tone={isCertain ? 'warn' : 'info'}
+      title={isCertain ? 'It gets none of this' : 'It may be refused'}
+    >
+      {refusals.map((refusal) => (
+        <p key={refusal.cause}>{refusalText(refusal)}</p>
+      ))}
+    </Notice>
+  );
+}
+
+function Response({ address, path }: Question) {
+  const { client } = useSession();
+  const read = useRead(`${address} ${path}`, (options) => client.preview({ ip: address, path }, options));
+  return (
+    <Loaded read={read}>
+      {(state) => (state.found ? <Block label="Response" of={textOf(state.value)} /> : <Nothing />)}
+    </Loaded>
+  );
+}
+
+function textOf(document: unknown): string {
+  return typeof document === 'string' ? document : JSON.stringify(document, null, 2);
+}
+
+function Nothing() {
+  return (
+    <Empty icon="lock" title="It sees nothing here">
+      <p>It gets 404: there is no value at this path that it may read.</p>
+    </Empty>
+  );
+}
+
+function Explained({ address, path, namesOwner }: Question & { readonly namesOwner: boolean }) {
+  const { client } = useSession();
+  const read = useRead(`${address} ${path}`, (options) =>
+    client.explain({ ip: address, path, limit: MAX_VALUES }, options),
+  );
+  return (
+    <Loaded read={read}>
+      {(explanation) => (
+        <>
+          {namesOwner && <Owner explanation={explanation} />}
+          <Verdicts explanation={explanation} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Owner({ explanation: { ip, host, range, mapping, rules } }: { readonly explanation: Explanation }) {
+  const { scopes } = useSession();
+  if (host)
+    return (
+      <p class="padded">
+        This address belongs to <a href={LINKS.host(host)}>{shortened(host)}</a>.
+      </p>
+    );
+  const without =
+    mapping === null && rules === null
+      ? 'No host, range or mapping has this address.'
+      : 'This address has a mapping or rules of its own, and no host.';
+  return (
+    <p class="padded">
+      {range ? `The range ${range} serves this address.` : without}{' '}
+      {has(scopes, 'rules') && <a href={LINKS.addHost(ip)}>Make it a host</a>}
+    </p>
+  );
+}
+
+function Verdicts({ explanation }: { readonly explanation: Explanation }) {
+  const { branches, bootFiles, answer, truncated } = explanation;
+  if (bootFiles !== undefined && answer.status === 200)
+    return (
+      <>
+        <Block label="Response" of={textOf(answer.document)} />
+        <footer class="muted">This comes from its boot files. No rule applies to them.</footer>
+      </>
+    );
+  // For one path, the layer that wins comes first.
+  const leaves = branches
+    .flatMap(({ layer, leaves }) => leaves.map((leaf) => ({ leaf, layer })))
+    .sort((a, b) => comparePaths(a.leaf.path, b.leaf.path) || (b.layer ?? 0) - (a.layer ?? 0));
+  const empty = branches.filter((branch) => branch.leaves.length === 0);
+  if (leaves.length + empty.length === 0) return <Nothing />;
+  const visible = leaves.filter(({ leaf }) => leaf.visible).length;
+  return (
+    <>
+      <div class="sees">
+        <Table label="Values and reasons" heads={['Path', 'Value', 'Comes from', 'Decided by']}>
+          {leaves.map(({ leaf, layer }, i) => (
+            <Verdict key={i} leaf={leaf} layer={layer} explanation={explanation} />
+          ))}
+          {empty.map(({ path, data }) => (
+            <tr key={`${path} ${data}`} class="dim">
+              <th scope="row">
+                <Text of={below(explanation, path)} />
+              </th>
+              <td>
+                <Badge>empty</Badge>
+              </td>
+              <td>
+                <DataLink path={data} />
+              </td>
+              <td>there is no value</td>
+            </tr>
+          ))}
+        </Table>
+      </div>
+      <footer class="muted">
+        It sees {visible} of {count(leaves.length, 'value')} here.
+        {(truncated || answer.truncated) && ' There are more: enter a longer path to see them.'}
+        {answer.status === 413 && ' The whole response is too large, so it gets 413.'}
+      </footer>
+    </>
+  );
+}
+
+function Verdict({
+  leaf,
+  layer,
+  explanation,
+}: {
+  readonly leaf: ExplainedLeaf;
+  readonly layer: number | undefined;
+  readonly explanation: Explanation;
+}) {
+  const { path, data, visible, shadowedBy } = leaf;
+  const value = valueAt(explanation, path);
+  return (
+    <tr class={visible ? '' : 'dim'}>
+      <th scope="row">
+        <Text of={below(explanation, path)} />
+      </th>
+      <td>
+        {visible && (value === null ? '–' : <Value of={value} />)}
+        {!visible && (shadowedBy === undefined ? <Badge tone="bad">hidden</Badge> : <Badge>shadowed</Badge>)}
+      </td>
+      <td>
+        <DataLink path={data} />{' '}
+        {layer !== undefined && <Badge tone={visible ? 'accent' : 'plain'}>layer {layer + 1}</Badge>}
+      </td>
+      <td>
+        <bdi>{shadowedBy === undefined ? reasonOf(leaf) : `${shortened(shadowedBy)} wins`}</bdi>
+      </td>
+    </tr>
+  );
+}
+
+/** Takes the value from the client's own response, so that the table can't show more than the client gets. */
+function valueAt({ path: asked, answer }: Explanation, path: string): string | null {
+  let part = answer.document;
+  for (const name of segmentsOf(path).slice(segmentsOf(asked).length))
+    part =
+      typeof part === 'object' && part !== null && Object.hasOwn(part, name) ? Reflect.get(part, name) : null;
+  return typeof part === 'string' ? part : null;
+}
+
+/** The asked path is in the field above the table, so the rows don't repeat it. */
+function below({ path: asked }: Explanation, path: string): string {
+  return asked === '/' || asked === path ? path : path.slice(asked.length + 1);
+}

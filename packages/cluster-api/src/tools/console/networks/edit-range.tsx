@@ -1,0 +1,95 @@
+import type { ManagedRange } from '@metad/metad-api/client';
+import { type Grant, grantOf, NO_GRANT } from '../../shared/grant.ts';
+import { editGrant, type Key } from '../../shared/grant-edit.ts';
+import { planRange } from '../../shared/hosts/range-changes.ts';
+import { FormCard } from '../changes/form-card.tsx';
+import { changedKeys, KEYS_HINT, keysText, overrideWarnings } from '../changes/keys.ts';
+import { KeysField } from '../changes/keys-field.tsx';
+import { newNetworkWarnings } from '../changes/new-network.ts';
+import { type Plan, type Planning, Review } from '../changes/review.tsx';
+import { Field } from '../parts/fields.tsx';
+import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
+import { shortened } from '../parts/text.tsx';
+
+export interface RangeDraft {
+  readonly range: string;
+  /** The mapping when the user began. Null for a new range. */
+  readonly base: Grant['mapping'] | null;
+  readonly keys: string;
+}
+
+export const NEW_RANGE: RangeDraft = { range: '', base: null, keys: '' };
+
+export function rangeDraft(range: ManagedRange): RangeDraft {
+  const grant = grantOf(range);
+  return { range: range.range, base: grant.mapping, keys: keysText(grant) };
+}
+
+/** Like `metadctl range set`, `edit` and `remove`. Null instead of the changed keys removes the range. */
+export async function planRangeChange(
+  { range, base }: RangeDraft,
+  keys: readonly Key[] | null,
+  planning: Planning,
+): Promise<Plan> {
+  const state = await planning.client.ranges.get(range, { signal: planning.signal });
+  if (state.found && base === null) throw new Error('This range exists. Edit it instead');
+  if (!state.found && base !== null) throw new Error('Somebody has removed this range');
+  const grant = state.found ? grantOf(state.value) : null;
+  const plan = planRange(
+    { range, grant, version: state.version },
+    keys && editGrant(grant ?? NO_GRANT, { path: keys }),
+  );
+  const overridden = base && grant ? overrideWarnings(keys ?? [], { base, present: grant.mapping }) : [];
+  return { ...plan, warnings: [...overridden, ...(await newNetworkWarnings([range], planning))] };
+}
+
+export function RangeEditor({
+  draft,
+  onChange,
+}: {
+  readonly draft: RangeDraft;
+  readonly onChange: (draft: RangeDraft | null) => void;
+}) {
+  const range = draft.range.trim();
+  const isNew = draft.base === null;
+  const { keys, fault } = changedKeys(draft.base ?? NO_GRANT.mapping, draft.keys);
+  const hasNewKeys = keys.length > 0 || fault !== null;
+  const review = (close: () => void) => (
+    <Review
+      title={`Save the range ${shortened(range)}?`}
+      words={['Save', 'Saved the range']}
+      plan={(planning) => planRangeChange({ ...draft, range }, keys, planning)}
+      onDone={() => onChange(null)}
+      onClose={close}
+    />
+  );
+  return (
+    <FormCard
+      title={isNew ? 'Add a range' : `Mapping of ${range}`}
+      isChanged={hasNewKeys || (isNew && range !== '')}
+      isComplete={hasNewKeys && range !== ''}
+      review={review}
+      onDiscard={() => onChange(null)}
+    >
+      {isNew && (
+        <Field
+          label="Range"
+          placeholder="10.0.8.0/24"
+          hint="Write 10.0.8.0/24@red for another network."
+          limit={MAX_NAME_CHARACTERS}
+          value={draft.range}
+          onInput={(text) => onChange({ ...draft, range: text })}
+        />
+      )}
+      <KeysField
+        label="Keys in /self"
+        placeholder="cluster=/clusters/shop"
+        hint={KEYS_HINT}
+        fault={fault}
+        rows={4}
+        value={draft.keys}
+        onInput={(text) => onChange({ ...draft, keys: text })}
+      />
+    </FormCard>
+  );
+}

@@ -1,0 +1,98 @@
+import { canonicalPath } from '@metad/kv-store/internal/path';
+import { ago, printable } from '../../shared/text.ts';
+import { LINKS } from '../state/route.ts';
+import { may } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { Secret } from './secret.tsx';
+
+// Names, values and reports come from users and guests. Control and bidi characters in them could make one text look like another.
+
+const MAX_UNBROKEN_CHARACTERS = 24;
+const MAX_LINE_CHARACTERS = 300;
+const MAX_BLOCK_CHARACTERS = 200_000;
+/** The time for the layout grows with the lines. */
+const MAX_BLOCK_LINES = 5000;
+
+/** Like `printable`, but keeps line breaks and tabs. */
+export function printableLines(text: string): string {
+  return text.replace(/[^\n\t]+/g, printable);
+}
+
+export function shortened(text: string, max = MAX_LINE_CHARACTERS): string {
+  return text.length > max ? `${printable(text.slice(0, max))}…` : printable(text);
+}
+
+/** Foreign text on one line. */
+export function Text({ of }: { readonly of: string }) {
+  if (of === '') return <span class="muted">(empty)</span>;
+  const text = shortened(of);
+  return <bdi class={text.length <= MAX_UNBROKEN_CHARACTERS ? 'mono short' : 'mono'}>{text}</bdi>;
+}
+
+/** A value of the data on one line. It can be masked. */
+export function Value({ of }: { readonly of: string }) {
+  return (
+    <Secret of={of}>
+      <Text of={of} />
+    </Secret>
+  );
+}
+
+/** A value or a file with its line breaks. It can be masked. */
+export function Block({ of, label }: { readonly of: string; readonly label: string }) {
+  const shown = of.slice(0, MAX_BLOCK_CHARACTERS).split('\n', MAX_BLOCK_LINES).join('\n');
+  const left = of.length - shown.length;
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+    <section class="block" aria-label={label} tabIndex={0}>
+      <Secret of={of}>
+        <pre>{printableLines(shown)}</pre>
+        {of === '' && <p class="muted">(empty)</p>}
+        {left > 0 && <p class="muted">… and {count(left, 'more character')}. metadctl shows all.</p>}
+      </Secret>
+    </section>
+  );
+}
+
+/** Plain text if the token may not read the path. */
+export function DataLink({ path, text = path }: { readonly path: string; readonly text?: string }) {
+  if (!may(useSession().scopes, 'read', canonicalPath(path))) return <Text of={text} />;
+  return (
+    <a href={LINKS.data(path)}>
+      <Text of={text} />
+    </a>
+  );
+}
+
+/** Puts item 10 of a list after item 9. */
+export const comparePaths = new Intl.Collator('en', { numeric: true }).compare;
+
+export function count(number: number, noun: string): string {
+  return `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`;
+}
+
+export function Time({ iso }: { readonly iso: string }) {
+  return <time dateTime={iso}>{`${iso.slice(0, 10)} ${iso.slice(11, 19)} UTC`}</time>;
+}
+
+export function Ago({ iso }: { readonly iso: string }) {
+  return (
+    <time dateTime={iso} title={iso}>
+      {ago(iso)}
+    </time>
+  );
+}
+
+/** The link to a host, or else to an address, or else to the page of ranges. */
+export function MachineLink({
+  of: { host, address, range },
+}: {
+  readonly of: Readonly<Record<'host' | 'address' | 'range', string | null>>;
+}) {
+  const link = host !== null ? LINKS.host(host) : address !== null ? LINKS.client(address) : LINKS.networks;
+  return (
+    <a href={link}>
+      <bdi>{shortened(host ?? address ?? range ?? '')}</bdi>
+    </a>
+  );
+}

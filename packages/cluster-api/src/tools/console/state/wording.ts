@@ -1,0 +1,42 @@
+import type { Warned } from '@metad/metad-api/client';
+import type { Difference } from '../../shared/differences.ts';
+import { detailsOf, textOf, type Wordings, warningTexts } from '../../shared/problems.ts';
+
+// The console's own words for what the API says.
+
+const REMEDIES: Wordings = {
+  takeOver: 'release it first, or take it over',
+  overwrite: 'choose below whether to overwrite that',
+  expose: 'check them, then choose below whether to restore it',
+  readHistory: '',
+  useRange: 'ranges are on the page Networks',
+  sessionOff: 'turn its session tokens off',
+};
+
+/** The user has typed these into a field, and has never seen their names. */
+const TYPED_PARAMETERS = new Set(['ip', 'search', 'prefix', 'text']);
+
+/** The members of records that the console's pages call by another name than the API. */
+const MEMBERS = new Map([
+  ['instanceId', 'instance id'],
+  ['maxLag', 'maximum lag'],
+  ['neutron', 'OpenStack'],
+  ['session', 'session tokens'],
+]);
+
+export function errorText(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const details = detailsOf(error);
+  if (details === null) return error.message;
+  const { parameter = '', ...unnamed } = details;
+  return textOf(TYPED_PARAMETERS.has(parameter) ? unnamed : details, REMEDIES);
+}
+
+/** The warnings of a preview or of a write. */
+export function warningsIn(result: Warned | null | undefined): string[] {
+  return warningTexts(result ?? {}, REMEDIES);
+}
+
+export function labelOf({ place, member }: Difference): string {
+  return member === undefined ? place : `${MEMBERS.get(member.name) ?? member.name} of ${member.record}`;
+}

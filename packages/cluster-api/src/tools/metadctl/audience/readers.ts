@@ -1,0 +1,48 @@
+import { canonicalPath } from '@metad/kv-store';
+import type { Reader } from '@metad/metad-api/client';
+import type { Command } from 'commander';
+import { printable } from '../../shared/text.ts';
+import { type Entry, Listing, parseLimit } from '../command/listing.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+
+const MAX_PAGE_READERS = 1000;
+
+/** `readers`: who can see a path of the data. */
+export function readersCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'readers',
+    'List the hosts, addresses and ranges that can see anything at or below a path.',
+  )
+    .argument('<path>', 'Path in the data', canonicalPath)
+    .option('--limit <number>', 'Maximum number of readers', parseLimit)
+    .action((path: string, flags: { readonly limit?: number }, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { client, signal, warn } = session;
+        const listing = new Listing(session, ['HOST', 'ADDRESS', 'KEY', 'RULE', 'SEES']);
+        let left = flags.limit ?? Number.POSITIVE_INFINITY;
+        let cursor: string | null = null;
+        do {
+          const pageSize = Math.min(left, MAX_PAGE_READERS);
+          const page = await client.audience.readersPage(path, { pageSize, cursor, signal });
+          listing.add(page.items.map(entryOf));
+          left -= page.items.length;
+          cursor = page.cursor as string | null;
+        } while (cursor !== null && left > 0 && !session.isOutputClosed());
+        listing.end(`Nobody can see a value at or below ${printable(path)}.`);
+        if (cursor !== null && left === 0) warn('the list ends at --limit; there may be more readers');
+      }),
+    );
+}
+
+function entryOf(reader: Reader): Entry {
+  const { host, address, range, keys, rule, value, bootFiles } = reader;
+  const files = bootFiles.length === 0 ? [] : [`boot files: ${bootFiles.join(' ')}`];
+  const cells = [
+    host ?? '-',
+    address ?? range ?? '-',
+    keys.map((key) => key.slice(1)).join(',') || '-',
+    rule !== null ? `allow ${rule}` : value === null ? '-' : '(its mapping)',
+    [...(value === null ? [] : [value]), ...files].join(', '),
+  ];
+  return { document: reader, cells: cells.map(printable), value: address ?? range ?? host };
+}

@@ -1,0 +1,103 @@
+import type { Claim, GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
+import { canonicalClient } from '@metad/metad-api/internal';
+import { type Command, InvalidArgumentError } from 'commander';
+import { ago, printable } from '../../shared/text.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { readNamed } from '../hosts/host-record.ts';
+
+interface RequestFlags {
+  readonly unknown?: true;
+  readonly limit: number;
+}
+
+const LIMITS = { standard: 50, max: 500 };
+
+/** `requests`: who has asked the metadata ports. */
+export function requestsCommand(options: ProgramOptions): Command {
+  return manageCommand('requests', 'Show the latest request for each address and path, on all nodes.')
+    .argument('[host]', 'Name, address or id')
+    .option('--unknown', 'Only the addresses that belong to nobody, each with its last request')
+    .option('--limit <number>', 'Maximum number of requests', limitUpTo(LIMITS.max), LIMITS.standard)
+    .action((text: string | undefined, flags: RequestFlags, command: Command) => {
+      if (text !== undefined && flags.unknown)
+        throw new CommandError('pass either a host or --unknown', EXIT.usage);
+      if (text === '') throw new CommandError('the name of the host is empty', EXIT.usage);
+      return withClient(command, options, async (session) => {
+        const found = await readRequests(text, flags, session);
+        const { requests, silent, truncated } = found;
+        warnOfSilence(silent, session);
+        session.show(found, {
+          table: () => [formatRequests(requests), ...notesOn(found)].join('\n'),
+          value: () => [...new Set(requests.map(({ address }) => address))].join('\n'),
+        });
+        if (truncated && session.output === 'value') session.warn('there are older requests than these');
+      });
+    });
+}
+
+export function limitUpTo(max: number): (text: string) => number {
+  return (text) => {
+    if (/^[1-9]\d{0,8}$/.test(text) && Number(text) <= max) return Number(text);
+    throw new InvalidArgumentError(`Expected a whole number from 1 to ${max}.`);
+  };
+}
+
+/** Looks a host up only if the node does not know the name, because that needs a quorum. */
+async function readRequests(
+  text: string | undefined,
+  { unknown, limit }: RequestFlags,
+  session: ManageSession,
+): Promise<GuestRequests> {
+  const { client, signal } = session;
+  if (text === undefined) return await client.audience.requests({ unknown, limit, signal });
+  if (canonicalClient(text) !== null) return await client.audience.requests({ address: text, limit, signal });
+  return await client.audience.requests({ host: text, limit, signal }).catch(async (error: unknown) => {
+    if (statusOf(error) !== 404) throw error;
+    const { host } = await readNamed(text, session);
+    return await client.audience.requests({ host: host.name ?? text, limit, signal });
+  });
+}
+
+export function warnOfSilence(silent: readonly SilentNode[], { warn }: Pick<ManageSession, 'warn'>): void {
+  for (const { node, reason } of silent) warn(`node ${node} has not answered: ${reason}`);
+}
+
+function formatRequests(requests: readonly GuestRequest[]): string {
+  if (requests.length === 0) return 'No request is known.';
+  const rows = requests.map((one) => [
+    ago(one.time),
+    String(one.node),
+    one.identified ? one.address : `via ${one.address}`,
+    one.host ?? '-',
+    `${one.method} ${one.path}`,
+    String(one.status ?? '-'),
+    String(one.version),
+    String(one.count),
+    [one.waiting ? `${one.kind} is open` : null, one.claim ? formatClaim(one.claim) : null, one.reason]
+      .filter((note) => note !== null)
+      .join('; '),
+  ]);
+  const headings = ['WHEN', 'NODE', 'ADDRESS', 'HOST', 'REQUEST', 'STATUS', 'VERSION', 'COUNT', 'NOTE'];
+  return formatTable([headings, ...rows.map((row) => row.map(printable))]).replace(/ +$/gm, '');
+}
+
+function formatClaim(claim: Claim): string {
+  return 'applied' in claim ? `applied ${claim.applied}` : `failed ${claim.failed} at ${claim.step}`;
+}
+
+function notesOn({ truncated, gaps }: GuestRequests): string[] {
+  const notes = gaps.map(({ node, cause, time }) => {
+    if (cause === 'restart')
+      return `Node ${node} restarted ${ago(time)}, and has forgotten earlier requests.`;
+    if (cause === 'limit') return `Node ${node} had no room for a new address ${ago(time)}.`;
+    return 'The requests to removed nodes are lost.';
+  });
+  return [...(truncated ? ['There are older requests than these.'] : []), ...new Set(notes)];
+}

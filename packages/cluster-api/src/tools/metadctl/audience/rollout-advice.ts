@@ -1,0 +1,58 @@
+import type { AppliedState, Rollout, SilentNode } from '@metad/metad-api/client';
+import { formatMs } from '../../../common/values/values.ts';
+
+interface Asked {
+  readonly wait?: true;
+  readonly active?: number;
+  readonly applied?: true;
+}
+
+/** What the result of a rollout does not show, and how to go on. */
+export function adviceOn(rollout: Rollout<AppliedState>, asked: Asked): string[] {
+  const { version, counts, hosts, silent, exact, unkept = version } = rollout;
+  const later = [rollout, ...hosts].find(({ supersededBy }) => supersededBy)?.supersededBy;
+  const lines = adviceOnClaims(rollout, asked);
+  if (later)
+    lines.push(
+      `Version ${later} has replaced this one. Follow it with metadctl rollout ${later}${asked.applied ? ' --applied' : ''}, or make the change again.`,
+    );
+  else if (counts.behind > 0 && asked.wait)
+    lines.push(
+      'metadctl requests HOST shows how a host asks. --active TIME leaves out those that have stopped asking earlier.',
+    );
+  if (counts.unknown > 0) lines.push(...silent.map((node) => adviceOnSilence(node, asked)));
+  if (counts.unknown > 0 && silent.length === 0) {
+    lines.push(
+      'A host that never asks stays unknown. --active TIME counts only recent requests and restarts.',
+    );
+    if (asked.applied)
+      lines.push('So does one that asks a node of release 0.4.0. metadctl status shows the releases.');
+  }
+  if (exact) return lines;
+  return [
+    ...lines,
+    unkept === version
+      ? 'The changes of this version are not kept, so it counts as a change of everything.'
+      : `The changes of the later version ${unkept} are not kept, and may have replaced these. Follow that version too.`,
+  ];
+}
+
+function adviceOnClaims({ version, counts }: Rollout<AppliedState>, { applied }: Asked): string[] {
+  if (counts.failed)
+    return [
+      `The log of a failed host has the cause. Correct it there or in the data, or run metadctl undo ${version}.`,
+    ];
+  if (!applied || counts.delivered === 0) return [];
+  return [
+    'A delivered host has not said that it has applied the version. Check its metad-agent, or add applied=VERSION to its requests.',
+    'Without --applied, it passes. --active TIME leaves out hosts that have stopped asking earlier.',
+  ];
+}
+
+function adviceOnSilence({ node, awaySince }: SilentNode, { active }: Asked): string {
+  const remedy = `start or repair it, or run metadctl member remove ${node} and use --active TIME`;
+  if (awaySince === undefined) return `Node ${node} may have requests that count: ${remedy}.`;
+  const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;
+  const shorter = active === undefined || active >= awayMs ? 'with an --active time below that' : 'again';
+  return `Node ${node} has been away for ${formatMs(awayMs)}. Run this ${shorter} to leave it out, or start it.`;
+}

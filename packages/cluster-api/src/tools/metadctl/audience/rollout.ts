@@ -1,0 +1,196 @@
+import { setTimeout } from 'node:timers/promises';
+import type { AppliedState, Rollout, RolloutHost } from '@metad/metad-api/client';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { duration, formatMs } from '../../../common/values/values.ts';
+import { ago, printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { flagOf } from '../command/flag.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { hideProgress, showProgress } from '../command/progress.ts';
+import { parseVersion } from '../data/history.ts';
+import { limitUpTo, warnOfSilence } from './requests.ts';
+import { adviceOn } from './rollout-advice.ts';
+
+interface RolloutFlags {
+  readonly wait?: true;
+  readonly timeout: number;
+  readonly active?: number;
+  readonly applied?: true;
+  readonly state?: readonly AppliedState[];
+  readonly limit: number;
+}
+
+type Found = Rollout<AppliedState>;
+
+const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
+const STATES: readonly AppliedState[] = [...CLAIMED_STATES, 'delivered', 'behind', 'idle', 'unknown'];
+const MAX_NAMED_FAILURES = 3;
+const LIMITS = { standard: 100, max: 1000 };
+const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
+const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
+/** A look that passes is repeated if the start of its window may have moved by more than this. */
+const MAX_DELAY_MS = 1000;
+const MIN_PAUSE_MS = 250;
+/** The last look may outlast the time limit by this much, if a node is slow. */
+const LAST_READ_MS = 20_000;
+
+const NOTES = `
+A host is delivered if it was sent the changed values, behind if it asks for
+them and was not sent them, and idle if it has never asked for them. It is
+unknown if a restart, a limit or a silent node hides its requests.
+
+With --wait, the exit code is 0 when no host is behind or unknown, and 1 if
+some still are after the time limit. It is 1 at once if a later version has
+replaced a change before a host was sent it.
+
+With --applied, a host must also say in its requests that it has applied the
+version, as metad-agent does. One that is only delivered does not pass. With
+--wait, the exit code is 1 at once if a host says that it has failed.`;
+
+/** `rollout`: who has been sent a version. */
+export function rolloutCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'rollout',
+    'Show which hosts were sent the changes of a version, and which are behind.',
+  )
+    .argument('<version>', 'The version of a write', parseVersion)
+    .option('--wait', 'Wait until no host is behind or unknown')
+    .option('--applied', 'Require that the hosts say they have applied the version')
+    .addOption(
+      new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
+        .argParser(flagOf(duration(WAIT_MS)))
+        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard))
+        .implies({ wait: true }),
+    )
+    .option(
+      '--active <time>',
+      'Count only open requests, and those since this time before the command began',
+      flagOf(duration(ACTIVE_MS)),
+    )
+    .option('--state <states>', 'List the hosts in these states instead of behind,unknown', parseStates)
+    .option('--limit <number>', 'Maximum number of hosts to list', limitUpTo(LIMITS.max), LIMITS.standard)
+    .addHelpText('after', NOTES)
+    .action((version: number, flags: RolloutFlags, command: Command) => {
+      const claimed = flags.state?.find((state) => CLAIMED_STATES.includes(state));
+      if (claimed && !flags.applied) throw new CommandError(`--state ${claimed} needs --applied`, EXIT.usage);
+      return withClient(command, options, async (session) => {
+        const rollout = await follow(version, flags, session).finally(hideProgress);
+        warnOfSilence(rollout.silent, session);
+        session.show(rollout, {
+          table: () => formatRollout(rollout, flags),
+          value: () => rollout.hosts.map(nameOf).join('\n'),
+        });
+        if (!flags.wait || rollout.complete) return;
+        if (session.output !== 'table') for (const line of adviceOn(rollout, flags)) session.warn(line);
+        throw new CommandError(failureOf(rollout, flags));
+      });
+    });
+}
+
+function failureOf({ version, counts, hosts, supersededBy: later }: Found, flags: RolloutFlags): string {
+  const { failed = 0, delivered, behind, unknown } = counts;
+  if (failed > 0) {
+    const named = hosts
+      .flatMap((one) =>
+        one.state === 'failed' && one.claim && 'step' in one.claim
+          ? `${printable(nameOf(one))} at the step ${one.claim.step}`
+          : [],
+      )
+      .slice(0, MAX_NAMED_FAILURES);
+    const more = failed - named.length;
+    const rest = `${numberOf(more)} ${more === 1 ? 'host' : 'hosts'} that --state failed lists`;
+    return `version ${version} has failed on ${[...named, ...(more > 0 ? [rest] : [])].join(', and on ')}`;
+  }
+  const [goal, proof] = flags.applied ? ['applied', 'had applied it'] : ['delivered', 'was sent it'];
+  if (later)
+    return `version ${version} can't be ${goal} any more: version ${later} has replaced it before every host ${proof}`;
+  const unapplied = flags.applied ? `${numberOf(delivered)} only delivered, ` : '';
+  return `version ${version} is not ${goal} after ${formatMs(flags.timeout)}: ${unapplied}${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
+}
+
+function parseStates(text: string): AppliedState[] {
+  const states = text.split(',').map((name) => STATES.find((state) => state === name));
+  if (states.every((state) => state !== undefined)) return states;
+  throw new InvalidArgumentError(`Expected some of ${STATES.join(', ')}, separated by commas.`);
+}
+
+async function follow(
+  version: number,
+  flags: RolloutFlags,
+  { client, signal }: ManageSession,
+): Promise<Found> {
+  const { state: states, limit, active, wait, timeout } = flags;
+  const startedAt = performance.now();
+  const endsAt = startedAt + (wait ? timeout : 0);
+  for (let [begunAt, marginMs] = [startedAt, 0]; ; begunAt = performance.now()) {
+    // The window keeps its start. Otherwise a host that the change has killed would become idle.
+    const activeMs = active && Math.min(active + begunAt - startedAt + marginMs, ACTIVE_MS.max);
+    const query = {
+      applied: flags.applied === true,
+      states,
+      limit,
+      signal,
+      activeSeconds: activeMs && Math.ceil(activeMs / 1000),
+    };
+    // One look may take as long as the whole wait, so that the command outlasts a lost quorum.
+    const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);
+    const rollout = await client.audience.rollout(version, { ...query, timeoutMs });
+    const now = performance.now();
+    // The node counts from the arrival of the request, which an election may have delayed.
+    const isLate =
+      wait && active !== undefined && rollout.complete && now - begunAt > marginMs + MAX_DELAY_MS;
+    if (isLate) {
+      marginMs = now - begunAt;
+      continue;
+    }
+    if (rollout.complete || rollout.supersededBy || rollout.counts.failed || now >= endsAt) return rollout;
+    showProgress(summaryOf(rollout));
+    // A look at a large fleet takes a while. The node is left alone for as long again.
+    await setTimeout(Math.min(Math.max(MIN_PAUSE_MS, now - begunAt), endsAt - now), undefined, { signal });
+  }
+}
+
+function numberOf(count: number): string {
+  return count.toLocaleString('en');
+}
+
+function summaryOf({ version, counts }: Found): string {
+  const parts = STATES.flatMap((state) =>
+    counts[state] === undefined ? [] : `${numberOf(counts[state])} ${state}`,
+  );
+  return `Version ${version}: ${parts.join(', ')}.`;
+}
+
+function nameOf({ host, address, range }: RolloutHost<AppliedState>): string {
+  return host ?? address ?? range ?? '';
+}
+
+function formatRollout(rollout: Found, flags: RolloutFlags): string {
+  const { hosts, truncated, counts } = rollout;
+  const rows = hosts.map((one) => [
+    one.state,
+    one.host ?? '-',
+    one.address ?? one.range ?? '-',
+    String(one.node ?? '-'),
+    one.path ?? '-',
+    String(one.version ?? '-'),
+    one.time === null ? '-' : ago(one.time),
+    [one.waiting ? 'waiting' : null, one.reason].filter((note) => note !== null).join('; '),
+  ]);
+  const headings = ['STATE', 'HOST', 'ADDRESS', 'NODE', 'PATH', 'SENT', 'ASKED', 'NOTE'];
+  const table = formatTable([headings, ...rows.map((row) => row.map(printable))]).replace(/ +$/gm, '');
+  return [
+    ...(rows.length > 0 ? [table] : []),
+    ...(truncated ? ['  … and more'] : []),
+    ...adviceOn(rollout, flags),
+    STATES.some((state) => counts[state])
+      ? summaryOf(rollout)
+      : `Version ${rollout.version} concerns no host.`,
+  ].join('\n');
+}

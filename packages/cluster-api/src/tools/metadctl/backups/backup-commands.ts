@@ -1,0 +1,217 @@
+import { tmpdir } from 'node:os';
+import { readDuration } from '@metad/metad-api/internal';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { removeAbandonedCopies } from '../../../common/backup-streams/temporary-copy.ts';
+import { SETTINGS } from '../../../server/config/settings.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { flagOf } from '../command/flag.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  outputOption,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { Folder } from '../places/folder.ts';
+import { inFile, isDirectory, isUrl } from '../places/place.ts';
+import { encrypterFor } from './age.ts';
+import { backUp } from './backup.ts';
+import { backUpToPlace } from './backup-to-place.ts';
+import { OBJECT_URL, placeAt, type SourceFlags } from './choose.ts';
+import { type ListFlags, list } from './list.ts';
+import { type RestoreFlags, restore } from './restore.ts';
+import { verify } from './verify.ts';
+
+/** The commands that take, list, check and restore backups. */
+export const BACKUP_COMMANDS = {
+  backup: backupCommand,
+  backups: listCommand,
+  restore: restoreCommand,
+  verify: verifyCommand,
+};
+
+function backupCommand(options: ProgramOptions): Command {
+  return manageCommand('backup', 'Back up a running cluster to a file, a pipe, a folder or a bucket.')
+    .argument(
+      '<target>',
+      'A file, - for standard output, a folder (it exists, or ends in /), or s3://BUCKET/PREFIX',
+    )
+    .option('--recipient <key>', 'Compress and encrypt for this public key of age. Can be repeated', collect)
+    .option(
+      '--keep <count>',
+      "In a folder or bucket, remove this cluster's backups beyond this number (default: all)",
+      parseKeep,
+    )
+    .option(
+      '--every <time>',
+      'In a folder or bucket, make only one backup in each period of this length, such as 1d',
+      parsePeriod,
+    )
+    .option('--force', 'Replace the file if it exists')
+    .option('--local', 'Save the state of this node as it is. This works without a majority')
+    .action((target: string, flags: BackupFlags, command: Command) =>
+      withClient(command, options, (session) => backUpTo(target, flags, session)),
+    )
+    .addHelpText('after', `${BACKUP_NOTES}${BUCKET_NOTES}`);
+}
+
+interface BackupFlags {
+  readonly recipient?: readonly string[];
+  readonly keep?: number | 'all';
+  /** In milliseconds. */
+  readonly every?: number;
+  readonly force?: boolean;
+  readonly local?: boolean;
+}
+
+async function backUpTo(target: string, flags: BackupFlags, session: ManageSession): Promise<void> {
+  const { recipient, keep = 'all', every: everyMs, force = false, local = false } = flags;
+  const {
+    client: { cluster },
+    signal,
+    print,
+    warn,
+  } = session;
+  // Also a run that is skipped, or that reaches no node, cleans up after a killed one.
+  await inFile(tmpdir(), removeAbandonedCopies, 'clean');
+  const encrypt = recipient && (await encrypterFor(recipient));
+  if (!isUrl(target) && !target.endsWith('/') && !isDirectory(target)) {
+    if (flags.keep !== undefined || everyMs !== undefined)
+      throw new CommandError(
+        `--keep and --every need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(target)}; end a new folder in /`,
+        EXIT.usage,
+      );
+    return backUp(cluster, { file: target, replaces: force, local, encrypt, signal, print });
+  }
+  if (isUrl(target) && OBJECT_URL.test(target))
+    throw new CommandError(
+      'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX',
+      EXIT.usage,
+    );
+  const place = placeAt(target, { interruption: () => signal });
+  if (place instanceof Folder) place.create();
+  else if (!encrypt) warn('without --recipient, whoever can read the bucket can read all data');
+  return backUpToPlace({
+    cluster,
+    place,
+    local,
+    encrypt,
+    keep: keep === 'all' ? null : keep,
+    everyMs,
+    signal,
+    print,
+    warn,
+  });
+}
+
+const MAX_KEEP = 100_000;
+const MAX_PERIOD_MS = 366 * 86_400_000;
+
+function parseKeep(text: string): number | 'all' {
+  if (text === 'all') return text;
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_KEEP) return Number(text);
+  throw new InvalidArgumentError(`expected a number from 1 to ${MAX_KEEP}, or all`);
+}
+
+function parsePeriod(text: string): number {
+  const ms = readDuration(text);
+  if (ms > 0 && ms <= MAX_PERIOD_MS && ms % 1000 === 0) return ms;
+  throw new InvalidArgumentError('expected whole seconds up to 366d, such as 1h or 1d');
+}
+
+function collect(text: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, text];
+}
+
+function clusterOption(): Option {
+  return new Option(
+    '--cluster <id>',
+    'Only the backups of this cluster. The beginning of its id is enough',
+  ).argParser((text) => {
+    if (/^[\w-]{1,64}$/.test(text)) return text;
+    throw new InvalidArgumentError('expected the id of a cluster, or its beginning');
+  });
+}
+
+function identityOption(): Option {
+  const help = 'File from age-keygen with a private key, or - for standard input. Can be repeated';
+  return new Option('--identity <file>', help).argParser<string[]>(collect);
+}
+
+function listCommand(options: ProgramOptions): Command {
+  return new Command('backups')
+    .description('List the backups in a folder or a bucket.')
+    .argument('<place>', 'A folder, or s3://BUCKET/PREFIX')
+    .addOption(clusterOption())
+    .addOption(outputOption())
+    .action((place: string, flags: ListFlags) => list(place, flags, options))
+    .addHelpText('after', `${BUCKET_NOTES}\n${EXIT_CODES}`);
+}
+
+function restoreCommand(options: ProgramOptions): Command {
+  return new Command('restore')
+    .description('Create the data directory of a new cluster from a backup.')
+    .argument('<source>', 'A backup, - for standard input, or a folder or s3://BUCKET/PREFIX for its newest')
+    .requiredOption('--data_dir <path>', 'Data directory to create', flagOf(SETTINGS.shape.data_dir))
+    .addOption(
+      new Option('--id <id>', 'Number of the new node').argParser(flagOf(SETTINGS.shape.id)).default(1),
+    )
+    .addOption(
+      new Option('--advertise_cluster <address>', 'Address at which other nodes will reach the new node')
+        .argParser(flagOf(SETTINGS.shape.advertise_cluster))
+        .default(DEFAULT_ADDRESS, DEFAULT_ADDRESS),
+    )
+    .option('--keep_sessions', 'Keep the session modes of a backup from 0.2.0, too')
+    .addOption(identityOption())
+    .addOption(clusterOption())
+    .action((source: string, flags: RestoreFlags) => restore(source, flags, options))
+    .addHelpText('after', `${RESTORE_NOTES}${BUCKET_NOTES}\n${EXIT_CODES}`);
+}
+
+function verifyCommand(options: ProgramOptions): Command {
+  return new Command('verify')
+    .description('Check a backup, or the data directory of a stopped node.')
+    .argument(
+      '<source...>',
+      'Backups, folders or s3://BUCKET/PREFIX for their newest, or one data directory. Several backups are also compared',
+    )
+    .addOption(identityOption())
+    .addOption(clusterOption())
+    .action((paths: readonly string[], flags: SourceFlags) => verify(paths, flags, options))
+    .addHelpText('after', `${VERIFY_NOTES}${BUCKET_NOTES}\n${EXIT_CODES}`);
+}
+
+const DEFAULT_ADDRESS = '127.0.0.1:21001';
+
+const EXIT_CODES = 'Exit code: 0 on success, 1 on failure, 2 for invalid arguments.';
+
+const BACKUP_NOTES = `
+In a folder or a bucket, the backup is compressed and gets its own name, and the
+cluster records it for status and check health. Without a majority it is a local
+one. A local backup is not recorded, and removes no older ones.
+`;
+
+const BUCKET_NOTES = `
+A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also read are
+AWS_ENDPOINT_URL, AWS_REGION, AWS_SESSION_TOKEN, AWS_CA_BUNDLE and
+AWS_S3_ADDRESSING_STYLE (path or virtual).
+`;
+
+const VERIFY_NOTES = `
+The command fails when data is damaged, or when backups differ. A backup may be
+gzipped or encrypted. Pass - to read one from standard input.
+
+To check that all nodes have the same data, back up each node with --local while
+no client writes. Then verify these backups together.
+`;
+
+const RESTORE_NOTES = `
+Restore on one node only: each restore makes a separate cluster. Start the other
+nodes with empty data directories and --standby, then run metadctl member add.
+
+The new cluster has one node. Nodes of the old cluster can't join it by mistake.
+Its versions are higher than before, so clients can continue to wait for
+changes. Existing data is never replaced.
+
+To restore a backup when a node starts, use metad --restore.
+`;

@@ -1,0 +1,110 @@
+import { readdirSync } from 'node:fs';
+import type { BackupInput } from '../../../common/backup-streams/backup-input.ts';
+import { QUARANTINE_FILE } from '../../../server/node/membership/data-directory.ts';
+import { shortTime } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ProgramOptions } from '../command/manage-command.ts';
+import { Bucket } from '../places/bucket.ts';
+import { Folder } from '../places/folder.ts';
+import { isDirectory, isUrl, type Place } from '../places/place.ts';
+import { decrypterFor } from './age.ts';
+import { isFuture, listBackups, newestOf, readName, type StoredBackup } from './catalogue.ts';
+
+/** The flags of the commands that read backups. */
+export interface SourceFlags {
+  readonly identity?: readonly string[];
+  /** An id, or its beginning. */
+  readonly cluster?: string;
+}
+
+/** A URL that ends like this names an object. Any other names a prefix. */
+export const OBJECT_URL = /^(.+:\/\/.+\/)([^/]+\.(?:backup|gz|age))$/;
+
+export function placeAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): Place {
+  return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
+}
+
+/** Whether a directory is meant for backups, and has no file of a node. A data directory stays one, however damaged it is. */
+export function isBackupFolder(path: string, { identity, cluster }: SourceFlags): boolean {
+  try {
+    const names = readdirSync(path);
+    const isOfNode = (name: string) => name === QUARANTINE_FILE || /^(?:log|state(?:-\d+)?)\.db/.test(name);
+    if (names.some(isOfNode)) return false;
+    return (identity ?? cluster) !== undefined || names.some((name) => readName({ name, bytes: 0 }) !== null);
+  } catch {
+    return false;
+  }
+}
+
+/** Reads the keys, and returns a function that finds the backup which an argument stands for. */
+export async function inputFinder(
+  sources: readonly string[],
+  { identity = [], cluster }: SourceFlags,
+  options: ProgramOptions,
+): Promise<(source: string) => Promise<BackupInput>> {
+  if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
+    const content = identity.includes('-') ? 'a backup or a key' : 'one backup';
+    throw new CommandError(`standard input holds ${content}; pass - only once`, EXIT.usage);
+  }
+  const decrypt = identity.length === 0 ? undefined : await decrypterFor(identity);
+  const common = { decrypt, interruption: options.interruption };
+  return async (source) => {
+    const [, parent, object] = (isUrl(source) && OBJECT_URL.exec(source)) || [];
+    const isPlace = isUrl(source) ? object === undefined : isDirectory(source);
+    if (!isPlace && cluster !== undefined)
+      throw new CommandError(
+        `--cluster chooses in a folder or a prefix, and ${source} is neither`,
+        EXIT.usage,
+      );
+    if (!isPlace && !isUrl(source)) return { ...common, path: source };
+    const place = placeAt(parent ?? source, options);
+    const name = object ?? choose(await listBackups(place), place, cluster).name;
+    // Anybody who can write there can make a plain one, even without a public key.
+    const mustBeEncrypted = isPlace && decrypt !== undefined;
+    return { ...common, mustBeEncrypted, path: place.location + name, open: place.read?.bind(place, name) };
+  };
+}
+
+/** Those of the clusters whose ids begin like this. */
+export function ofCluster(backups: readonly StoredBackup[], beginning = ''): StoredBackup[] {
+  return backups.filter(({ cluster }) => cluster.startsWith(beginning.toLowerCase()));
+}
+
+const MAX_LISTED_CLUSTERS = 10;
+
+function choose(
+  all: readonly StoredBackup[],
+  { location }: Place,
+  cluster: string | undefined,
+): StoredBackup {
+  const now = Date.now();
+  const backups = ofCluster(all, cluster);
+  if (all.length === 0)
+    throw new CommandError(
+      `${location} has no backups with the names that metadctl gives them; name a file to use another`,
+    );
+  if (backups.length === 0)
+    throw new CommandError(
+      `${location} has no backups of the cluster ${cluster}, only of ${listClusters(all)}`,
+    );
+  if (new Set(backups.map((backup) => backup.cluster)).size > 1)
+    throw new CommandError(
+      `${location} has backups of several clusters; choose one with --cluster: ${listClusters(backups)}`,
+    );
+  const newest = newestOf(backups, now);
+  const future = backups.findLast((backup) => isFuture(backup, now));
+  const advice = 'check the clock of this machine, and who can write there. To use it anyway, name it';
+  const fault = `${location}${future?.name} is dated in the future, so it is not chosen; ${advice}`;
+  if (newest === undefined) throw new CommandError(fault);
+  if (future !== undefined) process.stderr.write(`metadctl: warning: ${fault}\n`);
+  return newest;
+}
+
+/** The one with the latest backup first. */
+function listClusters(backups: readonly StoredBackup[]): string {
+  const clusters = [...Map.groupBy(backups.toReversed(), ({ cluster }) => cluster)];
+  const shown = clusters
+    .slice(0, MAX_LISTED_CLUSTERS)
+    .map(([id, [last]]) => `${id} (last ${shortTime(new Date(last?.time ?? 0).toISOString())})`);
+  return [...shown, ...(clusters.length > shown.length ? ['and more'] : [])].join(', ');
+}

@@ -1,0 +1,99 @@
+import { open, rm } from 'node:fs/promises';
+import { addAbortSignal, pipeline, type Readable } from 'node:stream';
+import { createGzip } from 'node:zlib';
+import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
+import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { formatBytes } from '../../shared/text.ts';
+import { CommandError } from '../command/command-error.ts';
+import { backupLines } from '../command/describe.ts';
+import { inFile, writePrivately } from '../places/place.ts';
+import type { Encrypt } from './age.ts';
+
+/** Writes a backup from a node to a new file, and verifies it. */
+export async function download(body: Readable, file: string): Promise<SnapshotManifest> {
+  // The iteration reports errors, but it starts only when the file is open.
+  body.on('error', () => undefined);
+  async function* chunks(): AsyncIterable<Buffer> {
+    try {
+      yield* body;
+    } catch (error) {
+      throw new CommandError(`the node sent an incomplete backup: ${reasonOf(error)}`);
+    }
+  }
+  try {
+    await writeAnew(file, chunks());
+  } finally {
+    body.destroy();
+  }
+  return verifyBackup(file);
+}
+
+/** Removes an existing file first: it may belong to an earlier attempt, or be a link to a file of another user. */
+export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  return inFile(file, async () => {
+    await rm(file, { force: true });
+    await writePrivately(file, content);
+  });
+}
+
+export interface VerifiedCopy {
+  readonly manifest: SnapshotManifest;
+  /** See `backupLines`. */
+  readonly lines: string;
+  /** Can be read once. */
+  readonly content: Readable;
+}
+
+const CHUNK_BYTES = 256 * 1024;
+
+/**
+ * Downloads a backup into `TMPDIR`, and verifies it. Only SQLite needs the file's name. So `use` gets a file without one, which
+ * neither SIGKILL nor a power cut can leave behind.
+ */
+export async function withVerifiedCopy<T>(
+  body: Readable,
+  use: (copy: VerifiedCopy) => Promise<T>,
+): Promise<T> {
+  let content: Readable | undefined;
+  try {
+    const copy = await withTemporaryCopy({ name: 'the downloaded backup' }, async (file) => {
+      const manifest = await download(body, file);
+      const lines = backupLines(file, manifest);
+      content = (await open(file)).createReadStream({ highWaterMark: CHUNK_BYTES });
+      return { manifest, lines, content };
+    });
+    return await use(copy);
+  } finally {
+    body.destroy();
+    content?.destroy();
+  }
+}
+
+/** Yields a copy compressed with gzip, and then encrypted if `encrypt` is given. */
+export async function* packed(
+  { content }: VerifiedCopy,
+  { encrypt, signal }: { readonly encrypt?: Encrypt | undefined; readonly signal: AbortSignal },
+): AsyncIterable<Uint8Array> {
+  const plain = addAbortSignal(signal, content);
+  // Each error also destroys the last stream, so the iteration throws it.
+  const compressed = pipeline(plain, createGzip({ chunkSize: CHUNK_BYTES }), () => undefined);
+  try {
+    yield* encrypt?.(compressed) ?? compressed;
+  } finally {
+    compressed.destroy();
+  }
+}
+
+/** `verdict` is like `verified, encrypted`. */
+export function summary(
+  name: string,
+  {
+    bytes,
+    startedMs,
+    verdict,
+  }: { readonly bytes: number; readonly startedMs: number; readonly verdict: string },
+): string {
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+  return `wrote ${name}: ${formatBytes(bytes)} in ${seconds} s, ${verdict}`;
+}

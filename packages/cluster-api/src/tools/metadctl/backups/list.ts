@@ -1,0 +1,50 @@
+import { formatBytes, shortTime } from '../../shared/text.ts';
+import type { ProgramOptions } from '../command/manage-command.ts';
+import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
+import { isFuture, listBackups, newestOf } from './catalogue.ts';
+import { ofCluster, placeAt, type SourceFlags } from './choose.ts';
+
+export interface ListFlags extends Pick<SourceFlags, 'cluster'> {
+  readonly output: OutputForm;
+}
+
+/** Prints the backups of a folder or a prefix, the oldest first. It reads only their names. */
+export async function list(
+  text: string,
+  { cluster, output }: ListFlags,
+  options: ProgramOptions,
+): Promise<void> {
+  const place = placeAt(text, options);
+  const backups = ofCluster(await listBackups(place), cluster);
+  const now = Date.now();
+  const newest = new Set(
+    [...Map.groupBy(backups, (one) => one.cluster).values()].map((own) => newestOf(own, now)),
+  );
+  const items = backups.map((backup) => ({
+    name: backup.name,
+    location: place.location + backup.name,
+    cluster: backup.cluster,
+    time: new Date(backup.time).toISOString(),
+    version: backup.version,
+    bytes: backup.bytes,
+    encrypted: backup.isEncrypted,
+    local: backup.isLocal,
+    future: isFuture(backup, now),
+    newest: newest.has(backup),
+  }));
+  const rows = items.map((item) => [
+    shortTime(item.time),
+    String(item.version),
+    formatBytes(item.bytes),
+    item.name,
+    item.future ? 'dated in the future' : item.newest ? 'newest' : '',
+  ]);
+  const formatted = formatDocument(items, output, {
+    table: () =>
+      rows.length === 0
+        ? `${place.location} has no backups${cluster === undefined ? '' : ' of this cluster'}`
+        : formatTable([['TIME', 'VERSION', 'SIZE', 'NAME', ''], ...rows]).replace(/ +$/gm, ''),
+    value: () => items.map(({ location }) => location).join('\n'),
+  });
+  if (formatted !== '') options.print(formatted);
+}

@@ -1,0 +1,32 @@
+import type { NodeId } from '@metad/raft-core';
+import { inputName } from '../../../common/backup-streams/backup-input.ts';
+import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/node/membership/data-directory.ts';
+import type { ProgramOptions } from '../command/manage-command.ts';
+import { inputFinder, type SourceFlags } from './choose.ts';
+
+export interface RestoreFlags extends SourceFlags {
+  readonly data_dir: string;
+  readonly id: NodeId;
+  readonly advertise_cluster: string;
+  readonly keep_sessions?: true;
+}
+
+/** Creates a data directory from a backup and prints the next steps. Rejects with a StoreError. */
+export async function restore(source: string, flags: RestoreFlags, options: ProgramOptions): Promise<void> {
+  const { data_dir, id, advertise_cluster, keep_sessions } = flags;
+  const { print } = options;
+  const findInput = await inputFinder([source], flags, options);
+  const input = await findInput(source);
+  const restored = await restoreFrom(input, {
+    dataDir: data_dir,
+    node: id,
+    addr: advertise_cluster,
+    keepsSessions: keep_sessions,
+  });
+  print(`restored ${inputName(input.path)} (version ${restored.backup.version}) to ${data_dir}`);
+  print(`  checksum ${restored.backup.checksum}`);
+  print(`  new cluster ${restored.cluster} with node ${id}, at version ${restored.version}`);
+  print(`  to start it: metad --id ${id} --data_dir ${data_dir} --listen_cluster ${advertise_cluster}`);
+  for (const line of ONE_RESTORE_ADVICE) print(line);
+  if (restored.warning !== null) print(`WARNING: ${restored.warning}`);
+}

@@ -1,0 +1,165 @@
+import { isAtOrBelow } from '@metad/kv-store';
+import { dataPathOf, ERASES_HIDDEN_LEVEL } from '@metad/kv-store/internal';
+import type { ErasePreview } from '@metad/metad-api/client';
+import { type Command, Option } from 'commander';
+import { duration, formatMs } from '../../../common/values/values.ts';
+import { isInvited, listNodes, type Member } from '../../shared/cluster-view.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { confirm } from '../command/confirm.ts';
+import { flagOf } from '../command/flag.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { waitUntil } from '../command/progress.ts';
+import { expectLevel } from '../grants/level.ts';
+import { readCluster } from './cluster-view.ts';
+
+const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
+
+interface EraseFlags {
+  readonly host?: string;
+  readonly yes?: true;
+  readonly dry_run?: true;
+  readonly timeout: number;
+}
+
+/** `erase`: removes old values for good, and waits until they have left the files of all nodes. */
+export function eraseCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'erase',
+    'Remove the old values of a path or a host from the history and from all disks.',
+  )
+    .argument('[path]', 'Erase at and below this path of the data')
+    .option('--host <name>', 'Erase the old boot files and data of this host, which may be removed')
+    .option('--yes', 'Erase without a question')
+    .option('--dry_run', 'Show what would be erased, and change nothing')
+    .addOption(
+      new Option('--timeout <time>', 'How long to wait for the nodes')
+        .argParser(flagOf(duration(WAIT_MS)))
+        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
+    )
+    .action((given: string | undefined, flags: EraseFlags, command: Command) => {
+      const path = pathOf(given, flags.host);
+      return withClient(command, options, (session) => erase(path, flags, session));
+    });
+}
+
+function pathOf(path: string | undefined, host: string | undefined): string {
+  if (host === undefined && path?.startsWith('/')) return path;
+  if (path === undefined && host !== undefined && !/^\.{0,2}$|\//.test(host)) return dataPathOf(host);
+  throw new CommandError('name either a path that starts with "/", or a host with --host NAME', EXIT.usage);
+}
+
+async function erase(path: string, flags: EraseFlags, session: ManageSession): Promise<void> {
+  const { client, signal, output, print, show, warn } = session;
+  await expectLevel('an erase', session);
+  const preview = await client.previewErase(path, { signal });
+  const hidden = await findHidden(preview, session);
+  if (preview.versions === 0 && hidden?.length === 0)
+    warn(`the history has no old value at ${preview.path}; check the spelling`);
+  if (preview.present)
+    warn(`${preview.path} has present values, which stay; delete or replace a secret first`);
+  const isErased = preview.hidden?.erased ?? false;
+  const text = describe(preview, isErased ? (hidden ?? []) : []);
+  const left = isErased ? null : describeLeft(hidden);
+  if (left !== null) warn(left);
+  if (flags.dry_run) return show(preview, { table: () => text, value: () => String(preview.versions) });
+  if (output === 'table') print(text);
+  if (!flags.yes) await confirm(`Erase ${printable(preview.path)} for good?`, signal);
+  const { version } = await client.erase(path, { signal });
+  if (output === 'table') print(`Erased in version ${version}. Each node now rewrites its files.`);
+  const late = await waitForNodes(version, flags.timeout, session);
+  show(
+    { version, unfinished: late.map(({ id }) => id), ...(left !== null && { warnings: [left] }) },
+    {
+      table: () =>
+        late.length === 0
+          ? `${DONE}${left === null ? '' : ' Hidden values were not erased.'}`
+          : describeLate(late, version),
+      value: () => String(version),
+    },
+  );
+  if (late.length === 0) return;
+  throw new CommandError(
+    `${listNodes(late)} may still have the values. Each finishes by itself as soon as it can; watch metadctl status. Removed nodes keep theirs`,
+    EXIT.unavailable,
+  );
+}
+
+const DONE = 'All nodes have finished. Earlier backups and removed nodes still have the values.';
+
+const MAX_NAMED = 10;
+
+function describe({ path, versions }: ErasePreview, hidden: readonly string[]): string {
+  const count = versions === 1 ? '1 version has' : `${versions} versions have`;
+  const old = `${count} old values at ${printable(path)}. After an erase, these can't be undone.`;
+  return hidden.length === 0 ? old : `${old}\nIt also removes ${listOf(hidden)}.`;
+}
+
+function describeLeft(hidden: readonly string[] | null): string | null {
+  const advice = `delete the whole branch first, or erase again at feature level ${ERASES_HIDDEN_LEVEL}`;
+  if (hidden === null)
+    return `values that a branch of the same name hides stay, and this node can't list them; ${advice}`;
+  return hidden.length === 0 ? null : `the erase leaves ${listOf(hidden)}; ${advice}`;
+}
+
+function listOf(hidden: readonly string[]): string {
+  const names = [...hidden.slice(0, MAX_NAMED).map(printable), ...(hidden.length > MAX_NAMED ? ['…'] : [])];
+  return `${hidden.length} hidden ${hidden.length === 1 ? 'value' : 'values'}: ${names.join(', ')}`;
+}
+
+/** Returns the paths of the hidden values at and below the path, or null if the node can't tell. */
+async function findHidden(
+  { path, present }: ErasePreview,
+  { client, signal }: ManageSession,
+): Promise<string[] | null> {
+  if (!present) return [];
+  const hidden = await client.data.hidden(path, { signal });
+  if (hidden !== null) return [...hidden.keys()].filter((one) => isAtOrBelow(one, path));
+  const { leaves } = await client.data.firstLeaves(path, { pageSize: 1, signal });
+  return leaves.some(([leaf]) => leaf !== path) ? null : [];
+}
+
+/** Returns the members that have not finished. Does not wait for those that are down. */
+async function waitForNodes(
+  version: number,
+  timeoutMs: number,
+  { client, signal }: ManageSession,
+): Promise<Member[]> {
+  const endsAt = performance.now() + timeoutMs;
+  const readLate = async () => {
+    const { members, invited } = await readCluster(client.cluster, { signal });
+    return [...members, ...invited].filter(({ status }) => (status?.cleared_version ?? 0) < version);
+  };
+  const findObstacle = (late: readonly Member[]): string | null => {
+    const working = late.filter(mayFinish);
+    return working.length === 0 || performance.now() > endsAt ? null : `waiting for ${listNodes(working)}`;
+  };
+  return await waitUntil(readLate, findObstacle, { signal });
+}
+
+/** Whether waiting can show that the member has finished. */
+function mayFinish(member: Member): boolean {
+  const { isConnected, role, silence } = member;
+  if (isInvited(member) && silence !== null && silence.cause !== 'timeout') return false;
+  return isConnected && role !== 'quarantined';
+}
+
+function describeLate(late: readonly Member[], version: number): string {
+  const lines = late.slice(0, MAX_NAMED).map((one) => `node ${one.id}: ${obstacleOf(one, version)}`);
+  const more = late.length - lines.length;
+  return [...lines, ...(more > 0 ? [`and ${more} more; see metadctl status --all`] : [])].join('\n');
+}
+
+function obstacleOf(member: Member, version: number): string {
+  const { status, silence, address } = member;
+  if (isInvited(member) && member.isAbsent) return `is an absent invited learner (${printable(address)})`;
+  if (silence?.cause === 'noLink') return 'is an invited learner; ask the leader for its status';
+  if (status === null) return 'does not answer';
+  if ((status.erased_version ?? 0) < version) return 'has not applied the erase';
+  return printable(status.rewrite ?? 'has not begun');
+}

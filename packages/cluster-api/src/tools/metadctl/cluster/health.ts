@@ -1,0 +1,37 @@
+import { Command } from 'commander';
+import { readGuestFaults } from '../../shared/guests.ts';
+import { type Finding, findingOf, testCluster, warningsOf } from '../../shared/health.ts';
+import { CommandError } from '../command/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { readEndpoints } from './cluster-view.ts';
+
+/** `check health`: tests the cluster, and names a remedy for each failed test. */
+export function checkCommand(options: ProgramOptions): Command {
+  const health = manageCommand('health', 'Test the cluster, and say what to do about each problem.').action(
+    (_: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const view = await readEndpoints(session);
+        const results = [...testCluster(view), findingOf('endpoints', view.split)];
+        const failed = results.filter(({ passed }) => !passed);
+        const report = [
+          ...results,
+          ...warningsOf(view, await readGuestFaults(session.client.fleet, session)),
+        ];
+        session.show(report, {
+          table: () => formatTable(report.flatMap(rowsOf)),
+          value: () => failed.map(({ test }) => test).join('\n'),
+        });
+        if (failed.length > 0) throw new CommandError(`${failed.length} of ${results.length} tests failed`);
+      }),
+  );
+  return new Command('check').description('Look for problems.').addCommand(health);
+}
+
+function rowsOf({ test, passed, warning, fault, remedy }: Finding): string[][] {
+  if (passed && !warning) return [['ok', test]];
+  return [
+    [warning ? 'WARNING' : 'FAILED', `${test}: ${fault}`],
+    ['', `To repair it, ${remedy}.`],
+  ];
+}

@@ -1,0 +1,176 @@
+import type { ClusterStatus, Invitation, NewInvitation } from '@metad/metad-api/client';
+import { readDuration } from '@metad/metad-api/internal';
+import { type Command, InvalidArgumentError } from 'commander';
+import { isLoopback, parseAddress } from '../../../common/values/address.ts';
+import { formatSpan, printable, shortTime } from '../../shared/text.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+
+interface InviteFlags {
+  readonly uses: string;
+  readonly expires: string;
+  readonly remove_after: string;
+  readonly reports?: true;
+  readonly tokens?: true;
+}
+
+/** `member invite`, `member invitations` and `member revoke`: learners that join by themselves. */
+export function invitationCommands(options: ProgramOptions): Command[] {
+  const invite = manageCommand('invite', 'Make an invitation, with which learners join by themselves.')
+    .option('--uses <number>', 'How many learners may join, or unlimited', checkUses, '1')
+    .option(
+      '--expires <when>',
+      'A time from now such as 12h, a date such as 2027-01-31, or never',
+      checkExpiry,
+      '1h',
+    )
+    .option(
+      '--remove_after <time>',
+      'How long a learner may be absent before it is removed, or never',
+      checkSpan,
+      '1d',
+    )
+    .option('--reports', 'Let its learners pass on the reports of guests')
+    .option('--tokens', 'Let its learners pass on requests for identity tokens')
+    .addHelpText('after', INVITE_EXAMPLE)
+    .action((flags: InviteFlags, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        const terms = {
+          uses: isUnlimited(flags.uses) ? null : Number(flags.uses),
+          expires: isUnlimited(flags.expires) ? null : flags.expires,
+          removeAfter: isUnlimited(flags.remove_after) ? null : flags.remove_after,
+          reports: flags.reports ?? false,
+          tokens: flags.tokens ?? false,
+        };
+        const made = await client.cluster.invite(terms, { signal }).catch(explainOldNode);
+        show(made, { table: () => describeMade(made), value: () => made.invitation });
+      }),
+    );
+
+  const list = manageCommand('invitations', 'List the invitations, without their secrets.').action(
+    (_: unknown, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        const found = await client.cluster.invitations({ signal }).catch(explainOldNode);
+        show(found, {
+          table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
+          value: () => found.map(({ id }) => id).join('\n'),
+        });
+      }),
+  );
+
+  const revoke = manageCommand('revoke', 'Revoke an invitation. Its learners stay members.')
+    .argument('<invitation>', 'The id that member invitations shows', checkId)
+    .action((id: string, _: unknown, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        const revoked = await client.cluster.revokeInvitation(id, { signal });
+        const text = `revoked the invitation ${id}. Its learners stay members; to remove one, run metadctl member remove ID`;
+        show(revoked, { table: () => text, value: () => id });
+      }),
+    );
+
+  return [invite, list, revoke];
+}
+
+const INVITE_EXAMPLE = `
+For example, for a group of machines that come and go:
+
+  (umask 077 && metadctl member invite --uses unlimited --expires 90d --remove_after 10m -o value > invitation)
+  metad --invitation_file invitation`;
+
+function isUnlimited(text: string): boolean {
+  return text === 'unlimited' || text === 'never';
+}
+
+function checked(isValid: (text: string) => boolean, expected: string): (text: string) => string {
+  return (text) => {
+    if (isValid(text)) return text;
+    throw new InvalidArgumentError(`expected ${expected}`);
+  };
+}
+
+// The node checks the ranges.
+const checkUses = checked(
+  (text) => isUnlimited(text) || /^[1-9]\d{0,14}$/.test(text),
+  'a number from 1, or unlimited',
+);
+const checkSpan = checked(
+  (text) => isUnlimited(text) || readDuration(text) > 0,
+  'a time such as 10m or 1d, or never',
+);
+const checkExpiry = checked(
+  (text) => isUnlimited(text) || readDuration(text) > 0 || /^\d{4}-\d\d-\d\d/.test(text),
+  'a time such as 1h or 90d, a date such as 2027-01-31, or never',
+);
+
+/** Commander would repeat an invalid argument, and this one may be the secret. */
+function checkId(text: string): string {
+  if (/^[\da-f]{12}$/.test(text)) return text;
+  throw new CommandError(
+    'expected the 12 hex digits of an invitation; see metadctl member invitations',
+    EXIT.usage,
+  );
+}
+
+/** A node that knows invitations says by itself that the feature level is too low. */
+function explainOldNode(error: unknown): never {
+  if (statusOf(error) !== 404) throw error;
+  throw new CommandError(
+    'invitations need feature level 4; upgrade all nodes, and check the level with metadctl status',
+  );
+}
+
+function describeMade({ id, invitation, uses, expires, addresses }: NewInvitation): string {
+  const learners =
+    uses === null ? 'any number of learners' : `${uses} ${uses === 1 ? 'learner' : 'learners'}`;
+  const end = expires === null ? 'It never expires' : `It expires at ${shortTime(expires)}`;
+  const isLocal = addresses.map(parseAddress).every((address) => address !== null && isLoopback(address));
+  return [
+    invitation,
+    '',
+    `This is the invitation ${id}, for ${learners}. ${end}.`,
+    'It is a secret, and is never shown again. Save it in a file on the new machine, and run: metad --invitation_file FILE',
+    ...(isLocal
+      ? [
+          'The voters have loopback addresses, so only their own machine can join; see metad --advertise_cluster.',
+        ]
+      : []),
+  ].join('\n');
+}
+
+const HEADINGS = ['ID', 'STATE', 'USED', 'MEMBERS', 'EXPIRES', 'REMOVE AFTER', 'ALLOWS', 'AUTHOR'];
+
+function rowOf(invitation: Invitation): string[] {
+  const { id, state, used, uses, learners, expires, removeAfterSeconds, author } = invitation;
+  return [
+    id,
+    state,
+    `${used} of ${uses ?? 'unlimited'}`,
+    String(learners.length),
+    expires === null ? 'never' : shortTime(expires),
+    removeAfterSeconds === null ? 'never' : formatSpan(removeAfterSeconds * 1000),
+    (['reports', 'tokens'] as const).filter((right) => invitation[right]).join(' ') || '-',
+    printable(author) || '-',
+  ];
+}
+
+/** Returns their ids, or none if the client may not list them (403) or the cluster can't have any (404, 409). */
+export async function readValidInvitations({ client, signal }: ManageSession): Promise<string[]> {
+  try {
+    const found = await client.cluster.invitations({ signal });
+    return found.filter(({ state }) => state === 'valid').map(({ id }) => id);
+  } catch (error) {
+    if ([403, 404, 409].some((status) => statusOf(error) === status)) return [];
+    throw error;
+  }
+}
+
+/** Throws a CommandError if the node is an invited learner. `limit` continues "an invited learner, which". */
+export function refuseInvited({ invited }: ClusterStatus, id: number, limit: string): void {
+  if (invited?.[id] !== undefined) throw new CommandError(`node ${id} is an invited learner, which ${limit}`);
+}

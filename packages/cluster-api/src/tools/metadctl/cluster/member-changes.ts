@@ -1,0 +1,257 @@
+import { readNodeAddress } from '../../../common/values/address.ts';
+import { CLOSED, diagnose, LATE } from '../../shared/ailments.ts';
+import {
+  type ClusterView,
+  describeTolerance,
+  hasCaughtUp,
+  isClosed,
+  isInvited,
+  isStuck,
+  listNodes,
+  type Member,
+} from '../../shared/cluster-view.ts';
+import { findOutsider } from '../../shared/health.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { hideProgress, showProgress, waitUntil } from '../command/progress.ts';
+import { readCluster } from './cluster-view.ts';
+import { readValidInvitations, refuseInvited } from './invitations.ts';
+
+/** How long to wait for a leader, or for a new member that doesn't answer. */
+const PATIENCE_MS = 30_000;
+/** How long to try to add a node. It may have just been started. */
+const ADD_TIMEOUT_MS = 15_000;
+
+export interface NewMember {
+  readonly id: number;
+  readonly address: string;
+  readonly votes: boolean;
+}
+
+/**
+ * Changes the members in steps that each keep the quorum. Each method first looks how far an earlier attempt has come, so a
+ * command can be repeated after an interruption.
+ */
+export class MemberChanges {
+  readonly #session: ManageSession;
+
+  constructor(session: ManageSession) {
+    this.#session = session;
+  }
+
+  async add({ id, address, votes }: NewMember): Promise<void> {
+    const { client, signal } = this.#session;
+    await this.#settled();
+    showProgress(`adding node ${id} at ${address}`);
+    await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS });
+    if (votes) return this.promote(id);
+    const hasAll = await this.#caughtUp(id);
+    this.#say(`node ${id} is a learner${hasAll ? ' and has all data' : ''}`);
+  }
+
+  async promote(id: number): Promise<void> {
+    const view = await this.#settled();
+    refuseInvited(view.asked, id, "can't vote; start a node with --standby, and run metadctl member add");
+    const { isVoter } = expectMember(view, id);
+    if (!isVoter) {
+      await this.#caughtUp(id);
+      await this.#setVoters((voters) => [...voters, id]);
+    }
+    this.#say(`node ${id} votes`);
+    await this.#report();
+  }
+
+  async demote(id: number): Promise<void> {
+    const view = await this.#settled();
+    const { isVoter, isConnected, address } = expectMember(view, id);
+    if (isVoter) {
+      if (view.asked.id === id)
+        throw new CommandError(`node ${id} can't do this itself; name another node with --endpoints`);
+      if (!isConnected)
+        throw new CommandError(`node ${id} can't be reached; start it, or run metadctl member remove ${id}`);
+      await this.#setVoters((voters) => without(voters, id));
+      await this.#addAgain(id, address);
+    }
+    this.#say(`node ${id} is a learner`);
+    await this.#report();
+  }
+
+  async remove(id: number): Promise<void> {
+    const member = await this.#takeOut(id);
+    if (member !== undefined) this.#say(`removed node ${id}`);
+    else if (await this.#deletePass(id))
+      this.#say(`node ${id} had left already; now it can't return without a valid invitation`);
+    else this.#say(`node ${id} is not a member`);
+    if (member !== undefined && isInvited(member) && member.admits)
+      this.#session.warn(
+        `the invitation of node ${id} would admit it again; to prevent that, run metadctl member revoke ${member.invitation}`,
+      );
+    await this.#report(id);
+  }
+
+  /** Puts a new node in place of an old one. A node that has lost its data replaces itself. */
+  async replace(old: number, { id, address, votes }: NewMember): Promise<void> {
+    const view = await this.#settled();
+    refuseInvited(
+      view.asked,
+      old,
+      `can't be replaced; run metadctl member remove ${old}, and invite another one`,
+    );
+    refuseInvited(view.asked, id, "can't replace a node; start the new one with --standby");
+    const member = findMember(view, old);
+    // Two members can't share an id or an address, so the old one must leave first.
+    const isInTheWay = old === id || (member?.status === null && member.address === readNodeAddress(address));
+    if (isInTheWay && member?.isConnected === false) await this.#takeOut(old);
+    if (old === id) return this.add({ id, address, votes });
+    await this.add({ id, address, votes: false });
+    if (votes) await this.#setVoters((voters) => [...without(voters, old), id]);
+    await this.#takeOut(old);
+    this.#say(`node ${id} has replaced node ${old}`);
+    await this.#report(old);
+  }
+
+  /** Returns the member, if the node was one. */
+  async #takeOut(id: number): Promise<Member | undefined> {
+    const { client, signal } = this.#session;
+    const member = findMember(await this.#settled(), id);
+    showProgress(`removing node ${id}`);
+    if (member?.isVoter) await this.#setVoters((voters) => without(voters, id));
+    else if (member !== undefined) await client.cluster.removeLearner(id, { signal });
+    return member;
+  }
+
+  /** An invited learner that has left, or was removed for absence, keeps a pass to return. Returns whether there was one. */
+  async #deletePass(id: number): Promise<boolean> {
+    const { client, signal } = this.#session;
+    try {
+      await client.cluster.removeLearner(id, { signal });
+      return true;
+    } catch (error) {
+      if (statusOf(error) === 404) return false;
+      throw error;
+    }
+  }
+
+  /** A node that gives up its vote leaves the cluster. So an interrupt must not prevent this step. */
+  async #addAgain(id: number, address: string): Promise<void> {
+    try {
+      await this.#session.client.cluster.addLearner(id, address);
+    } catch (error) {
+      this.#say(`node ${id} has left the cluster; run metadctl member add ${id} ${address} --learner`);
+      throw error;
+    }
+  }
+
+  /** Refuses voters of whom no majority can be reached, because they could not decide anything. */
+  async #setVoters(choose: (voters: readonly number[]) => readonly number[]): Promise<void> {
+    const { client, signal } = this.#session;
+    const { voters: present, members } = await this.#settled();
+    const voters = choose(present);
+    if (voters.length === 0)
+      throw new CommandError('this is the only voter; add another one first, with metadctl member add');
+    const silent = members.filter(({ id, isConnected }) => voters.includes(id) && !isConnected);
+    if (2 * silent.length >= voters.length) {
+      const reason = `the other voters need ${listNodes(silent)}, which can't be reached`;
+      throw new CommandError(`this would stop the cluster, because ${reason}; start or replace that first`);
+    }
+    const leaving = members.filter(({ id }) => present.includes(id) && !voters.includes(id));
+    // The node that answers may be the one that leaves, so it is asked first.
+    const invitations = leaving.length > 0 ? await readValidInvitations(this.#session) : [];
+    showProgress('changing the voters');
+    await client.cluster.setVoters(voters, { signal });
+    if (invitations.length === 0) return;
+    hideProgress();
+    this.#session.warn(
+      `new learners of the valid invitations (${listIds(invitations)}) still trust the key of ${listNodes(leaving)}. ` +
+        'If its disk is not in safe hands, revoke them with metadctl member revoke',
+    );
+  }
+
+  /**
+   * Waits until a new member has nearly all log entries. This takes long if there is much data. Returns false if the node that
+   * answers can't know. The leader itself waits for the last entries before a node gets a vote.
+   */
+  async #caughtUp(id: number): Promise<boolean> {
+    let progressAt = performance.now();
+    const last = await this.#until((view) => {
+      const member = expectMember(view, id);
+      if (hasCaughtUp(member) || isUnknowable(view)) return null;
+      const { isConnected, lag, status } = member;
+      const isBlocked = isStuck(member) || status?.sync_fault || status?.disk_short;
+      if (isConnected && !isBlocked) progressAt = performance.now();
+      if (performance.now() - progressAt < PATIENCE_MS)
+        return `node ${id} receives the data${lag === null ? '' : `; ${lag} log entries are missing`}`;
+      const found = isConnected ? diagnose(LATE, view, [member]) : null;
+      const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
+      throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
+    });
+    const closed = isUnknowable(last) ? diagnose(CLOSED, last) : null;
+    if (closed !== null)
+      this.#session.warn(`it is unknown whether node ${id} has all data: ${closed.fault}; ${closed.remedy}`);
+    return closed === null;
+  }
+
+  /** Waits until there is a leader, and no other change in progress. */
+  #settled(): Promise<ClusterView> {
+    const startedAt = performance.now();
+    return this.#until((view) => {
+      const { asked, leader, isChanging } = view;
+      const outside = findOutsider(view);
+      if (outside !== null) throw new CommandError(`${outside.fault}; name another node with --endpoints`);
+      // A node that is cut off may see the leader's status, but can't send it a change.
+      if (asked.current_leader !== null && (leader !== null || isUnknowable(view)))
+        return isChanging ? 'waiting for the end of another change' : null;
+      if (performance.now() - startedAt < PATIENCE_MS) return 'waiting for a leader';
+      throw new CommandError(
+        leader === null
+          ? 'the cluster has no leader; start a majority of the voters'
+          : `node ${asked.id} has no contact with the leader; name node ${leader.id} with --endpoints`,
+        EXIT.unavailable,
+      );
+    });
+  }
+
+  /** Reads the cluster until `findObstacle` returns null. */
+  #until(findObstacle: (view: ClusterView) => string | null): Promise<ClusterView> {
+    const { client, signal } = this.#session;
+    return waitUntil(() => readCluster(client.cluster, { signal }), findObstacle, { signal });
+  }
+
+  /** Says how safe the cluster is now. A node that was just removed can't know that. */
+  async #report(removed?: number): Promise<void> {
+    const { asked } = await readCluster(this.#session.client.cluster, this.#session);
+    if (asked.id !== removed) this.#say(describeTolerance(await this.#settled()));
+  }
+
+  #say(text: string): void {
+    hideProgress();
+    this.#session.print(text);
+  }
+}
+
+/** Whether the node that answers follows a leader whose status it may not read. */
+function isUnknowable({ members }: ClusterView): boolean {
+  return members.some((member) => member.role === 'leader' && isClosed(member));
+}
+
+function listIds(ids: readonly string[]): string {
+  return [...ids.slice(0, 3), ...(ids.length > 3 ? [`and ${ids.length - 3} more`] : [])].join(', ');
+}
+
+function findMember({ members, invited }: ClusterView, id: number): Member | undefined {
+  return [...members, ...invited].find((member) => member.id === id);
+}
+
+function expectMember(view: ClusterView, id: number): Member {
+  const member = findMember(view, id);
+  if (member !== undefined) return member;
+  throw new CommandError(
+    `node ${id} is not a member; add it with metadctl member add ${id} ADDRESS`,
+    EXIT.notFound,
+  );
+}
+
+function without(voters: readonly number[], id: number): readonly number[] {
+  return voters.filter((voter) => voter !== id);
+}

@@ -1,0 +1,88 @@
+import type { Command } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { members } from '../../../common/values/values.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { waitUntil } from '../command/progress.ts';
+import { refuseInvited } from './invitations.ts';
+
+const ANSWER_TIMEOUT_MS = 5_000;
+/** How long the nodes may take to find each other, and the leader to record the addresses. */
+const PATIENCE_MS = 30_000;
+
+type Addresses = ReadonlyMap<number, string>;
+
+/** `member move`: tells nodes that members have new addresses. This works without a leader. */
+export function moveCommand(options: ProgramOptions): Command {
+  return manageCommand('move', 'Record new addresses of nodes that have moved.')
+    .argument('<ID=HOST:PORT...>', 'All nodes that have moved, and their new cluster ports')
+    .addHelpText('after', NOTES)
+    .action((words: readonly string[], _: unknown, command: Command) => {
+      const addresses = newAddresses(words, command);
+      return withClient(command, options, async (session) => {
+        await tell(addresses, session);
+        await recorded(addresses, session);
+        session.print('the cluster has recorded the new addresses');
+      });
+    });
+}
+
+const NOTES = `
+This works without a leader. If all nodes have moved, name the manage ports of all
+of them in --endpoints: each one is told, and the next leader records the addresses.`;
+
+/** Tells every node in `--endpoints`. Each remembers the addresses until they are recorded. */
+async function tell(addresses: Addresses, { eachNode, signal, print }: ManageSession): Promise<void> {
+  const nodes = eachNode();
+  const outcomes = await Promise.allSettled(
+    nodes.map(async ({ client }) => {
+      const options = { signal, timeoutMs: ANSWER_TIMEOUT_MS };
+      const status = await client.cluster.status(options);
+      for (const id of addresses.keys())
+        refuseInvited(status, id, 'has no address to record: it dials the voters from wherever it runs');
+      await client.cluster.moveMembers(addresses, options);
+    }),
+  );
+  signal.throwIfAborted();
+  const told = nodes.filter((_, at) => outcomes[at]?.status === 'fulfilled');
+  for (const { endpoint } of told) print(`told ${new URL(endpoint).host}`);
+  const failures = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
+  if (failures.length === 0) return;
+  if (failures.length === nodes.length) throw failures[0];
+  throw new CommandError(
+    `${failures.map(reasonOf).join('; ')}. When these nodes run, repeat this command`,
+    EXIT.unavailable,
+  );
+}
+
+async function recorded(addresses: Addresses, { client, signal }: ManageSession): Promise<void> {
+  await waitUntil(
+    () => client.cluster.status({ signal }),
+    ({ membership_config: { membership } }) =>
+      [...addresses].every(([id, address]) => membership.nodes[id]?.addr === address)
+        ? null
+        : 'waiting until a leader records the addresses',
+    {
+      signal,
+      patienceMs: PATIENCE_MS,
+      giveUp: () =>
+        new CommandError(
+          'no leader has recorded the addresses yet. The nodes continue to try. If more nodes have moved, name all of them, ' +
+            'and tell each one with --endpoints',
+          EXIT.unavailable,
+        ),
+    },
+  );
+}
+
+function newAddresses(words: readonly string[], command: Command): Addresses {
+  const parsed = members().safeParse(words.join(','));
+  if (parsed.success) return parsed.data;
+  const expected = parsed.error.issues.map(({ message }) => message).join('; ');
+  return command.error(`error: ${expected}, not "${words.join(',')}"`);
+}

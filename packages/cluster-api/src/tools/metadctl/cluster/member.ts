@@ -1,0 +1,93 @@
+import { Command } from 'commander';
+import { SETTINGS } from '../../../server/config/settings.ts';
+import { formatBytes } from '../../shared/text.ts';
+import { flagOf } from '../command/flag.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { hideProgress } from '../command/progress.ts';
+import { invitationCommands } from './invitations.ts';
+import { MemberChanges } from './member-changes.ts';
+import { moveCommand } from './member-move.ts';
+
+interface NewMemberFlags {
+  readonly learner?: boolean;
+}
+
+/** `member`: adds, removes and replaces nodes. */
+export function memberCommand(options: ProgramOptions): Command {
+  const run = async (command: Command, act: (changes: MemberChanges) => Promise<void>): Promise<void> => {
+    try {
+      await withClient(command, options, (session) => act(new MemberChanges(session)));
+    } finally {
+      hideProgress();
+    }
+  };
+
+  const add = manageCommand('add', 'Add a node, and let it vote once it has all data.')
+    .argument('<id>', 'The --id of the new node', parseId)
+    .argument('<address>', 'Its cluster port: HOST:PORT')
+    .option('--learner', 'Let the node receive all data, but not vote')
+    .addHelpText('after', START_IT_FIRST)
+    .action((id: number, address: string, { learner }: NewMemberFlags, command: Command) =>
+      run(command, (changes) => changes.add({ id, address, votes: !learner })),
+    );
+
+  const promote = manageCommand('promote', 'Let a learner vote.')
+    .argument('<id>', 'The learner', parseId)
+    .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.promote(id)));
+
+  const demote = manageCommand('demote', 'Make a voter a learner, which only receives the data.')
+    .argument('<id>', 'The voter', parseId)
+    .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.demote(id)));
+
+  const remove = manageCommand('remove', 'Remove a node from the cluster.')
+    .argument('<id>', 'The node', parseId)
+    .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.remove(id)));
+
+  const replace = manageCommand('replace', 'Put a new node in place of an old one.')
+    .argument('<old>', 'The node to remove', parseId)
+    .argument('<new>', 'The --id of the new node. If the old node has lost its data, the same id', parseId)
+    .argument('<address>', 'The cluster port of the new node: HOST:PORT')
+    .option('--learner', 'Let the new node receive all data, but not vote')
+    .addHelpText('after', START_IT_FIRST)
+    .action((old: number, id: number, address: string, { learner }: NewMemberFlags, command: Command) =>
+      run(command, (changes) => changes.replace(old, { id, address, votes: !learner })),
+    );
+
+  const snapshot = manageCommand(
+    'snapshot',
+    'Take a snapshot on the node that answers, to shorten its log.',
+  ).action((_: unknown, command: Command) =>
+    withClient(command, options, async ({ client, signal, print }) => {
+      const { log_id, version, bytes } = await client.cluster.takeSnapshot({ signal });
+      print(`took a snapshot at log index ${log_id.index}: version ${version}, ${formatBytes(bytes)}`);
+    }),
+  );
+
+  const shrink = manageCommand(
+    'shrink',
+    'Give free space in the files back to the disk, on one endpoint after the other.',
+  ).action((_: unknown, command: Command) =>
+    withClient(command, options, async ({ eachNode, signal, print }) => {
+      for (const { client } of eachNode()) {
+        const { id } = await client.cluster.status({ signal });
+        const { bytes_before, bytes } = await client.cluster.shrink({ signal });
+        print(`node ${id}: from ${formatBytes(bytes_before)} to ${formatBytes(bytes)}`);
+      }
+    }),
+  );
+
+  const member = new Command('member').description('Add, remove and replace nodes.');
+  const changes = [add, promote, demote, remove, replace, moveCommand(options)];
+  for (const command of [...changes, ...invitationCommands(options), snapshot, shrink])
+    member.addCommand(command);
+  return member.addHelpText('after', NOTES);
+}
+
+const parseId = flagOf(SETTINGS.shape.id);
+
+const START_IT_FIRST = `
+Start the new node first, with an empty data directory and --standby.`;
+
+const NOTES = `
+Each command waits until it is done, and refuses a change that would stop the
+cluster. After an interruption, run it again.`;

@@ -1,0 +1,121 @@
+import {
+  type ClusterView,
+  describeTolerance,
+  isInvited,
+  isStuck,
+  type Member,
+} from '../../shared/cluster-view.ts';
+import { chooseRows, describeSilence, isUnwell, summarizeInvited } from '../../shared/invited.ts';
+import { describeBackup, lastBackupOf } from '../../shared/last-backup.ts';
+import { formatBytes, printable } from '../../shared/text.ts';
+import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
+
+interface Layout {
+  readonly output: OutputForm;
+  /** Whether the table has a row for each invited learner, however many there are. */
+  readonly showsAll: boolean;
+  /** Whether the node that answered can speak for a working cluster. */
+  readonly isWorking: boolean;
+}
+
+const HEADINGS = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL', 'RELEASE', 'FREE', ''];
+
+export function formatStatus(view: ClusterView, layout: Layout): string {
+  const { asked, leader, members, invited, voters, isChanging, faultTolerance } = view;
+  const erased = Math.max(...members.map(({ status }) => status?.erased_version ?? 0));
+  const all = [...members, ...invited];
+  const document = {
+    cluster: asked.cluster,
+    leader: leader?.id ?? asked.current_leader,
+    voters,
+    changing: isChanging,
+    fault_tolerance: faultTolerance,
+    last_backup: lastBackupOf(view),
+    members: all.map((member) => documentOf(member, erased)),
+  };
+  return formatDocument(document, layout.output, {
+    table: () => tableOf(view, erased, layout),
+    value: () => all.map(({ id, role }) => `${id} ${role}`).join('\n'),
+  });
+}
+
+function tableOf(view: ClusterView, erased: number, { showsAll, isWorking }: Layout): string {
+  const { members, invited, isChanging } = view;
+  const isErasing = ({ status }: Member) => status !== null && (status.cleared_version ?? 0) < erased;
+  const shown = showsAll ? invited : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one));
+  const rows = [...members, ...shown].map((member) => rowOf(member, view, erased));
+  const hidden = invited.length - shown.length;
+  const backup = lastBackupOf(view);
+  return [
+    formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),
+    ...(hidden > 0 ? [`${summarizeInvited(view)}; --all shows the ${hidden} without a row`] : []),
+    ...(isChanging ? ['a change of the voters is in progress'] : []),
+    ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
+    ...(isWorking ? [describeTolerance(view)] : []),
+  ].join('\n');
+}
+
+/** `erased` is the version of the cluster's last erase. */
+function documentOf(member: Member, erased: number) {
+  const { id, address, role, isVoter, isConnected, status, lag, isStale } = member;
+  return {
+    id,
+    address,
+    role,
+    voter: isVoter,
+    connected: isConnected,
+    version: status?.version ?? null,
+    applied: status?.last_applied?.index ?? null,
+    lag,
+    stale: status && isStale,
+    feature_level: status?.feature_level ?? null,
+    max_feature_level: status?.max_feature_level ?? null,
+    release: status?.release ?? null,
+    disk_free_bytes: status?.disk_free_bytes ?? null,
+    disk_short: status?.disk_short ?? null,
+    stuck_threads: status?.stuck_threads ?? null,
+    dropped_log_lines: status?.dropped_log_lines ?? null,
+    erase_finished: status && (status.cleared_version ?? 0) >= erased,
+    ...(isInvited(member) && {
+      invitation: member.invitation,
+      absent: member.isAbsent,
+      absent_ms: member.absentMs,
+      remove_after_ms: member.removeAfterMs,
+    }),
+  };
+}
+
+function describeLink(member: Member, view: ClusterView): string | null {
+  if (isInvited(member)) return describeSilence(member, view);
+  if (!member.isConnected) return `node ${view.asked.id} is not connected to it`;
+  return member.status === null ? `does not answer, but node ${view.asked.id} is connected to it` : null;
+}
+
+function rowOf(member: Member, view: ClusterView, erased: number): string[] {
+  const { id, address, role, status, lag, isStale } = member;
+  const start = [String(id), printable(address), role];
+  const link = describeLink(member, view);
+  if (status === null)
+    return [...start, '-', '-', String((isInvited(member) ? lag : null) ?? '-'), '-', '-', '-', link ?? ''];
+  const { version, last_applied, feature_level: level, max_feature_level: max } = status;
+  return [
+    ...start,
+    String(version ?? '-'),
+    String(last_applied?.index ?? '-'),
+    String(lag ?? '-'),
+    max > level ? `${level}, allows ${max}` : String(level),
+    status.release,
+    status.disk_free_bytes === null ? '-' : formatBytes(status.disk_free_bytes),
+    [
+      ...(link === null ? [] : [link]),
+      ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
+      ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
+      ...(isStale && role !== 'quarantined' && !isStuck({ status }) ? ['stale'] : []),
+      ...(status.sync_fault ? [printable(status.sync_fault)] : []),
+      ...(status.disk_short ? ['disk nearly full'] : []),
+      ...((status.cleared_version ?? 0) < erased
+        ? [`erase not finished${status.rewrite ? `: ${printable(status.rewrite)}` : ''}`]
+        : []),
+    ].join(', '),
+  ];
+}

@@ -1,0 +1,122 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { diagnose, type Fault, LATE } from '../../shared/ailments.ts';
+import { hasCaughtUp, isStuck, listNodes } from '../../shared/cluster-view.ts';
+import { findLeaderFault, findOutsider } from '../../shared/health.ts';
+import { isCatchingUp } from '../../shared/invited.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError } from '../command/command-error.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { describeSplit } from '../command/one-cluster.ts';
+import { hideProgress, waitUntil } from '../command/progress.ts';
+import { type EndpointsView, readEndpoints } from './cluster-view.ts';
+import { formatStatus } from './status-output.ts';
+
+const WATCH_MS = 2_000;
+/** A shorter wait needs no explanation. */
+const QUIET_MS = 2_000;
+const CLEAR_SCREEN = '\u001b[H\u001b[J';
+
+/** `status`: the members and their state, as the node that answers sees them. */
+export function statusCommand(options: ProgramOptions): Command {
+  return manageCommand('status', 'Show the members of the cluster and their state.')
+    .option('--wait', 'Wait until all members are there and have caught up, except absent invited learners')
+    .option('--watch', 'Show the status again whenever it changes, until you press Ctrl+C')
+    .option('--all', 'Show a row for each invited learner, also if there are many')
+    .action((flags: { wait?: true; watch?: true; all?: true }, command: Command) =>
+      withClient(command, options, async (session) => {
+        const read = () => readEndpoints(session);
+        const awaited = flags.wait ? await waitUntil(read, explaining(findMissing), session) : null;
+        const format = (view: EndpointsView) =>
+          formatStatus(view, {
+            output: session.output,
+            showsAll: flags.all ?? false,
+            isWorking: findProblem(view) === null,
+          });
+        if (flags.watch) return watchStatus(session, format);
+        const view = awaited ?? (await read());
+        session.print(format(view));
+        const problem = findProblem(view);
+        if (problem !== null) throw new CommandError(problem);
+      }),
+    );
+}
+
+interface Missing {
+  /** One short line. */
+  readonly what: string;
+  readonly why: Fault | null;
+}
+
+/** Returns what `--wait` waits for, or null. */
+function findMissing(view: EndpointsView): Missing | null {
+  const { leader, isChanging, members, split } = view;
+  // Separate clusters never merge, and no node comes back by itself, so the command fails at once.
+  if (split !== null || findOutsider(view) !== null) return null;
+  if (leader === null) return { what: 'waiting for a leader', why: findLeaderFault(view) };
+  if (isChanging) return { what: 'waiting for the end of a change of the voters', why: null };
+  const late = members.filter((member) => !hasCaughtUp(member) || isStuck(member));
+  if (late.length > 0) return { what: `waiting for ${listNodes(late)}`, why: diagnose(LATE, view, late) };
+  const learning = view.invited.filter((learner) => isCatchingUp(learner, view));
+  return learning.length === 0 ? null : { what: `waiting for ${listNodes(learning)} to catch up`, why: null };
+}
+
+/** Writes each new reason of a longer wait to standard error. Unlike the progress line, it also reaches the log of a script. */
+function explaining(find: (view: EndpointsView) => Missing | null): (view: EndpointsView) => string | null {
+  const quietUntil = performance.now() + QUIET_MS;
+  let last = '';
+  return (view) => {
+    const missing = find(view);
+    if (missing === null) return null;
+    const { what, why } = missing;
+    const text = printable(why === null ? what : `${what}: ${why.fault}. To repair it, ${why.remedy}`);
+    if (text !== last && performance.now() > quietUntil) {
+      hideProgress();
+      process.stderr.write(`metadctl: ${text}\n`);
+      last = text;
+    }
+    return what;
+  };
+}
+
+async function watchStatus(session: ManageSession, format: (view: EndpointsView) => string): Promise<void> {
+  const { signal, output, print } = session;
+  const clear = process.stdout.isTTY && output === 'table' ? CLEAR_SCREEN : '';
+  for (let last = ''; ; ) {
+    try {
+      const view = await readEndpoints(session);
+      const text = [format(view), findProblem(view) ?? []].flat().join('\n');
+      if (text !== last) print(`${clear}${text}`);
+      last = text;
+      await setTimeout(WATCH_MS, undefined, { signal });
+    } catch (error) {
+      if (signal.aborted) return;
+      throw error;
+    }
+  }
+}
+
+/** Returns why the node that answered can't speak for a working cluster, or null. */
+function findProblem(view: EndpointsView): string | null {
+  const { asked, leader, split, hasQuorum } = view;
+  if (split !== null) return describeSplit(split);
+  const outside = findOutsider(view);
+  if (asked.left_behind && outside !== null) return `${outside.fault}; ${outside.remedy}`;
+  if (asked.removed)
+    return (
+      `node ${asked.id} was removed from the cluster; for the current status, ask one of the members above ` +
+      'with --endpoints'
+    );
+  if (asked.state === 'Shutdown') return `node ${asked.id} is in quarantine; run metadctl check health`;
+  const hasLeader = leader !== null || asked.current_leader !== null;
+  if (hasLeader && hasQuorum) return null;
+  return (
+    `the cluster has no ${hasLeader ? 'quorum' : 'leader'}; start a majority of the voters, and if their addresses have ` +
+    'changed, run metadctl member move. If they run, metadctl check health says more'
+  );
+}

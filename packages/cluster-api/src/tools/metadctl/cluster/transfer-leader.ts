@@ -1,0 +1,36 @@
+import type { Command } from 'commander';
+import { SETTINGS } from '../../../server/config/settings.ts';
+import { CommandError } from '../command/command-error.ts';
+import { flagOf } from '../command/flag.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { waitUntil } from '../command/progress.ts';
+
+/** Longer than an election. */
+const PATIENCE_MS = 30_000;
+
+/** `transfer-leader`: hands over the lead, for example before the leader's machine is restarted. */
+export function transferLeaderCommand(options: ProgramOptions): Command {
+  return manageCommand('transfer-leader', 'Make another voter the leader.')
+    .argument(
+      '[id]',
+      'The next leader. Default: the voter with the most complete log',
+      flagOf(SETTINGS.shape.id),
+    )
+    .action((id: number | undefined, _: unknown, command: Command) =>
+      withClient(command, options, async ({ client, signal, print }) => {
+        const { current_leader: last } = await client.cluster.status({ signal });
+        await client.cluster.transferLeader(id ?? null, { signal });
+        const { current_leader: next } = await waitUntil(
+          () => client.cluster.status({ signal }),
+          ({ current_leader: leader }) =>
+            leader !== null && (leader !== last || leader === id) ? null : 'waiting for the new leader',
+          {
+            signal,
+            patienceMs: PATIENCE_MS,
+            giveUp: () => new CommandError('no other node leads yet; run metadctl check health'),
+          },
+        );
+        print(`node ${next} leads`);
+      }),
+    );
+}

@@ -1,0 +1,45 @@
+import { StoreError } from '@metad/kv-store';
+import { CommanderError } from 'commander';
+import { FileError } from '../../common/files/file-error.ts';
+import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
+import { reasonOf } from '../../common/process/reason.ts';
+import { CommandError, EXIT } from './command/command-error.ts';
+import type { ProgramOptions } from './command/manage-command.ts';
+import { withoutControls } from './command/output.ts';
+import { buildProgram } from './program.ts';
+
+/** Runs one `metadctl` command, and returns its exit code: see {@link EXIT}. Prints expected errors, and throws others. */
+export async function runCommandLine(args: readonly string[], options: ProgramOptions): Promise<number> {
+  let signal: AbortSignal | undefined;
+  const interruption = (): AbortSignal => {
+    signal ??= options.interruption();
+    return signal;
+  };
+  const program = buildProgram({ ...options, interruption }, args[0]);
+  try {
+    const end = args.indexOf('--');
+    const flags = end === -1 ? args : args.slice(0, end);
+    await program.parseAsync([...flags.map(withUnderscores), ...args.slice(flags.length)], { from: 'user' });
+    return EXIT.done;
+  } catch (error) {
+    return report(error, signal?.aborted === true);
+  }
+}
+
+/** Prints an expected error and returns the exit code. Throws any other error. */
+function report(error: unknown, isInterrupted: boolean): number {
+  // Commander has already printed this error.
+  if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
+  if (isInterrupted) process.stderr.write('metadctl: interrupted\n');
+  else if (error instanceof CommandError || error instanceof FileError || error instanceof StoreError) {
+    process.stderr.write(`metadctl: ${withoutControls(withoutSecrets(reasonOf(error)))}\n`);
+  } else throw error;
+  return error instanceof CommandError ? error.exitCode : EXIT.failed;
+}
+
+/** Replaces hyphens in flags, since they mean the same as underscores. */
+function withUnderscores(word: string): string {
+  const [, name, rest] = /^(--[a-z_-]+)(=.*)?$/s.exec(word) ?? [];
+  if (name === undefined) return word;
+  return `--${name.slice(2).replaceAll('-', '_')}${rest ?? ''}`;
+}

@@ -1,0 +1,63 @@
+import { styleText } from 'node:util';
+import { type Content, type Difference, signOf } from '../../shared/differences.ts';
+import { printable, ruleText } from '../../shared/text.ts';
+import { formatTable } from './output.ts';
+
+/** Longer values are cut, so that each difference stays on one line. */
+const MAX_VALUE_CHARACTERS = 80;
+/** Shown around a difference that the cut would hide. */
+const CONTEXT_CHARACTERS = 20;
+
+/** Formats differences as lines. If there are more than `max`, one line tells how many are left out, and where. */
+export function formatDifferences(all: readonly Difference[], max = Number.POSITIVE_INFINITY): string {
+  const shown = all.length > max ? all.slice(0, Math.max(0, max - 1)) : all;
+  const rows = shown.map((one) => [`${signOf(one)} ${printable(one.place)}`, describe(one)]);
+  const lines = shown.length === 0 ? [] : formatTable(rows).split('\n');
+  const coloured = lines.map((line) => styleText(COLOURS[line.charAt(0)] ?? 'reset', line.trimEnd()));
+  const left = all.slice(shown.length);
+  if (left.length > 0) coloured.push(`  … and ${left.length.toLocaleString('en')} more${whereabouts(left)}`);
+  return coloured.join('\n');
+}
+
+/** The differences as `-o json` and `-o yaml` print them. */
+export function printedChanges(all: readonly Difference[]): Pick<Difference, 'place' | 'from' | 'to'>[] {
+  return all.map(({ place, from, to }) => ({ place, from, to }));
+}
+
+const COLOURS: Readonly<Record<string, 'green' | 'red' | 'yellow'>> = {
+  '+': 'green',
+  '-': 'red',
+  '~': 'yellow',
+};
+
+function describe({ from, to }: Difference): string {
+  if (from === null) return to === undefined ? '' : contentText(to);
+  return to === null ? contentText(from) : withoutEqualStart(from, to).map(contentText).join(' → ');
+}
+
+/** Long texts that differ only late would look the same after the cut. */
+function withoutEqualStart(from: Difference['from'], to: Difference['to']): Difference['from'][] {
+  if (typeof from !== 'string' || typeof to !== 'string') return [from, to];
+  let equal = 0;
+  while (equal < from.length && from[equal] === to[equal]) equal += 1;
+  const isCut = Math.max(from.length, to.length) > MAX_VALUE_CHARACTERS;
+  if (!isCut || equal <= MAX_VALUE_CHARACTERS - CONTEXT_CHARACTERS) return [from, to];
+  return [from, to].map((text) => `…${text.slice(equal - CONTEXT_CHARACTERS).replace(/^\p{Cs}/u, '')}`);
+}
+
+export function contentText(content: Content | undefined): string {
+  if (content === undefined) return '(unknown)';
+  if (content === null) return '(nothing)';
+  if (typeof content !== 'string') return content.map(ruleText).join(', ') || '(no rules)';
+  const text = printable(content.slice(0, MAX_VALUE_CHARACTERS));
+  return content.length > MAX_VALUE_CHARACTERS ? `${text}…` : text || '""';
+}
+
+/** The deepest branch that contains all places. */
+function whereabouts(differences: readonly Difference[]): string {
+  let branch = differences[0]?.place ?? '';
+  for (const { place } of differences)
+    while (branch !== '' && !place.startsWith(`${branch}/`))
+      branch = branch.slice(0, Math.max(0, branch.lastIndexOf('/')));
+  return branch.includes('/') ? ` below ${printable(branch)}` : '';
+}

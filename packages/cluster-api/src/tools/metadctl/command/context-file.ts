@@ -1,0 +1,89 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { loadAll } from 'js-yaml';
+import type { Document } from 'yaml';
+import { z } from 'zod';
+import { homeFolder } from '../../../common/files/home-folder.ts';
+import { writeDurably } from '../../../common/files/text-file.ts';
+import { readUserText } from '../../../common/files/user-file.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { CommandError, EXIT } from './command-error.ts';
+
+/** How to reach a cluster. The names are those of the options. Files have absolute paths. */
+const CONTEXT = z.strictObject({
+  endpoints: z.string(),
+  token_file: z.string().optional(),
+  ca: z.string().optional(),
+  cert: z.string().optional(),
+  key: z.string().optional(),
+  insecure: z.literal(true).optional(),
+});
+export type Context = z.output<typeof CONTEXT>;
+
+const CONTENT = z.strictObject({
+  /** The context that commands use by default. */
+  current: z.string().nullish(),
+  contexts: z.record(z.string(), CONTEXT).nullish(),
+});
+
+/** The user's file with contexts. Changes keep the comments in it. */
+export class ContextFile {
+  readonly path: string;
+  readonly current: string | null;
+  readonly contexts: ReadonlyMap<string, Context>;
+  readonly #text: string;
+
+  /** Throws a CommandError if the file is invalid. A missing file has no contexts. */
+  constructor() {
+    this.path = process.env.METADCTL_CONFIG || join(homeFolder(), '.config', 'metadctl.yaml');
+    try {
+      this.#text = existsSync(this.path) ? readUserText(this.path) : '';
+      const { current, contexts } = CONTENT.parse(loadAll(this.#text)[0] ?? {});
+      this.current = current ?? null;
+      this.contexts = new Map(Object.entries(contexts ?? {}));
+    } catch (error) {
+      const reason = error instanceof z.ZodError ? z.prettifyError(error) : reasonOf(error);
+      throw new CommandError(
+        `cannot use the contexts in ${this.path}: ${reason.replaceAll(/\s*\n\s*/g, ' ')}`,
+      );
+    }
+  }
+
+  /** Throws a CommandError if there is no context of this name. */
+  get(name: string): Context {
+    const context = this.contexts.get(name);
+    if (context !== undefined) return context;
+    const known = [...this.contexts.keys()].join(', ');
+    const advice = known === '' ? 'make one with metadctl context add' : `it has ${known}`;
+    throw new CommandError(`${this.path} has no context ${JSON.stringify(name)}; ${advice}`, EXIT.notFound);
+  }
+
+  set(name: string, context: Context): Promise<void> {
+    return this.#change((document) => document.setIn(['contexts', name], document.createNode(context)));
+  }
+
+  use(name: string | null): Promise<void> {
+    return this.#change((document) => document.set('current', name));
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#change((document) => {
+      document.deleteIn(['contexts', name]);
+      if (this.current === name) document.delete('current');
+    });
+  }
+
+  async #change(edit: (document: Document) => void): Promise<void> {
+    // This library keeps comments. Only the commands that change the file wait for it to load.
+    const yaml = await import('yaml');
+    const parsed = yaml.parseDocument(this.#text);
+    const document = parsed.contents === null ? new yaml.Document({}) : parsed;
+    edit(document);
+    try {
+      mkdirSync(dirname(this.path), { recursive: true });
+      writeDurably(this.path, document.toString());
+    } catch (error) {
+      throw new CommandError(`cannot write ${this.path}: ${reasonOf(error)}`);
+    }
+  }
+}

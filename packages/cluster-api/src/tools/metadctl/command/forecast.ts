@@ -1,0 +1,43 @@
+import type { AccessEffect, ValueList, WritePreview } from '@metad/metad-api/client';
+import { amountOf, describeReach, MORE_EFFECTS, subjectOf } from '../../shared/reach.ts';
+import { printable } from '../../shared/text.ts';
+
+/** What a write would mean for guests. A preview has it only if it was asked for the reach. */
+export type Forecast = Pick<WritePreview, 'reach' | 'effects' | 'effectsTruncated'>;
+
+const MAX_LISTED = 10;
+
+/** The members for a command's JSON. */
+export function forecastOf(preview: Forecast | null | undefined): Forecast {
+  const { reach, effects = [], effectsTruncated } = preview ?? {};
+  return {
+    ...(reach && { reach }),
+    ...(effects.length > 0 && { effects }),
+    ...(effectsTruncated && { effectsTruncated }),
+  };
+}
+
+/** The gains and losses, and then the reach. Empty if neither is known. */
+export function formatForecast(forecast: Forecast): string {
+  const { reach } = forecast;
+  return [...effectLines(forecast), ...(reach ? [describeReach(reach)] : [])].join('\n');
+}
+
+export function effectLines({ effects = [], effectsTruncated }: Forecast): string[] {
+  const lines = effects.flatMap((effect) => [
+    ...valueLines(effect, 'gains', effect.gains),
+    ...valueLines(effect, 'loses', effect.losses),
+  ]);
+  return effectsTruncated ? [...lines, MORE_EFFECTS] : lines;
+}
+
+function valueLines(effect: AccessEffect, verb: string, values: ValueList): string[] {
+  if (values.count === 0 && values.exact) return [];
+  const listed = values.paths.slice(0, MAX_LISTED);
+  const left = values.count - listed.length;
+  return [
+    `${printable(subjectOf(effect))} ${verb} ${amountOf(values)}${listed.length > 0 ? ':' : '.'}`,
+    ...listed.map((path) => `  ${printable(path)}`),
+    ...(left > 0 ? [`  … and ${left.toLocaleString('en')} more`] : []),
+  ];
+}

@@ -1,0 +1,75 @@
+import { InvalidArgumentError } from 'commander';
+import { formatYaml } from '../../shared/files/format-yaml.ts';
+import type { ManageSession } from './manage-command.ts';
+
+/** One item in each form of output. */
+export interface Entry {
+  readonly document: unknown;
+  readonly cells: readonly string[];
+  /** Null leaves the item out of the form `value`. */
+  readonly value: string | null;
+}
+
+/** Prints a list page by page. JSON and YAML are the same as for the whole list; a later page can widen a table. */
+export class Listing {
+  readonly #session: Pick<ManageSession, 'output' | 'print'>;
+  readonly #headings: readonly string[];
+  readonly #widths: number[] = [];
+  #isEmpty = true;
+  /** The last item of the JSON, which gets a comma if another one follows. */
+  #held = '';
+
+  constructor(session: Pick<ManageSession, 'output' | 'print'>, headings: readonly string[]) {
+    this.#session = session;
+    this.#headings = headings;
+  }
+
+  add(entries: readonly Entry[]): void {
+    if (entries.length === 0) return;
+    const lines = this.#linesOf(entries);
+    this.#isEmpty = false;
+    if (lines.length > 0) this.#session.print(lines.join('\n'));
+  }
+
+  /** `emptyText` is printed in place of a table without rows. */
+  end(emptyText: string): void {
+    const { output, print } = this.#session;
+    if (this.#isEmpty && output !== 'value') print(output === 'table' ? emptyText : '[]');
+    else if (output === 'json') print(`${this.#held}\n]`);
+  }
+
+  #linesOf(entries: readonly Entry[]): string[] {
+    const documents = entries.map(({ document }) => document);
+    switch (this.#session.output) {
+      case 'value':
+        return entries.flatMap(({ value }) => value ?? []);
+      case 'yaml':
+        return [formatYaml(documents).slice(0, -1)];
+      case 'json': {
+        const items = documents.map((one) => `  ${JSON.stringify(one, null, 2).replaceAll('\n', '\n  ')}`);
+        const first = this.#isEmpty ? '[' : `${this.#held},`;
+        this.#held = items.pop() ?? '';
+        return [first, ...items.map((item) => `${item},`)];
+      }
+      case 'table':
+        return this.#table([
+          ...(this.#isEmpty ? [this.#headings] : []),
+          ...entries.map(({ cells }) => cells),
+        ]);
+    }
+  }
+
+  #table(rows: readonly (readonly string[])[]): string[] {
+    const widths = this.#widths;
+    for (const row of rows)
+      for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length);
+    return rows.map((row) =>
+      row.map((cell, at) => (at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0))).join('  '),
+    );
+  }
+}
+
+export function parseLimit(text: string): number {
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected a whole number from 1 to 999999999.');
+}

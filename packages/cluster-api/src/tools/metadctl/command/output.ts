@@ -1,0 +1,60 @@
+import type { MetadataValue } from '@metad/metad-api/client';
+import { formatYaml } from '../../shared/files/format-yaml.ts';
+
+/** `table` is for people. `value` has values without names, for scripts. */
+export const OUTPUT_FORMS = ['table', 'json', 'yaml', 'value'] as const;
+export type OutputForm = (typeof OUTPUT_FORMS)[number];
+
+/** Make the text of a document in the forms that differ for each command. */
+export interface TextForms {
+  readonly table: () => string;
+  readonly value: () => string;
+}
+
+/** Formats a value or a branch for a script. */
+export function formatContent(content: MetadataValue, form: Exclude<OutputForm, 'table'>): string {
+  if (form !== 'value') return formatData(content, form);
+  return leavesOf(content)
+    .map(([, value]) => value)
+    .join('\n');
+}
+
+/** Formats any document. `text` makes the forms that are not JSON or YAML. */
+export function formatDocument(document: unknown, form: OutputForm, text: TextForms): string {
+  return form === 'json' || form === 'yaml' ? formatData(document, form) : text[form]();
+}
+
+function formatData(document: unknown, form: 'json' | 'yaml'): string {
+  return form === 'json' ? JSON.stringify(document, null, 2) : formatYaml(document).slice(0, -1);
+}
+
+/** Escapes the control characters that a terminal would obey. Pipes and files get the text unchanged. */
+export function forStream(stream: { readonly isTTY?: boolean }, text: string): string {
+  return stream.isTTY ? withoutControls(text) : text;
+}
+
+/** Keeps tabs and line breaks. */
+export function withoutControls(text: string): string {
+  return text.replace(
+    /(?![\t\n]|\r\n)[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu,
+    (character) => `\\u{${character.charCodeAt(0).toString(16)}}`,
+  );
+}
+
+/** The paths and values below a branch. */
+export function leavesOf(content: MetadataValue, path = ''): [path: string, value: string][] {
+  if (typeof content === 'string') return [[path === '' ? '/' : path, content]];
+  return Object.entries(content).flatMap(([name, value]) => leavesOf(value, `${path}/${name}`));
+}
+
+/** Formats rows in columns, separated by two blanks. */
+export function formatTable(rows: readonly (readonly string[])[]): string {
+  const widths = (rows[0] ?? []).map((_, at) =>
+    rows.reduce((widest, row) => Math.max(widest, row[at]?.length ?? 0), 0),
+  );
+  return rows
+    .map((row) =>
+      row.map((cell, at) => (at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0))).join('  '),
+    )
+    .join('\n');
+}

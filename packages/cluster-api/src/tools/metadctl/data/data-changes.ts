@@ -1,0 +1,129 @@
+import { isAtOrBelow, parentOf } from '@metad/kv-store';
+import type { BatchOperation } from '@metad/metad-api/client';
+import { type Difference, dataDifference } from '../../shared/differences.ts';
+import type { Leaves } from '../../shared/files/leaves.ts';
+import { branchesAbove } from '../../shared/files/tree.ts';
+import { findAtOrAbove, findUncovered } from '../../shared/hidden-values.ts';
+import type { Values } from '../../shared/values.ts';
+import {
+  deletionOf,
+  differencesOf,
+  documentOf,
+  mergeOf,
+  type PlaceChange,
+  targetOf,
+} from '../../shared/values.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import type { PlannedWrite } from '../command/write.ts';
+import { type Content, valueAbove } from './selection.ts';
+
+/** Maximum number of operations in a batch. */
+const MAX_OPERATIONS = 1000;
+
+/** Warns of each list whose old items stay behind the new ones. */
+export function describeTails({ lists, values, branches }: Leaves, before: Values): string[] {
+  const tails = new Set<string>();
+  for (const path of lists.size === 0 ? [] : before.keys()) {
+    for (let item = path, up = parentOf(item); up !== null; item = up, up = parentOf(up))
+      if (lists.has(up) && !values.has(item) && !branches.has(item)) tails.add(up);
+  }
+  return [...tails].map(
+    (list) =>
+      `${list} keeps items that the new list lacks; to remove them, put the list at ${list} with --replace`,
+  );
+}
+
+/** Adds values to others. Throws a CommandError if one of them would be hidden. */
+export function merge(before: Values, added: Values): Values {
+  if (before.size === 0) return added;
+  const branches = branchesAbove(before.keys());
+  const hidden = [...added.keys()].find((path) => branches.has(path));
+  if (hidden === undefined) return new Map([...before, ...added]);
+  throw new CommandError(
+    `${hidden} has values below it, so it can't have a value itself; add --replace to remove them`,
+    EXIT.conflict,
+  );
+}
+
+/** Plans a write for a credential that may not read, so the old values are unknown. */
+export function planUnread(path: string, values: Values): PlannedWrite {
+  const differences = [...values].map(([place, to]) => dataDifference(place, { from: undefined, to }));
+  return { differences, batch: { do: [mergeOf(path, differences)] } };
+}
+
+type Session = Pick<ManageSession, 'client' | 'signal'>;
+
+/**
+ * Plans one write for all changes. It hides no value, and shows no hidden one again: it removes both kinds. A write that removes
+ * something fails if the content has changed since it was read. Other writes do so only if they are `exact`.
+ */
+export async function planChanges(
+  changes: readonly PlaceChange[],
+  content: Content,
+  session: Session,
+  { isExact = false }: { readonly isExact?: boolean } = {},
+): Promise<PlannedWrite> {
+  const { client, signal } = session;
+  const { path, values, version } = content;
+  const own = changes.flatMap(differencesOf);
+  const covered = await findCovered(own, content, session);
+  const uncovered = await findUncovered(client, { roots: [path], values, version }, own, { signal });
+  const differences = [...uncovered.differences, ...covered.differences, ...own];
+  const replaced = own.some(({ to }) => to === null) ? changes : [];
+  const places = new Set(replaced.map((change) => change.path));
+  const deleted = [...uncovered.branches, ...covered.differences.map(({ place }) => place)].filter(
+    (place) => findAtOrAbove(place, places) === null,
+  );
+  const operations = [
+    ...deleted.map(deletionOf),
+    ...(replaced.length === 0 ? [mergeOf(path, own)] : replaced.map(replacementOf)),
+  ];
+  const isGuarded = (isExact || deleted.length + replaced.length > 0) && values.size > 0;
+  return {
+    differences,
+    warnings: uncovered.warnings,
+    batch: {
+      if: [...(isGuarded ? [{ path, version }] : []), ...covered.conditions, ...uncovered.conditions],
+      do: operations.length <= MAX_OPERATIONS ? operations : rewrite(content, differences, deleted),
+    },
+  };
+}
+
+/** Finds the values above new ones, which the new ones would hide. */
+async function findCovered(
+  changes: readonly Difference[],
+  { path, values }: Content,
+  { client, signal }: Session,
+) {
+  const earlier = values.size > 0 ? values : await valueAbove(client, path, signal);
+  const { version } = client;
+  const removed = new Set(changes.filter(({ to }) => to === null).map(({ place }) => place));
+  const added = changes.filter(({ from }) => from === null).map(({ place }) => place);
+  const places = [...branchesAbove(added)].filter((place) => earlier.has(place) && !removed.has(place));
+  return {
+    differences: places.map((place) => dataDifference(place, { from: earlier.get(place), to: null })),
+    conditions: values.size > 0 ? [] : places.map((place) => ({ path: place, version })),
+  };
+}
+
+/** Replaces the whole content, with few operations. */
+function rewrite(
+  { path, values }: Content,
+  differences: readonly Difference[],
+  deleted: readonly string[],
+): BatchOperation[] {
+  const after = new Map(values);
+  for (const { place, to } of differences) {
+    if (to === null) after.delete(place);
+    else after.set(place, String(to));
+  }
+  const above = deleted.filter((place) => !isAtOrBelow(place, path));
+  return [...above.map(deletionOf), replacementOf({ path, after })];
+}
+
+function replacementOf({ path, after }: Omit<PlaceChange, 'before'>): BatchOperation {
+  return after.size === 0
+    ? deletionOf(path)
+    : { post: targetOf('/v1/data', path), value: documentOf(path, after) };
+}

@@ -1,0 +1,88 @@
+import { canonicalPath } from '@metad/kv-store';
+import type { MetadataValue } from '@metad/metad-api/client';
+import type { Command } from 'commander';
+import { printable } from '../../shared/text.ts';
+import { contentText } from '../command/changes.ts';
+import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { formatContent, formatTable, forStream, leavesOf } from '../command/output.ts';
+import { addressToAsk } from '../hosts/explain.ts';
+
+/** `get`: shows a value or a branch, as it is stored or as a host sees it. */
+export function getCommand(options: ProgramOptions): Command {
+  return manageCommand('get', 'Show a value, or everything below a path.')
+    .argument('[path]', 'Path in the data', '/')
+    .option('--as <host>', 'Show what the host with this name, address or id sees, for example at /self')
+    .action((path: string, { as: host }: { as?: string }, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { client, output, signal, print } = session;
+        const ip = host === undefined ? undefined : await addressToAsk(host, session);
+        const state =
+          ip === undefined
+            ? await client.data.get(path, { signal })
+            : await client.preview({ ip, path }, { signal });
+        if (!state.found) throw nothingAt(path);
+        print(output === 'table' ? contentTable(state.value) : formatContent(state.value, output));
+      }),
+    );
+}
+
+/** A single value is printed as it is, for scripts that need no more. */
+function contentTable(content: MetadataValue): string {
+  if (typeof content === 'string') return forStream(process.stdout, content);
+  return formatTable(leavesOf(content).map((row) => row.map(printable)));
+}
+
+/** `list`: shows the names below a path, without their content. */
+export function listCommand(options: ProgramOptions): Command {
+  return manageCommand('list', 'List the names directly below a path. Branches end with a slash.')
+    .alias('ls')
+    .argument('[path]', 'Path in the data', '/')
+    .action((path: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        const names: string[] = [];
+        for await (const name of client.data.names(path, { signal })) names.push(name);
+        if (names.length === 0 && canonicalPath(path) !== '/') {
+          const { found } = await client.data.get(path, { signal });
+          throw found
+            ? new CommandError(`${path} is a value; show it with metadctl get ${path}`)
+            : nothingAt(path);
+        }
+        show(names, { table: () => names.map(printable).join('\n'), value: () => names.join('\n') });
+      }),
+    );
+}
+
+/** `find`: searches all names and values. */
+export function findCommand(options: ProgramOptions): Command {
+  return manageCommand('find', 'Find a text in names and values, in upper or lower case.')
+    .argument('<text>', 'Text to find, such as 10.0.0.9')
+    .argument('[path]', 'Search only below this path', '/')
+    .action((text: string, path: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async ({ client, signal, output, show, warn }) => {
+        const found = new Map<string, string>();
+        const hidden = new Set<string>();
+        const onHidden = (match: string) => hidden.add(match);
+        for await (const [match, value] of client.data.find(text, { path, signal, onHidden }))
+          found.set(match, value);
+        if (found.size === 0) {
+          const isBlind = (await client.data.hidden(path, { signal })) === null;
+          const limit = isBlind ? "; a node before release 0.4.0 can't search hidden values" : '';
+          throw new CommandError(`found no ${JSON.stringify(text)}${limit}`, EXIT.notFound);
+        }
+        if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);
+        show(Object.fromEntries(found), {
+          table: () => formatTable([...found].map((match) => rowOf(match, hidden))),
+          value: () => [...found.keys()].join('\n'),
+        });
+      }),
+    );
+}
+
+const HIDDEN = 'hidden by the values below it';
+
+/** Branches have no value. */
+function rowOf([path, value]: readonly [path: string, value: string], hidden: ReadonlySet<string>): string[] {
+  if (path.endsWith('/')) return [printable(path)];
+  return [printable(path), contentText(value), ...(hidden.has(path) ? [`(${HIDDEN})`] : [])];
+}

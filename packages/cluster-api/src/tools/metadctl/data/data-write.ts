@@ -1,0 +1,118 @@
+import { canonicalPath } from '@metad/kv-store';
+import { type Command, InvalidArgumentError } from 'commander';
+import { Leaves } from '../../shared/files/leaves.ts';
+import { asParsed, type Parsed } from '../../shared/files/tree.ts';
+import { valuesAt } from '../../shared/values.ts';
+import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../command/write.ts';
+import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
+import { describeTails, merge, planChanges, planUnread } from './data-changes.ts';
+import { collectFilters, type Filter, isForbidden, select } from './selection.ts';
+
+interface DataFlags extends WriteFlags {
+  readonly where?: readonly Filter[];
+}
+
+interface PutFlags extends DataFlags, FormatFlags {
+  readonly file?: string;
+  readonly replace?: true;
+}
+
+const MAX_WARNINGS = 10;
+
+const PUT_NOTES = `
+The value is stored as text, exactly as typed. If it looks like an option, write
+-- before the path: metadctl put -- /path -x
+
+A script or a plain text, such as a certificate, becomes one value without its
+last line break. --raw stores any text file whole.
+
+* in a path matches any part of a name. This changes all places together:
+  metadctl put '/nodes/*/ntp' 10.0.0.9 --where role=db`;
+
+/** `put`: stores one value, or a document. */
+export function putCommand(options: ProgramOptions): Command {
+  const put = dataWriteCommand('put', 'Store a value, or the content of a file.')
+    .alias('set')
+    .argument('[value]', 'The new value')
+    .option('-f, --file <file>', 'Merge this JSON or YAML file into the path; - is standard input')
+    .option('--replace', 'Also remove everything else at the path')
+    .addHelpText('after', PUT_NOTES);
+  for (const option of formatOptions()) put.addOption(option);
+  return put.action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
+    const document = documentOf(value, flags);
+    await withClient(command, options, async (session) =>
+      write(await planPut(path, document, flags, session), flags, session),
+    );
+  });
+}
+
+async function planPut(
+  path: string,
+  document: Parsed,
+  { where, replace }: PutFlags,
+  { client, signal }: ManageSession,
+): Promise<PlannedWrite> {
+  const canBeUnread = !path.includes('*') && !replace;
+  const found = await select(client, { path, where }, signal).catch((error: unknown) => {
+    if (canBeUnread && isForbidden(error)) return null;
+    throw error;
+  });
+  if (found === null) return planUnread(path, valuesAt(path, document));
+  const { content, places, hasWildcard } = found;
+  const changes = [...places].map(([place, before]) => {
+    const leaves = new Leaves().add(place, document);
+    if (replace) return { path: place, before, after: leaves.values, tails: [] };
+    return { path: place, before, after: merge(before, leaves.values), tails: describeTails(leaves, before) };
+  });
+  const plan = await planChanges(changes, content, { client, signal }, { isExact: hasWildcard });
+  const warnings = [...(plan.warnings ?? []), ...changes.flatMap(({ tails }) => tails)].slice(
+    0,
+    MAX_WARNINGS,
+  );
+  return { ...plan, warnings, needsConsent: hasWildcard };
+}
+
+function documentOf(value: string | undefined, flags: PutFlags): Parsed {
+  const { file, raw, format } = flags;
+  if (file === undefined && (raw || format))
+    throw new CommandError('--raw and --format need -f FILE', EXIT.usage);
+  if (value !== undefined && file === undefined) return asParsed(value, 'the value');
+  if (value === undefined && file !== undefined) return readDocument(file, flags);
+  throw new CommandError('pass either a value or -f FILE', EXIT.usage);
+}
+
+/** `delete`: removes everything at and below a path. */
+export function deleteCommand(options: ProgramOptions): Command {
+  return dataWriteCommand('delete', 'Remove a value, or everything below a path.')
+    .alias('rm')
+    .action((path: string, flags: DataFlags, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { client, signal } = session;
+        const { content, places, hasWildcard } = await select(client, { path, where: flags.where }, signal);
+        const changes = [...places]
+          .filter(([, before]) => before.size > 0)
+          .map(([place, before]) => ({ path: place, before, after: new Map() }));
+        if (changes.length === 0) throw nothingAt(path);
+        const plan = await planChanges(changes, content, session);
+        await write({ ...plan, needsConsent: hasWildcard }, flags, session);
+      }),
+    );
+}
+
+/** Refuses an empty path, because an unset variable in a script must not mean all data. */
+function parsePath(path: string): string {
+  if (path !== '') return canonicalPath(path);
+  throw new InvalidArgumentError('Expected a path, such as /nodes/web-1, or / for all data.');
+}
+
+function dataWriteCommand(name: string, description: string): Command {
+  return writeCommand(name, description)
+    .argument('<path>', 'Path in the data; * matches any part of a name', parsePath)
+    .option(
+      '--where <key=value>',
+      'Only where * matches a branch with this value (repeatable)',
+      collectFilters,
+    );
+}

@@ -1,0 +1,130 @@
+import { existsSync } from 'node:fs';
+import { canonicalPath } from '@metad/kv-store';
+import type { Diff, DiffQuery, MetadManageClient } from '@metad/metad-api/client';
+import { type Command, Option } from 'commander';
+import { differencesIn } from '../../shared/differences.ts';
+import { type Values, valuesAt } from '../../shared/values.ts';
+import { formatDifferences } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { ContextFile } from '../command/context-file.ts';
+import {
+  connectionOf,
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
+import { parseVersion, treeOption } from './history.ts';
+import { readContent } from './selection.ts';
+
+/** Differences that a table shows. The API lists no more, either. */
+const MAX_SHOWN = 1000;
+
+const NOTES = `
+With --with, "-" marks values that only this cluster has, and "+" values that
+only the other cluster or the file has.`;
+
+type DiffFlags = Partial<Pick<DiffQuery, 'from' | 'to' | 'tree'>> & FormatFlags & { readonly with?: string };
+
+type Comparison = Omit<Diff, 'from' | 'to'>;
+
+/** `diff`: how the data differ from an earlier version, from another cluster or from a file. */
+export function diffCommand(options: ProgramOptions): Command {
+  const diff = manageCommand('diff', 'Compare two versions, or the data with another cluster or a file.')
+    .argument('[path]', 'Compare only content at and below this path', '/')
+    .option('--from <version>', 'Show the changes after this version', parseVersion)
+    .option('--to <version>', 'Ignore changes after this version', parseVersion)
+    .addOption(treeOption())
+    .addOption(
+      new Option(
+        '--with <context|file>',
+        'Compare the data with those of another context, or with a JSON or YAML file',
+      ).conflicts(['from', 'to', 'tree']),
+    )
+    .addHelpText('after', NOTES);
+  for (const option of formatOptions()) diff.addOption(option);
+  return diff.action((path: string, flags: DiffFlags, command: Command) =>
+    withClient(command, options, async (session) => {
+      const comparison = await compare(path, flags, session);
+      session.show(comparison, {
+        table: () => formatComparison(comparison),
+        value: () => pathsOf(comparison, flags).join('\n'),
+      });
+    }),
+  );
+}
+
+async function compare(
+  path: string,
+  flags: DiffFlags,
+  { client, signal }: ManageSession,
+): Promise<Comparison> {
+  const { from, to, tree, with: other } = flags;
+  if (other !== undefined) return compareWith(other, { client, path, signal }, flags);
+  if (from === undefined)
+    throw new CommandError(
+      'use --from VERSION or --with CONTEXT|FILE; metadctl history lists the versions',
+      EXIT.usage,
+    );
+  // The API would wait for a future version. Here it is a typing mistake.
+  await client.history(path, { tree, limit: 1, signal });
+  const last = to ?? from;
+  if (last > client.version)
+    throw new CommandError(`there is no version ${last}; the newest is ${client.version}`, EXIT.notFound);
+  return client.diff({ from, to, path, tree }, { signal });
+}
+
+/** Scripts take the lines for paths, so records are only listed when their tree is asked for. */
+function pathsOf({ changes, records = [] }: Comparison, { tree }: DiffFlags): string[] {
+  return [...changes, ...(tree === undefined ? [] : records)].map(({ path }) => path);
+}
+
+function formatComparison({ changes, records, truncated }: Comparison): string {
+  const differences = differencesIn(changes, records);
+  if (differences.length === 0) return 'There are no differences.';
+  const text = formatDifferences(differences, MAX_SHOWN);
+  return truncated ? `${text}\nThere are more differences. To see others, name a path.` : text;
+}
+
+interface Place {
+  readonly client: MetadManageClient;
+  readonly path: string;
+  readonly signal: AbortSignal;
+}
+
+async function compareWith(other: string, here: Place, flags: FormatFlags): Promise<Comparison> {
+  const { values: ours } = await readContent(here.client, here.path, here.signal);
+  const theirs = await readOther(other, here, flags);
+  if (ours.size === 0 && theirs.size === 0)
+    throw new CommandError(`there is nothing at ${here.path}, neither here nor in ${other}`, EXIT.notFound);
+  const changes = [...new Set([...ours.keys(), ...theirs.keys()])]
+    .filter((path) => ours.get(path) !== theirs.get(path))
+    .sort()
+    .map((path) => ({
+      kind: 'data' as const,
+      path,
+      before: ours.get(path) ?? null,
+      after: theirs.get(path) ?? null,
+    }));
+  return { changes, truncated: false };
+}
+
+async function readOther(name: string, { path, signal }: Place, flags: FormatFlags): Promise<Values> {
+  const { contexts } = new ContextFile();
+  const context = contexts.get(name);
+  if (context === undefined && name !== '-' && !existsSync(name))
+    throw new CommandError(
+      `there is no context and no file called ${name}; metadctl context list shows the contexts`,
+      EXIT.notFound,
+    );
+  // The file has the content of `path`, as `metadctl get PATH -o json` prints it.
+  if (context === undefined) return valuesAt(canonicalPath(path), readDocument(name, flags));
+  const { MetadManageClient: Client } = await import('@metad/metad-api/client');
+  const client = new Client(connectionOf(context));
+  try {
+    return (await readContent(client, path, signal)).values;
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,194 @@
+import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } from '@metad/metad-api/client';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { branchesOf, differencesIn } from '../../shared/differences.ts';
+import { undoDifferences } from '../../shared/previews.ts';
+import { refusalText, type Wordings } from '../../shared/problems.ts';
+import { printable } from '../../shared/text.ts';
+import { formatDifferences, printedChanges } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { confirm } from '../command/confirm.ts';
+import { forecastOf, formatForecast } from '../command/forecast.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { previewed } from '../command/preview.ts';
+import { joinWarnings, undoAdvice } from '../command/write.ts';
+import { isForbidden } from './selection.ts';
+
+/** Changes that `history` shows for one version. `diff` shows all. */
+const MAX_SHOWN = 6;
+const MAX_SHOWN_IN_DRY_RUN = 10_000;
+
+/** `history`: who changed what, and when. */
+export function historyCommand(options: ProgramOptions): Command {
+  return manageCommand('history', 'Show who changed what and when, newest first.')
+    .argument('[path]', 'Show only changes at and below this path', '/')
+    .addOption(treeOption())
+    .option('--before <version>', 'Show only changes before this version', parseVersion)
+    .option('--limit <number>', 'Maximum number of versions', parseVersion, 20)
+    .action((path: string, flags: Pick<HistoryOptions, 'tree' | 'before' | 'limit'>, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        const { tree, before, limit } = flags;
+        const partial = path === '/' && tree === undefined;
+        const page = await client.history(path, { tree, before, limit, partial, signal });
+        show(page, {
+          table: () => formatPage(page, path),
+          value: () => page.changes.map(({ version }) => version).join('\n'),
+        });
+      }),
+    );
+}
+
+function formatPage({ changes, next }: HistoryPage, path: string): string {
+  if (changes.length === 0) return `The history has no change at ${path}.`;
+  const more = next === null ? [] : [`For older changes, add --before ${next}.`];
+  return [...changes.map((entry) => `${headOf(entry)}\n${bodyOf(entry)}\n`), ...more].join('\n').trimEnd();
+}
+
+function headOf({ version, time, author, undo }: HistoryEntry): string {
+  const seconds = `${time.slice(0, 10)} ${time.slice(11, 19)} UTC`;
+  return `Version ${version}  ${seconds}  ${printable(author)}${undo ? '' : "  (can't be undone)"}`;
+}
+
+function bodyOf(entry: HistoryEntry): string {
+  const { changed } = entry;
+  if (changed === null) return `  too many changes to list${branchesOf(entry)}`;
+  const differences = differencesIn(changed, entry.records);
+  const [erased, ...more] = entry.erased ?? [];
+  if (erased === undefined) return indent(formatDifferences(differences, MAX_SHOWN));
+  const others = more.length === 0 ? '' : ` and ${more.length} more`;
+  const line = `erased: the old value of ${printable(erased.path)}${others}`;
+  return indent(differences.length === 0 ? line : `${formatDifferences(differences, MAX_SHOWN)}\n${line}`);
+}
+
+function indent(text: string): string {
+  return text.replace(/^/gm, '  ');
+}
+
+interface UndoFlags {
+  readonly yes?: true;
+  readonly dry_run?: true;
+  readonly overwrite?: true;
+  readonly expose?: true;
+}
+
+/** `undo`: restores what a version removed or replaced. */
+export function undoCommand(options: ProgramOptions): Command {
+  return manageCommand('undo', 'Restore everything that a version removed or replaced.')
+    .argument('<version>', 'The version to undo, from metadctl history', parseVersion)
+    .option('--yes', 'Undo it without a question')
+    .option('--dry_run', 'Show what would be restored, and change nothing')
+    .option('--overwrite', 'Undo it even if the same paths have changed since')
+    .option('--expose', 'Undo it even if newer rules or mappings show the restored content to more clients')
+    .action((version: number, flags: UndoFlags, command: Command) =>
+      withClient(command, options, (session) => undo(version, flags, session)),
+    );
+}
+
+async function undo(version: number, flags: UndoFlags, session: ManageSession): Promise<void> {
+  const { client, signal, output, print, show, warn } = session;
+  const entry = await findEntry(client, version, signal);
+  const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
+  const asking = client.dryRun.undo(version, { ...how, reach: flags.dry_run || !flags.yes });
+  const { preview, warnings } = await withAdvice(previewed(asking, flags));
+  const forecast = forecastOf(preview);
+  const changes = undoDifferences(entry, preview);
+  const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
+  const described = describeUndo(version, entry, changes && formatDifferences(changes, max));
+  const text = forecast.reach === undefined ? described : `${described}\n${formatForecast(forecast)}`;
+  if (output === 'table' && !flags.dry_run) print(text);
+  warnings.forEach(warn);
+  const found = (all: readonly string[]) => ({
+    changes: changes && printedChanges(changes),
+    ...forecast,
+    ...(all.length > 0 && { warnings: all }),
+  });
+  if (flags.dry_run)
+    return show(entry && { ...entry, ...found(warnings) }, {
+      table: () => text,
+      value: () => String(version),
+    });
+  if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
+  const undone = await withAdvice(client.undo(version, how));
+  const all = joinWarnings(warnings, [undone]);
+  all.slice(warnings.length).forEach(warn);
+  const isReversible = entry !== null && entry.changed !== null && changes?.length !== 0;
+  show(
+    { version: undone.version, ...found(all) },
+    {
+      table: () => `Done.${isReversible ? ` ${undoAdvice(undone)}` : ''}`,
+      value: () => String(undone.version),
+    },
+  );
+}
+
+const FLAGS: Wordings = {
+  overwrite: 'add --overwrite to undo it anyway',
+  expose: 'check them, then add --expose',
+};
+
+/** Turns the advice in a refusal into a flag of this command. */
+async function withAdvice<T>(undoing: Promise<T>): Promise<T> {
+  try {
+    return await undoing;
+  } catch (error) {
+    if (error instanceof Error) error.message = refusalText(error, FLAGS);
+    throw error;
+  }
+}
+
+type FoundEntry = HistoryEntry & { readonly partial?: true };
+
+/** Returns null if the credential may not read the changes. It may still be allowed to undo them. */
+async function findEntry(
+  client: MetadManageClient,
+  version: number,
+  signal: AbortSignal,
+): Promise<FoundEntry | null> {
+  const read = (partial: boolean) =>
+    client.history('/', { before: version + 1, limit: 1, partial, signal }).catch((error: unknown) => {
+      if (isForbidden(error)) return null;
+      throw error;
+    });
+  const whole = await read(false);
+  const entry = (whole ?? (await read(true)))?.changes[0];
+  if (whole === null && entry?.version !== version) return null;
+  if (entry?.version !== version)
+    throw new CommandError(
+      `the history has no version ${version}; metadctl history lists them. Changes of credentials, session settings and signing keys can't be undone`,
+      EXIT.notFound,
+    );
+  if (entry.undo) return whole === null ? { ...entry, partial: true } : entry;
+  throw new CommandError(
+    `version ${version} can't be undone: the content that it replaced is no longer kept`,
+    EXIT.notFound,
+  );
+}
+
+/** `changes` is null if they are too many to list. */
+function describeUndo(version: number, entry: FoundEntry | null, changes: string | null): string {
+  if (entry === null) return `This credential can read no change of version ${version}.`;
+  const body = changes === null ? `too many values to list${branchesOf(entry)}` : changes || 'nothing';
+  const limit = entry.partial ? ', as far as this credential can read' : '';
+  return `${headOf(entry)}\nUndoing it changes${limit}:\n${indent(body)}`;
+}
+
+export function treeOption(): Option {
+  return new Option('--tree <name>', 'The tree that the path belongs to').choices([
+    'data',
+    'mapping',
+    'rule',
+    'host',
+    'range',
+    'network',
+  ]);
+}
+
+export function parseVersion(text: string): number {
+  const number = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
+  if (Number.isSafeInteger(number)) return number;
+  throw new InvalidArgumentError('expected a whole number');
+}

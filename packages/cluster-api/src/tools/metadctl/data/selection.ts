@@ -1,0 +1,131 @@
+import { canonicalPath, isAtOrBelow, joinPath, parentOf, segmentsOf } from '@metad/kv-store';
+import type { MetadManageClient } from '@metad/metad-api/client';
+import { InvalidArgumentError } from 'commander';
+import type { Values } from '../../shared/values.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+
+/** The content of a part of the data. */
+export interface Content {
+  readonly path: string;
+  /** The values at and below `path`. */
+  readonly values: Values;
+  /** A condition with this version fails if the content has changed since it was read. */
+  readonly version: number;
+}
+
+/** The places that a path names. A path with wildcards may name many. */
+export interface Selection {
+  /** Everything that was searched. */
+  readonly content: Content;
+  /** The values at and below each place. */
+  readonly places: ReadonlyMap<string, Values>;
+  readonly hasWildcard: boolean;
+}
+
+/** A value that a place must contain, such as `/role` with `db`. */
+export type Filter = readonly [path: string, value: string];
+
+/** Finds the places that match a path. Throws a CommandError if no place matches a path with wildcards. */
+export async function select(
+  client: MetadManageClient,
+  { path, where = [] }: { readonly path: string; readonly where?: readonly Filter[] | undefined },
+  signal: AbortSignal,
+): Promise<Selection> {
+  const names = segmentsOf(path);
+  const first = names.findIndex((name) => name.includes('*'));
+  if (first === -1) {
+    if (where.length > 0)
+      throw new CommandError("--where needs a path with *, such as '/nodes/*/ntp'", EXIT.usage);
+    const content = await readContent(client, path, signal);
+    return { content, places: new Map([[path, content.values]]), hasWildcard: false };
+  }
+  const content = await readContent(client, `/${names.slice(0, first).join('/')}`, signal);
+  const places = match(content.values, names, where);
+  if (places.size > 0) return { content, places, hasWildcard: true };
+  const filters = where.map(([key, value]) => ` with ${key.slice(1)}=${value}`);
+  throw new CommandError(`nothing matches ${path}${filters.join('')}`, EXIT.notFound);
+}
+
+/** Reads a branch of any size. */
+export async function readContent(
+  client: MetadManageClient,
+  path: string,
+  signal: AbortSignal,
+): Promise<Content> {
+  const values = new Map<string, string>();
+  // Later pages may be newer. A condition with the version of the first page notices that.
+  let version = 0;
+  for await (const [leaf, value] of client.data.leaves(path, { signal })) {
+    version ||= client.version;
+    values.set(leaf, value);
+  }
+  return { path, values, version };
+}
+
+/** Finds the value that new content at an empty path will hide. */
+export async function valueAbove(
+  client: MetadManageClient,
+  path: string,
+  signal: AbortSignal,
+): Promise<Values> {
+  try {
+    for (let up = parentOf(path); up !== null; up = parentOf(up)) {
+      for await (const leaf of client.data.leaves(up, { pageSize: 1, signal })) return new Map([leaf]);
+    }
+  } catch (error) {
+    // The credential may read only a part of the data.
+    if (!isForbidden(error)) throw error;
+  }
+  return new Map();
+}
+
+/** The names up to the last wildcard choose branches that exist. The names after it may be new. */
+function match(values: Values, names: readonly string[], where: readonly Filter[]): Map<string, Values> {
+  const depth = names.findLastIndex((name) => name.includes('*')) + 1;
+  const patterns = names.slice(0, depth).map(patternOf);
+  const branches = new Map<string, Map<string, string>>();
+  for (const [path, value] of values) {
+    const found = segmentsOf(path).slice(0, depth);
+    if (!patterns.every((pattern, at) => pattern.test(found[at] ?? ''))) continue;
+    const branch = `/${found.join('/')}`;
+    const content = branches.get(branch) ?? new Map<string, string>();
+    branches.set(branch, content.set(path, value));
+  }
+  const rest = `/${names.slice(depth).join('/')}`;
+  const places = new Map<string, Values>();
+  for (const [branch, content] of branches) {
+    if (!where.every(([key, value]) => content.get(joinPath(branch, key)) === value)) continue;
+    // A single value has nothing below it.
+    if (rest !== '/' && content.has(branch)) continue;
+    const place = joinPath(branch, rest);
+    places.set(place, new Map([...content].filter(([path]) => isAtOrBelow(path, place))));
+  }
+  return places;
+}
+
+/** Returns a test for being at or below one of these paths with wildcards. Ignores texts that are no path. */
+export function matcherOf(paths: readonly string[]): (path: string) => boolean {
+  const patterns = paths
+    .filter((path) => path.startsWith('/'))
+    .map((path) => segmentsOf(canonicalPath(path)).map(patternOf));
+  return (path) =>
+    patterns.some((names) => {
+      const found = segmentsOf(path);
+      return found.length >= names.length && names.every((pattern, at) => pattern.test(found[at] ?? ''));
+    });
+}
+
+function patternOf(name: string): RegExp {
+  const literals = name.split('*').map((text) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'));
+  return new RegExp(`^${literals.join('.*')}$`, 's');
+}
+
+export function collectFilters(text: string, others: readonly Filter[] = []): Filter[] {
+  const [, key, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+  if (key !== undefined && value !== undefined) return [...others, [canonicalPath(key), value]];
+  throw new InvalidArgumentError('Expected KEY=VALUE, such as role=db.');
+}
+
+export function isForbidden(error: unknown): boolean {
+  return statusOf(error) === 403;
+}

@@ -1,0 +1,89 @@
+import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { FileError } from '../../../common/files/file-error.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { CLOUD_INIT } from './definition.ts';
+import { SECTIONS } from './read-sections.ts';
+
+// A folder is one document, whose upper keys are the names of folders and files: data/nodes/web-1.yaml has /nodes/web-1.
+// NAME~2.yaml continues NAME.yaml.
+
+/** Exists while export writes. With some files missing, `--prune` would remove too much. */
+export const UNFINISHED = 'export-unfinished';
+export const EXTENSION = /(?:~\d+)?\.(?:ya?ml|json)$/i;
+export const TABLE = /^hosts\.[ct]sv$/i;
+const HIDDEN = /^\.|~$/;
+/** Only as files. */
+const NOTES = /^(?:README(?:\.md|\.txt)?|Thumbs\.db|desktop\.ini)$/i;
+/** Hidden names that version control, editors, macOS and Kubernetes make. */
+const OF_TOOLS = /^\.(?:git|hg$|svn$|idea$|vscode$|[._#])/;
+/** Kubernetes keeps the files of a mounted ConfigMap in such a folder, and links to them. */
+const MOUNTED = /^\.\.\d{4}(?:_\d\d){5}\.\d+$/;
+const MAX_FILES = 1_000_000;
+const MAX_DEPTH = 64;
+
+/** Whether a name can be that of a file on any system, and is read back as this name. */
+export function isFileName(name: string): boolean {
+  return (
+    /^\w(?:[\w.-]{0,198}[\w-])?$/.test(name) &&
+    !/^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/i.test(name) &&
+    !EXTENSION.test(name) &&
+    !NOTES.test(name)
+  );
+}
+
+export function isOurs(name: string): boolean {
+  const key = name.replace(EXTENSION, '');
+  return name === CLOUD_INIT || TABLE.test(name) || SECTIONS.some((section) => section === key);
+}
+
+/** Each entry is a list of names below the folder. */
+interface Listing {
+  /** Those that apply reads. */
+  readonly files: string[][];
+  /** Folders without any such file. */
+  readonly empty: string[][];
+  /** Hidden files and folders that look like content. */
+  readonly hidden: string[][];
+}
+
+/** Throws a FileError. */
+export function listFolder(folder: string): Listing {
+  const { files, empty, hidden }: Listing = { files: [], empty: [], hidden: [] };
+  let entries = 0;
+  const walk = (names: readonly string[], inside: string): void => {
+    const found = readdirSync(join(folder, ...names), { withFileTypes: true });
+    const before = files.length;
+    for (const entry of found.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+      if (names.length === 0 ? !isOurs(entry.name) : NOTES.test(entry.name) && !entry.isDirectory()) continue;
+      const path = join(folder, ...names, entry.name);
+      if (++entries > MAX_FILES || names.length === MAX_DEPTH)
+        throw new FileError(`${folder} has more than 1,000,000 files or ${MAX_DEPTH} levels`);
+      if (HIDDEN.test(entry.name)) {
+        const isContent = entry.isDirectory() || EXTENSION.test(entry.name);
+        if (isContent && !OF_TOOLS.test(entry.name)) hidden.push([...names, entry.name]);
+        continue;
+      }
+      if (entry.isSymbolicLink() && !staysInside(path, inside))
+        throw new FileError(`${path} is a link that leads out of ${folder}, or to a hidden file`);
+      const kind = entry.isSymbolicLink() ? statSync(path) : entry;
+      if (kind.isDirectory()) walk([...names, entry.name], inside);
+      else if (kind.isFile()) files.push([...names, entry.name]);
+      else throw new FileError(`${path} is not a regular file`);
+    }
+    if (files.length === before && names.length > 0) empty.push([...names]);
+  };
+  try {
+    walk([], join(realpathSync(folder), sep));
+  } catch (error) {
+    throw error instanceof FileError ? error : new FileError(`cannot read ${folder}: ${reasonOf(error)}`);
+  }
+  return { files, empty, hidden };
+}
+
+/** A commit must not be able to publish a file of the machine that applies it, such as a token in `.git/config`. */
+function staysInside(link: string, inside: string): boolean {
+  const target = realpathSync(link);
+  const names = target.slice(inside.length).split(sep);
+  return target.startsWith(inside) && names.every((name) => !name.startsWith('.') || MOUNTED.test(name));
+}

@@ -1,0 +1,147 @@
+import { lstatSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { ROOT } from '@metad/kv-store';
+import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { readUserText } from '../../../common/files/user-file.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { parseTree } from '../../shared/files/parse-tree.ts';
+import { plural, printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { matcherOf } from '../data/selection.ts';
+import { CLOUD_INIT, Definition } from '../definition/definition.ts';
+import { listFolder, UNFINISHED } from '../definition/folder.ts';
+import { addSection } from '../definition/read-sections.ts';
+import { unknownMembers } from '../definition/settings.ts';
+import { type Files, filesOf } from './layout.ts';
+import { type Present, readPresent } from './present.ts';
+
+export interface ExportFlags {
+  readonly exclude?: readonly string[];
+  readonly force?: true;
+}
+
+/** Writes the cluster's content as files that `apply` reads. */
+export async function exportTo(folder: string, flags: ExportFlags, session: ManageSession): Promise<void> {
+  guarded(folder, () => mkdirSync(folder, { recursive: true, mode: 0o700 }));
+  const old = listFolder(folder).files.map((names) => names.join('/'));
+  const foreign = old.find((name) => !isExported(name));
+  if (foreign !== undefined)
+    throw new CommandError(
+      `${join(folder, foreign)} is not from an export, and would be lost; move it away, or export to an empty folder`,
+      EXIT.conflict,
+    );
+  if (old.length > 0 && !flags.force)
+    throw new CommandError(
+      `${join(folder, old[0] ?? '')} exists; to replace or remove ${plural(old.length, 'file')} of an earlier export, add --force`,
+      EXIT.conflict,
+    );
+  const exclude = [...new Set([...earlierExclusions(folder, old), ...(flags.exclude ?? [])])];
+  const wantsBootFiles = () => !exclude.includes(CLOUD_INIT);
+  const present = await readPresent(
+    { roots: [ROOT], hosts: true, ranges: true, networks: true, wantsBootFiles },
+    session,
+  );
+  expectKnownMembers(present);
+  const files = filesOf(present, exclude);
+  guarded(folder, () => replaceFiles(folder, files, old));
+  guarded(folder, () => protectLineEnds(folder, files, session));
+
+  const { version } = present;
+  if (session.client.version !== version)
+    session.warn(
+      'the cluster changed during the export, so the files may mix versions; metadctl backup saves exactly one',
+    );
+  const waiting = [...present.hosts.values()].find(({ next }) => next !== undefined);
+  if (waiting !== undefined)
+    session.warn(
+      `the files lack what released addresses could see, as in metadctl host show ${waiting.name}; in another cluster, a new address may see more`,
+    );
+  for (const pattern of flags.exclude ?? [])
+    if (pattern !== CLOUD_INIT && ![...present.values.keys()].some(matcherOf([pattern])))
+      session.warn(`--exclude ${pattern} matches nothing`);
+  const text = [
+    `Wrote ${plural(files.size, 'file')} to ${printable(folder)}, from version ${version}.`,
+    'They may hold secrets, so only you can read them. Check them before you commit; --exclude leaves paths out.',
+  ];
+  session.show(
+    { version, files: files.size },
+    { table: () => text.join('\n'), value: () => String(version) },
+  );
+}
+
+/** Whether an export can have written this file. A project may have its own `hosts`, `hosts.csv` or `data/dump.sql`. */
+function isExported(file: string): boolean {
+  const [top, , name, ...more] = file.split('/');
+  if (top !== CLOUD_INIT) return file.endsWith('.yaml');
+  return more.length === 0 && BOOT_FILES.some((one) => one === name);
+}
+
+/** A later export must not publish the secrets that an earlier one left out. */
+function earlierExclusions(folder: string, files: readonly string[]): string[] {
+  const definition = new Definition();
+  for (const file of files.filter((name) => name.startsWith('exclude')).map((name) => join(folder, name)))
+    addSection(definition, 'exclude', parseTree(readUserText(file), file));
+  return definition.exclude;
+}
+
+function expectKnownMembers({ hosts, ranges, networks }: Present): void {
+  for (const [kind, items] of [
+    ['host', hosts],
+    ['range', ranges],
+    ['network', networks],
+  ] as const)
+    for (const [name, item] of items) {
+      const [member] = unknownMembers(kind, Object.keys(item));
+      if (member !== undefined)
+        throw new CommandError(
+          `the ${kind} ${name} has the setting ${member}, which this metadctl would lose; upgrade it`,
+        );
+    }
+}
+
+function replaceFiles(folder: string, files: Files, old: readonly string[]): void {
+  const marker = join(folder, UNFINISHED);
+  const create = (file: string, content: string | Uint8Array): void => {
+    // A new file has the private mode, and is no link.
+    rmSync(file, { force: true });
+    writeFileSync(file, content, { mode: 0o600, flag: 'wx' });
+  };
+  create(marker, '');
+  for (const name of old) if (!files.has(name)) removeWithEmptyFolders(folder, name);
+  const folders = new Set<string>();
+  for (const [name, content] of files) {
+    const file = join(folder, name);
+    if (!folders.has(dirname(file))) mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    folders.add(dirname(file));
+    create(file, content);
+  }
+  rmSync(marker);
+}
+
+/** On Windows, Git would check out scripts with CRLF, which no guest runs. */
+function protectLineEnds(folder: string, files: Files, { warn }: ManageSession): void {
+  const [file, line] = [join(folder, '.gitattributes'), `${CLOUD_INIT}/** -text`];
+  const found = lstatSync(file, { throwIfNoEntry: false });
+  if (found === undefined) writeFileSync(file, `${line}\n`, { mode: 0o600, flag: 'wx' });
+  else if ([...files.keys()].some((name) => name.startsWith(CLOUD_INIT)))
+    if (!found.isFile() || !readUserText(file).includes(line))
+      warn(`add the line "${line}" to ${file}, or Git may change the line ends of boot files`);
+}
+
+function removeWithEmptyFolders(folder: string, name: string): void {
+  rmSync(join(folder, name), { force: true });
+  try {
+    for (let up = dirname(name); up !== '.'; up = dirname(up)) rmdirSync(join(folder, up));
+  } catch {
+    return; // The folder has other files.
+  }
+}
+
+function guarded(folder: string, write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    throw new CommandError(`cannot write to ${folder}: ${reasonOf(error)}`);
+  }
+}

@@ -1,0 +1,223 @@
+import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import type { BatchCondition, HiddenValues } from '@metad/metad-api/client';
+import { type Difference, dataDifference } from '../../shared/differences.ts';
+import { branchesAbove } from '../../shared/files/tree.ts';
+import { findUncovered, type Uncovered } from '../../shared/hidden-values.ts';
+import { deletionOf, mergeOf } from '../../shared/values.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { matcherOf } from '../data/selection.ts';
+import type { Definition } from '../definition/definition.ts';
+import { checkExcludedItems } from './excluded-items.ts';
+import type { Present } from './present.ts';
+import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
+
+/** The changes at and below one path, such as the data of one host. */
+interface Group {
+  /** Removals that `--prune` asks for. They can go first. */
+  readonly pruned: Difference[];
+  /** Removals that make room for new values, and the tails of lists. */
+  readonly replaced: Difference[];
+  readonly written: Difference[];
+  /** The paths of the present values that are not removed. */
+  readonly kept: string[];
+}
+
+const MAX_STEP_DELETIONS = 500;
+
+/** What becomes of the present values, and the new ones. */
+interface Changes extends Group {
+  readonly uncovered: Uncovered;
+}
+
+/**
+ * Compares the data. The result returns the steps by the path that they change. These paths have `depth` names, if the data and
+ * the roots allow that.
+ */
+export async function planData(
+  definition: Definition,
+  present: Present,
+  prune: readonly string[],
+  { client, signal, warn }: ManageSession,
+): Promise<(depth: number) => Map<string, Step[]>> {
+  checkExcludedItems(definition, present.values).forEach(warn);
+  const changes = compare(definition, present, prune);
+  for (const { place } of changes.pruned) definition.expectRead(`/data${place}`, place);
+  const { values, branches, lists } = definition.data;
+  const isStated = (path: string) =>
+    path === ROOT ? values.size + lists.size > 0 : values.has(path) || branches.has(path) || lists.has(path);
+  for (const path of prune)
+    if (!isStated(path) && changes.pruned.some(({ place }) => isAtOrBelow(place, path)))
+      warn(`the files have no data at ${path}, so --prune removes all values there`);
+  const differences = [...changes.pruned, ...changes.replaced, ...changes.written];
+  const uncovered = await findUncovered(client, { ...present, roots: [...present.roots] }, differences, {
+    signal,
+  });
+  uncovered.warnings.forEach(warn);
+  return (depth) => divide({ ...changes, uncovered }, definition, present, depth);
+}
+
+function compare(definition: Definition, present: Present, prune: readonly string[]): Group {
+  const { values, lists, branches } = definition.data;
+  const all: Group = { pruned: [], replaced: [], written: [], kept: [] };
+  for (const [place, to] of values) {
+    const from = present.values.get(place) ?? null;
+    if (from !== to && from !== definition.untrimmed.get(place))
+      all.written.push(dataDifference(place, { from, to }));
+  }
+  const isExcluded = matcherOf(definition.exclude);
+  for (const [place, from] of present.values) {
+    const { value, list } = values.has(place) ? NOTHING_ABOVE : findAbove(place, definition);
+    const mayGo = !values.has(place) && !isExcluded(place);
+    const isPruned = mayGo && prune.some((path) => isAtOrBelow(place, path));
+    const isReplaced =
+      branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
+    if (isReplaced || isPruned)
+      all[isReplaced ? 'replaced' : 'pruned'].push(dataDifference(place, { from, to: null }));
+    else if (value !== null) throw branchInTheWay(definition, value, mayGo);
+    else all.kept.push(place);
+  }
+  return all;
+}
+
+function divide(
+  changes: Changes,
+  { data: { values, lists } }: Definition,
+  present: Present,
+  depth: number,
+): Map<string, Step[]> {
+  const { hidden, branches, conditions } = changes.uncovered;
+  const emptied = new Set(branches);
+  const isWhole = (path: string) =>
+    values.has(path) || lists.has(path) || present.values.has(path) || hidden.has(path);
+  const anchorOf = (path: string): string => {
+    let isRead = present.roots.has(ROOT);
+    for (let end = path.indexOf('/', 1), names = 1; end > 0; end = path.indexOf('/', end + 1), names += 1) {
+      const above = path.slice(0, end);
+      isRead ||= present.roots.has(above);
+      if (emptied.has(above) || (isRead && (names >= depth || isWhole(above)))) return above;
+    }
+    return path;
+  };
+  const groups = new Map<string, Group>();
+  const groupOf = (path: string): Group => {
+    const anchor = anchorOf(path);
+    const group = groups.get(anchor) ?? { pruned: [], replaced: [], written: [], kept: [] };
+    groups.set(anchor, group);
+    return group;
+  };
+  for (const kind of ['written', 'pruned', 'replaced'] as const)
+    for (const difference of changes[kind]) groupOf(difference.place)[kind].push(difference);
+  for (const path of groups.size === 0 ? [] : changes.kept) groups.get(anchorOf(path))?.kept.push(path);
+  // The steps have their own conditions for the branches that they delete.
+  const guards = conditions.filter((condition) => 'present' in condition);
+  const lost = new Map([...hidden].filter(([path]) => !values.has(path)));
+  return new Map(
+    [...groups].map(([anchor, group]) => [anchor, stepsOf(anchor, group, { hidden: lost, guards })]),
+  );
+}
+
+const NOTHING_ABOVE = { value: null, list: false };
+
+/** Looks for a value and a list that the files have above a path. */
+function findAbove(
+  path: string,
+  { data }: Definition,
+): { readonly value: string | null; readonly list: boolean } {
+  let [value, list]: [string | null, boolean] = [null, false];
+  for (let up = parentOf(path); up !== null; up = parentOf(up)) {
+    if (data.values.has(up)) value = up;
+    list ||= data.lists.has(up);
+  }
+  return { value, list };
+}
+
+function branchInTheWay({ origins }: Definition, path: string, mayGo: boolean): CommandError {
+  const advice = mayGo
+    ? `delete them, or use metadctl apply with --prune ${path}`
+    : 'some of them are excluded';
+  return new CommandError(
+    origins.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
+    EXIT.conflict,
+  );
+}
+
+function stepsOf(
+  anchor: string,
+  { pruned, replaced, written, kept }: Group,
+  { hidden, guards }: { readonly hidden: HiddenValues; readonly guards: readonly BatchCondition[] },
+): Step[] {
+  const steps: Step[] = [];
+  const add = (phase: Step['phase'], exists: boolean, { differences, operations }: Piece) =>
+    steps.push({
+      phase,
+      differences,
+      operations,
+      conditions: [unchanged('data', anchor, exists), ...guards],
+    });
+  const afterPruning = [...kept, ...replaced.map(({ place }) => place)];
+  for (const piece of deletions(anchor, pruned, afterPruning, hidden)) add(PHASE.removal, true, piece);
+  const removals = deletions(anchor, replaced, kept, hidden);
+  const merges = chunksOf(written).map((differences) => ({
+    differences,
+    operations: [mergeOf(anchor, differences)],
+  }));
+  // The last removal goes with the first write, so that a list is never seen half replaced.
+  const [last, first] = [removals.pop(), merges.shift()];
+  for (const piece of removals) add(PHASE.data, true, piece);
+  if (last !== undefined || first !== undefined)
+    add(PHASE.data, afterPruning.length > 0, {
+      differences: [...(last?.differences ?? []), ...(first?.differences ?? [])],
+      operations: [...(last?.operations ?? []), ...(first?.operations ?? [])],
+    });
+  for (const piece of merges) add(PHASE.data, true, piece);
+  return steps;
+}
+
+type Piece = Pick<Step, 'differences' | 'operations'>;
+
+/** Deletes the highest branches in which nothing stays. That also removes the values that these branches hide. */
+function deletions(
+  anchor: string,
+  removed: readonly Difference[],
+  staying: readonly string[],
+  hidden: HiddenValues,
+): Piece[] {
+  if (removed.length === 0) return [];
+  const needed = branchesAbove(staying);
+  const topOf = ({ place }: Difference): string => {
+    let top = place;
+    while (top !== anchor && !needed.has(parentOf(top) ?? ROOT)) top = parentOf(top) ?? anchor;
+    return top;
+  };
+  const tops = [...Map.groupBy(removed, topOf)];
+  const pieces: Piece[] = [];
+  for (let at = 0; at < tops.length; at += MAX_STEP_DELETIONS) {
+    const some = tops.slice(at, at + MAX_STEP_DELETIONS);
+    const differences = some.flatMap(([top, shown]) => [...hiddenAbove(shown, top, hidden), ...shown]);
+    pieces.push({ differences, operations: some.map(([top]) => deletionOf(top)) });
+  }
+  return pieces;
+}
+
+/** The hidden values at and below `top` that these values hide. */
+function hiddenAbove(removed: readonly Difference[], top: string, hidden: HiddenValues): Difference[] {
+  return [...(hidden.size === 0 ? [] : branchesAbove(removed.map(({ place }) => place)))]
+    .filter((place) => hidden.has(place) && isAtOrBelow(place, top))
+    .map((place) => dataDifference(place, { from: hidden.get(place) ?? undefined, to: null }));
+}
+
+function chunksOf(written: readonly Difference[]): Difference[][] {
+  const chunks: Difference[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const difference of written) {
+    const size = Buffer.byteLength(difference.place) + Buffer.byteLength(JSON.stringify(difference.to));
+    if (bytes + size > ONE_PART.bytes || chunks.at(-1)?.length === ONE_PART.values) {
+      chunks.push([]);
+      bytes = 0;
+    }
+    bytes += size;
+    chunks.at(-1)?.push(difference);
+  }
+  return chunks;
+}

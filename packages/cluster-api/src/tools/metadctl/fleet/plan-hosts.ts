@@ -1,0 +1,324 @@
+import { isDeepStrictEqual } from 'node:util';
+import { networkNameOf, unruledGrant } from '@metad/kv-store/internal/host-model';
+import type { BootFile, ManagedHost } from '@metad/metad-api/client';
+import { PrefixSet } from '@metad/metad-api/internal';
+import { differencesBetween, fileOf } from '../../shared/differences.ts';
+import { fromStored, type Grant, grantForNext, grantOf, isEmpty, NO_GRANT } from '../../shared/grant.ts';
+import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
+import { type BootChange, planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
+import { targetOf } from '../../shared/values.ts';
+import { EXIT } from '../command/command-error.ts';
+import type { PlannedWrite } from '../command/write.ts';
+import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from '../definition/definition.ts';
+import { MAX_REFUSALS, refusalOf } from '../definition/origins.ts';
+import { type HostSettings, settingsOfHost } from '../definition/settings.ts';
+import { summaryOf } from '../hosts/cloud-init.ts';
+import type { Present } from './present.ts';
+import { PHASE, type Step, unchanged } from './steps.ts';
+
+export interface HostOptions {
+  /** The networks whose hosts and addresses are removed if the files omit them. */
+  readonly prune: ReadonlySet<string>;
+  readonly takesOver: boolean;
+}
+
+/** Plans hosts, and the addresses without one. */
+export class HostPlanner {
+  /** Complete after `plan`. */
+  readonly warnings: string[] = [];
+  readonly #definition: Definition;
+  readonly #present: Present;
+  readonly #options: HostOptions;
+  /** By address: the host that has it now, and the name of the host that the files give it to. */
+  readonly #owners = new Map<string, ManagedHost>();
+  readonly #claims = new Map<string, string>();
+  readonly #refusals: string[] = [];
+  readonly #isInRange: (address: string) => boolean;
+
+  constructor(definition: Definition, present: Present, options: HostOptions) {
+    this.#definition = definition;
+    this.#present = present;
+    this.#options = options;
+    this.#isInRange = rangeMatcherOf([...definition.ranges.keys(), ...present.ranges.keys()]);
+    for (const host of present.hosts.values())
+      for (const address of host.addresses) this.#owners.set(address, host);
+    for (const [name, { addresses = [] }] of definition.hosts)
+      for (const address of addresses) {
+        const other = this.#claims.get(address);
+        if (other !== undefined)
+          this.#refuse(name, `the files give ${address} to ${other} and to ${name}; keep one`);
+        this.#claims.set(address, name);
+      }
+    if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.failed);
+  }
+
+  plan(): Step[] {
+    const { hosts, addresses } = this.#definition;
+    const steps: Step[] = [];
+    for (const host of this.#present.hosts.values())
+      if (this.#isPruned(host)) {
+        this.#definition.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
+        steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, 0))));
+      }
+    for (const address of this.#present.unnamed.keys())
+      if (this.#isPrunedAddress(address)) {
+        this.#definition.expectRead(`/addresses/${address}`, `the mapping and rules of ${address}`);
+        steps.push(stepOf(PHASE.removal, planChange({ before: this.#alone(address), clients: [] })));
+      }
+    for (const [name, host] of hosts) {
+      const step = this.#isSettled(name, host) ? null : this.#planHost(name, host);
+      this.#warnOfMerge(name, host);
+      this.#warnOfOtherMachine(name, host);
+      if (step !== null && step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
+    }
+    for (const address of addresses.keys()) {
+      const step = this.#planAddress(address);
+      if (step !== null && step.differences.length > 0)
+        steps.push({ ...step, subject: `addresses/${address}` });
+    }
+    this.#checkLeftOutRows();
+    if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.conflict);
+    return steps;
+  }
+
+  #refuse(host: string, reason: string): void {
+    if (this.#refusals.length <= MAX_REFUSALS)
+      this.#refusals.push(this.#definition.origins.locate(`hosts/${host}`, reason));
+  }
+
+  /** A cleared or merged cell must not cost a host its address. */
+  #checkLeftOutRows(): void {
+    for (const [address, where] of this.#definition.leftOut) {
+      const owner = this.#claims.has(address) ? undefined : this.#owners.get(address);
+      if (owner !== undefined && this.#isReleased(address, owner))
+        this.#refusals.push(
+          `${where}: this row is left out, so ${owner.name} would lose ${address}; correct or remove it`,
+        );
+    }
+  }
+
+  #isPruned({ name, networks, addresses }: ManagedHost): boolean {
+    // A mapping whose key `node` leads to /nodes/NAME makes a host, which the files need not list.
+    const isImplied = (address: string): boolean => {
+      const wanted = this.#claims.has(address) ? undefined : this.#definition.addresses.get(address);
+      return wanted !== undefined && (wanted.mapping === undefined || nameIn(wanted.mapping) === name);
+    };
+    return !this.#definition.hosts.has(name) && this.#isInPruned(networks) && !addresses.some(isImplied);
+  }
+
+  #isInPruned(networks: readonly string[]): boolean {
+    return networks.length > 0 && networks.every((network) => this.#options.prune.has(network));
+  }
+
+  #isPrunedAddress(address: string): boolean {
+    const { addresses, isTable } = this.#definition;
+    return !isTable && !addresses.has(address) && this.#isInPruned([networkNameOf(address)]);
+  }
+
+  /** Whether the plan takes the address from its present host anyway. */
+  #isReleased(address: string, owner: ManagedHost): boolean {
+    return (
+      this.#isPruned(owner) || this.#definition.hosts.get(owner.name)?.addresses?.includes(address) === false
+    );
+  }
+
+  #alone(address: string): Host {
+    const owner = this.#owners.get(address);
+    const found =
+      owner === undefined ? this.#present.unnamed.get(address) : (owner.differs[address] ?? owner);
+    const grant = found === undefined ? NO_GRANT : grantOf(found);
+    const conditions = [
+      unchanged('mapping', `/${address}`, grant.mapping.size > 0),
+      unchanged('rule', `/${address}`, grant.rules !== null),
+    ];
+    return { name: null, clients: [{ address, ...grant }], record: null, isEarlier: false, conditions };
+  }
+
+  /** Returns null if the step of a host covers the address. */
+  #planAddress(address: string): Step | null {
+    const owner = this.#owners.get(address);
+    const isReleased = owner !== undefined && this.#isReleased(address, owner);
+    if (this.#claims.has(address) || (owner && !isReleased && this.#definition.hosts.has(owner.name)))
+      return null;
+    const found = this.#alone(address);
+    const before = isReleased ? { ...found, clients: [{ address, ...NO_GRANT }], conditions: [] } : found;
+    const grant = withParts(firstGrant(before), this.#definition.addresses.get(address));
+    const phase = isEmpty(firstGrant(before)) && !forbids(grant) ? PHASE.addition : PHASE.access;
+    return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
+  }
+
+  /** Whether the files state only the addresses of a host, and it has them. Most rows of a table are like that. */
+  #isSettled(name: string, { addresses, network: _, ...others }: HostDefinition): boolean {
+    const record = this.#present.hosts.get(name);
+    return (
+      addresses !== undefined &&
+      addresses.length > 0 &&
+      addresses.join() === record?.addresses.join() &&
+      Object.values(others).every((part) => part === undefined) &&
+      !addresses.some((address) => this.#definition.addresses.has(address)) &&
+      !this.#isInPruned(record.networks)
+    );
+  }
+
+  #planHost(name: string, wanted: HostDefinition): Step {
+    const record = this.#present.hosts.get(name) ?? null;
+    const before: Host = record
+      ? hostOf(record, 0)
+      : { name, clients: [], record, isEarlier: false, conditions: [unchanged('host', `/${name}`, false)] };
+    const start = record ? undefined : fromStored(unruledGrant(name));
+    const edit = (grant: Grant) => withParts(grant, wanted);
+    const isKept = (address: string) => !this.#claims.has(address) && !this.#definition.shared.has(address);
+    const addresses = wanted.addresses ?? record?.addresses.filter(isKept) ?? [];
+    const clients = addresses.map((address) => {
+      const present =
+        before.clients.find((one) => one.address === address) ??
+        start ??
+        grantForNext(before, networkNameOf(address));
+      return {
+        address,
+        ...withParts(edit(present), this.#definition.addresses.get(address)),
+      };
+    });
+    const { owners, releases } = this.#takeAddresses(name, addresses);
+    const boot = this.#planBoot(name, wanted, record);
+    const { instanceId, ...settings } = changedSettings(
+      { ...wanted.settings, ...this.#enterNetwork(wanted, record) },
+      { record, addresses },
+    );
+    // The API refuses an instance id beside a meta-data file with another one, but a host that was edited can have both.
+    const isLate = instanceId !== undefined && boot !== null && record === null;
+    const id = boot === null ? instanceId : wanted.settings?.instanceId;
+    const plan = planChange({
+      before,
+      clients,
+      edit,
+      start,
+      owners,
+      boot,
+      settings: { ...settings, ...(!isLate && { instanceId: id }) },
+    });
+    const late = isLate ? [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }] : [];
+    const isFresh =
+      record === null && owners.size === 0 && releases.length === 0 && !this.#restrictsRange(clients);
+    return {
+      phase: isFresh ? PHASE.addition : PHASE.access,
+      differences: record
+        ? plan.differences
+        : [
+            { kind: 'record', place: `host ${name}`, from: null, to: addresses.join(' ') },
+            ...plan.differences,
+          ],
+      conditions: plan.batch.if ?? [],
+      operations: [...releases, ...plan.batch.do, ...late],
+      ...(isFresh && { creates: name }),
+    };
+  }
+
+  /** `host list` repeats the row for each address. Such rows merge nothing if the host has these addresses already. */
+  #warnOfMerge(name: string, { addresses = [] }: HostDefinition): void {
+    const merge = this.#definition.merges.get(name);
+    if (merge === undefined) return;
+    const isKnown = merge.isPlain && addresses.every((one) => this.#owners.get(one)?.name === name);
+    if (!isKnown) this.warnings.push(merge.warning);
+  }
+
+  /** Another table, such as another tenant's, may have used this name for another machine. */
+  #warnOfOtherMachine(name: string, { addresses }: HostDefinition): void {
+    if (!this.#definition.tableHosts.has(name) || addresses === undefined) return;
+    const present =
+      this.#present.hosts.get(name)?.addresses.filter((one) => !this.#definition.shared.has(one)) ?? [];
+    if (present.length === 0 || present.some((one) => addresses.includes(one))) return;
+    const text = `${name} exists with ${present[0]}, and keeps none of its addresses; if this row is another machine, it would read that host's data, so give it its own name`;
+    this.warnings.push(this.#definition.origins.locate(`hosts/${name}`, text));
+  }
+
+  /** Puts a host into the network of its table. Tenants use the same names, so one of another network may be another machine. */
+  #enterNetwork({ network, addresses }: HostDefinition, record: ManagedHost | null): HostSettings {
+    if (network === undefined) return {};
+    const named = new Set([network, ...(addresses ?? []).map(networkNameOf)]);
+    if (record?.networks.some((one) => named.has(one))) return {};
+    if (record !== null && !this.#options.takesOver)
+      this.#refuse(
+        record.name,
+        `${record.name} exists in the network ${record.networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}, if it is the same machine`,
+      );
+    return addresses === undefined ? { networks: [network] } : {};
+  }
+
+  /** Until a new host is written, a range serves its addresses, without the host's rules. */
+  #restrictsRange(clients: readonly Client[]): boolean {
+    return clients.some((client) => forbids(client) && this.#isInRange(client.address));
+  }
+
+  /** Refuses an address that belongs to somebody else, unless the user allows taking it. */
+  #takeAddresses(name: string, addresses: readonly string[]) {
+    const owners = new Map<string, Host>();
+    const releases: Step['operations'][number][] = [];
+    for (const address of addresses) {
+      const owner = this.#owners.get(address);
+      if (owner?.name === name) continue;
+      if (owner === undefined && (!this.#present.unnamed.has(address) || this.#isPrunedAddress(address)))
+        continue;
+      // A release has no effect if an earlier part has freed the address.
+      if (owner !== undefined && this.#isReleased(address, owner))
+        releases.push({ delete: targetOf('/v1/hosts', `/${owner.name}/addresses/${address}`) });
+      else if (this.#options.takesOver) owners.set(address, owner ? hostOf(owner, 0) : this.#alone(address));
+      else {
+        const holder = owner === undefined ? 'has a mapping or rules already' : `belongs to ${owner.name}`;
+        this.#refuse(name, `${address} ${holder}; to give it to ${name}, add --take-over`);
+      }
+    }
+    return { owners, releases };
+  }
+
+  #planBoot(name: string, { cloudInit }: HostDefinition, record: ManagedHost | null): BootChange | null {
+    const isPruned =
+      !this.#definition.exclude.includes(CLOUD_INIT) && this.#isInPruned(record?.networks ?? []);
+    if (cloudInit === undefined && !isPruned) return null;
+    const files = [...(cloudInit ?? [])];
+    const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
+      new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
+    const present = summaries(this.#present.bootFiles.get(name) ?? []);
+    const differences = differencesBetween(present, summaries(files), (file) => fileOf(name, file));
+    if (differences.length === 0) return null;
+    for (const { place, to } of differences)
+      if (to === null && cloudInit === undefined)
+        this.#definition.expectRead(`/${CLOUD_INIT}/${name}`, `the ${place}`);
+    const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
+    return { differences, cloudInit: Object.fromEntries(encoded), operations: [], warnings: [] };
+  }
+}
+
+function forbids({ rules }: Grant): boolean {
+  return rules !== null && (rules.length === 0 || rules.some(({ mode }) => mode === 0));
+}
+
+/** Returns a test for being in one of these ranges. */
+function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean {
+  const withoutNetwork = (name: string) => name.replace(/@.*/, '');
+  const byNetwork = new Map<string, PrefixSet>();
+  for (const range of ranges) {
+    const prefixes = byNetwork.get(networkNameOf(range)) ?? new PrefixSet();
+    prefixes.add(withoutNetwork(range));
+    byNetwork.set(networkNameOf(range), prefixes);
+  }
+  return (address) => byNetwork.get(networkNameOf(address))?.covers(withoutNetwork(address)) ?? false;
+}
+
+/** Leaves out unchanged settings, as some need more rights. `networks` stays, or a new address would reset it. */
+function changedSettings(
+  { networks, ...others }: HostSettings,
+  { record, addresses }: { readonly record: ManagedHost | null; readonly addresses: readonly string[] },
+): HostSettings {
+  const present = new Map(Object.entries(settingsOfHost(record)));
+  return {
+    ...Object.fromEntries(
+      Object.entries(others).filter(([member, value]) => !isDeepStrictEqual(value, present.get(member))),
+    ),
+    ...(networks && { networks: [...new Set([...networks, ...addresses.map(networkNameOf)])].sort() }),
+  };
+}
+
+export function stepOf(phase: Step['phase'], { differences, batch }: PlannedWrite): Step {
+  return { phase, differences, conditions: batch.if ?? [], operations: batch.do };
+}

@@ -1,0 +1,202 @@
+import { dataPathOf, networkNameOf } from '@metad/kv-store/internal';
+import type { BatchCondition, WritePreview, WriteResult } from '@metad/metad-api/client';
+import { type Difference, networkDifferences } from '../../shared/differences.ts';
+import { grantOf, NO_GRANT } from '../../shared/grant.ts';
+import { planRange } from '../../shared/hosts/range-changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { type Definition, withParts } from '../definition/definition.ts';
+import { planData } from './plan-data.ts';
+import { HostPlanner, stepOf } from './plan-hosts.ts';
+import { type Present, readPresent, rootsOf } from './present.ts';
+import { batchOf, fitsOneWrite, followsPart, joined, PHASE, partsOf, type Step } from './steps.ts';
+
+export interface PlanOptions {
+  /** Paths of the data and names of networks, in which everything is removed that the files omit. */
+  readonly prune: readonly string[];
+  readonly takesOver: boolean;
+}
+
+/** One write. It fails if its places have changed after `version`. */
+export interface Part {
+  readonly differences: readonly Difference[];
+  readonly send: (version: number) => Promise<WriteResult>;
+  /** Set if it may be sent while the part before it is under way. It fails if it arrives first. */
+  readonly sendEarly?: (version: number) => Promise<WriteResult>;
+  /** Tries it on the present state, without its conditions. */
+  readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
+  /** Takes out the step with the operation at this position. Null: a refusal has named none. */
+  readonly split: (position: number | null) => {
+    readonly refused: Refused | null;
+    readonly rest: Part | null;
+  };
+}
+
+export type Refused = Pick<Step, 'differences' | 'subject'>;
+
+export interface Plan {
+  readonly version: number;
+  readonly parts: readonly Part[];
+  readonly warnings: readonly string[];
+}
+
+/** Compares a definition with the cluster. Throws a CommandError if they conflict. */
+export async function makePlan(
+  definition: Definition,
+  options: PlanOptions,
+  session: ManageSession,
+): Promise<Plan> {
+  const { data, hosts, addresses, ranges, networks, isTable } = definition;
+  expectUsableSessions(definition);
+  const paths = options.prune.filter((one) => one.startsWith('/'));
+  const pruned = new Set(options.prune.filter((one) => !one.startsWith('/')));
+  const prunedRecords = isTable ? new Set<string>() : pruned;
+  const interest = {
+    roots: rootsOf(function* () {
+      yield* data.values.keys();
+      yield* data.lists;
+      yield* paths;
+    }),
+    hosts: hosts.size + addresses.size + pruned.size > 0,
+    ranges: ranges.size + prunedRecords.size > 0,
+    networks: networks.size + prunedRecords.size > 0,
+    wantsBootFiles: (name: string) =>
+      hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && prunedRecords.size > 0),
+  };
+  const present = await readPresent(interest, session);
+  const planner = new HostPlanner(definition, present, { prune: pruned, takesOver: options.takesOver });
+  const records = [...planner.plan(), ...planRanges(definition, present, prunedRecords)];
+  const dataAt = await planData(definition, present, paths, session);
+  const stepsAt = (depth: number) => withData(records, dataAt(depth));
+  let steps = stepsAt(2);
+  // Whole top branches need fewer operations and conditions, which may let the plan fit one write.
+  if (!fitsOneWrite(steps) && fitsOneWrite(records)) {
+    const coarse = stepsAt(1);
+    if (fitsOneWrite(coarse)) steps = coarse;
+  }
+  const batches = partsOf(steps).map((part, i, all) =>
+    batchPart(part, session, followsPart(all[i - 1] ?? [])),
+  );
+  const { written, removed } = planNetworks(definition, present, prunedRecords, session);
+  return {
+    version: present.version,
+    parts: [...written, ...batches, ...removed],
+    warnings: planner.warnings,
+  };
+}
+
+function batchPart(
+  steps: readonly Step[],
+  session: ManageSession,
+  order: BatchCondition | null = null,
+): Part {
+  const { client, signal } = session;
+  const send = (version: number, ...more: BatchCondition[]) => {
+    const batch = batchOf(steps, version);
+    return client.batch({ ...batch, if: [...more, ...(batch.if ?? [])] }, { signal });
+  };
+  return {
+    differences: steps.flatMap((step) => step.differences),
+    send,
+    ...(order !== null && { sendEarly: (version) => send(version, order) }),
+    preview: (reach) =>
+      client.dryRun.batch({ do: steps.flatMap((step) => step.operations) }, { signal, reach, brief: true }),
+    split(position) {
+      const owners = steps.flatMap((step) => step.operations.map(() => step));
+      const refused = (steps.length === 1 ? steps[0] : owners[position ?? -1]) ?? null;
+      const others = steps.filter((step) => step !== refused);
+      return { refused, rest: refused === null || others.length === 0 ? null : batchPart(others, session) };
+    },
+  };
+}
+
+/** The settings of a network are a write of their own, so the preview of the hosts can't show this refusal. */
+function expectUsableSessions({ hosts, networks, origins }: Definition): void {
+  for (const [name, { addresses = [], settings }] of hosts) {
+    const network = addresses.map(networkNameOf).find((one) => networks.get(one)?.neutron);
+    if (network !== undefined && settings?.session === 'required')
+      throw new CommandError(
+        origins.locate(
+          `hosts/${name}`,
+          `${name} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them`,
+        ),
+        EXIT.conflict,
+      );
+  }
+}
+
+/** A new host comes with its data, so that it never reads an empty `/self`. */
+function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
+  const steps = records.map((step) => {
+    const path = step.creates === undefined ? '' : dataPathOf(step.creates);
+    const own = data.get(path);
+    const last = own?.at(-1)?.phase === PHASE.data ? own.pop() : undefined;
+    return last === undefined ? step : joined(step, last);
+  });
+  return [...[...data.values()].flat(), ...steps];
+}
+
+function planRanges(definition: Definition, present: Present, prune: ReadonlySet<string>): Step[] {
+  const { ranges } = definition;
+  const names = new Set([
+    ...ranges.keys(),
+    ...[...present.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
+  ]);
+  // A longer prefix can exclude a part of a shorter one, so it comes first.
+  const bitsOf = (range: string) => Number(range.split(/[/@]/)[1]);
+  return [...names]
+    .sort((a, b) => bitsOf(b) - bitsOf(a))
+    .flatMap((range) => {
+      const [found, wanted] = [present.ranges.get(range), ranges.get(range)];
+      if (wanted === undefined) definition.expectRead(`/ranges/${range}`, `the range ${range}`);
+      const grant = found === undefined ? null : grantOf(found);
+      const plan = planRange(
+        { range, grant, version: 0 },
+        wanted ? withParts(grant ?? NO_GRANT, wanted) : null,
+      );
+      // Even a new or a removed range can restrict: it decides which other range serves its addresses.
+      const step = { ...stepOf(wanted ? PHASE.access : PHASE.removal, plan), subject: `ranges/${range}` };
+      if (plan.differences.length > 0) return [step];
+      return grant === null
+        ? [{ ...step, differences: [{ kind: 'record', place: `range ${range}`, from: null, to: '(empty)' }] }]
+        : [];
+    });
+}
+
+/** A batch can't contain the settings of networks, so each is a write of its own. */
+function planNetworks(
+  definition: Definition,
+  present: Present,
+  prune: ReadonlySet<string>,
+  { client, signal }: ManageSession,
+) {
+  const { networks } = definition;
+  const [written, removed]: [Part[], Part[]] = [[], []];
+  for (const name of new Set([...networks.keys(), ...prune])) {
+    const [found, wanted] = [present.networks.get(name), networks.get(name)];
+    const { name: _, ...before } = found ?? { name };
+    const after = { ...before, ...wanted };
+    const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
+    if (differences.length === 0) continue;
+    if (wanted === undefined) definition.expectRead(`/networks/${name}`, `the settings of ${name}`);
+    const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });
+    const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
+    const preview = (reach?: boolean) =>
+      client.dryRun.network(name, wanted ? after : null, { signal, reach });
+    if (wanted)
+      written.push({
+        differences,
+        preview,
+        split,
+        send: (version) => client.networks.put(name, after, options(version)),
+      });
+    else
+      removed.push({
+        differences,
+        preview,
+        split,
+        send: (version) => client.networks.delete(name, options(version)),
+      });
+  }
+  return { written, removed };
+}

@@ -1,0 +1,93 @@
+import type { WriteResult } from '@metad/metad-api/client';
+import type { Difference } from '../../shared/differences.ts';
+import { withoutOperation } from '../../shared/problems.ts';
+import { plural, printable } from '../../shared/text.ts';
+import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { hideProgress, partProgress } from '../command/progress.ts';
+import type { Plan } from './plan.ts';
+
+/** How often a plan is made again without a part getting through. */
+const MAX_ATTEMPTS = 5;
+
+type Outcome = PromiseSettledResult<WriteResult>;
+
+/**
+ * Writes the parts in order. Where the plan allows it, the node reads the next one while it writes the present one.
+ *
+ * A condition also fails for a change beside the planned ones, or if the history is too short to tell. So the plan is made
+ * again, and continues if it has only changes that the user has seen.
+ */
+export async function writeParts(
+  approved: Plan,
+  replan: () => Promise<Plan>,
+  { signal }: ManageSession,
+): Promise<WriteResult[]> {
+  const results: WriteResult[] = [];
+  const show = partProgress('writing');
+  let { version } = approved;
+  let left = approved.parts;
+  let early: Promise<Outcome> | undefined;
+  try {
+    for (let attempts = 0; left[0] !== undefined; ) {
+      show(results.length, results.length + left.length);
+      const wasEarly = early !== undefined;
+      const sending = early ?? outcomeOf(left[0].send(version));
+      early = left[1]?.sendEarly && outcomeOf(left[1].sendEarly(version));
+      const outcome = await sending;
+      if (outcome.status === 'fulfilled') {
+        results.push(outcome.value);
+        // Nobody else has written in between, so the rest of the plan is also true for this version.
+        if (outcome.value.version === version + 1) version += 1;
+        [left, attempts] = [left.slice(1), 0];
+        continue;
+      }
+      const next = await early;
+      early = undefined;
+      if (next?.status === 'fulfilled') results.push(next.value);
+      if (statusOf(outcome.reason) !== 412) throw outcome.reason;
+      // It may only have overtaken the part before it.
+      if (wasEarly && next?.status !== 'fulfilled') continue;
+      const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
+      if (plan === null || !isWithin(plan, approved))
+        throw new CommandError('somebody else has changed a part of the plan meanwhile', EXIT.conflict);
+      [version, left] = [plan.version, plan.parts];
+    }
+    return results;
+  } catch (error) {
+    throw explain(error, results, signal.aborted);
+  } finally {
+    hideProgress();
+  }
+}
+
+async function outcomeOf(writing: Promise<WriteResult>): Promise<Outcome> {
+  const [outcome] = await Promise.allSettled([writing]);
+  return outcome;
+}
+
+function isWithin(plan: Plan, approved: Plan): boolean {
+  const seen = Map.groupBy(
+    approved.parts.flatMap((part) => part.differences),
+    ({ place }) => place,
+  );
+  const textOf = ({ from, to }: Difference) => JSON.stringify([from, to]);
+  return plan.parts.every(({ differences }) =>
+    differences.every((one) => seen.get(one.place)?.some((other) => textOf(other) === textOf(one))),
+  );
+}
+
+/** Adds to an error how far the plan got. */
+export function explain(error: unknown, results: readonly WriteResult[], isInterrupted: boolean): unknown {
+  if (!(error instanceof Error)) return error;
+  const done = `${plural(results.length, 'write')} got through, up to version ${results.at(-1)?.version}; run the command again for the rest`;
+  // The write that was under way can still take effect.
+  if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: at least ${done}\n`);
+  if (isInterrupted) return error;
+  const isRefused = error instanceof CommandError || Number(statusOf(error)) < 500;
+  const none = isRefused ? 'nothing was written' : 'run the command again';
+  const message = `${withoutOperation(error)}; ${results.length > 0 ? done : none}`;
+  if (statusOf(error) === 409) return new CommandError(printable(message), EXIT.conflict);
+  error.message = message;
+  return error;
+}

@@ -1,0 +1,35 @@
+import { canonicalPath } from '@metad/kv-store';
+import { type Command, InvalidArgumentError } from 'commander';
+import { type GrantFlags, type Key, parseKey } from '../../shared/grant-edit.ts';
+
+export const REMOVE_RULE = [
+  '--remove_rule <path>',
+  'Remove the rule for a path (repeatable)',
+  collectPaths,
+] as const;
+
+export function addGrantOptions(command: Command): Command {
+  return command
+    .option(
+      '--path <key=path>',
+      'Show a path as /self/KEY; KEY=/A,/B merges layers, and KEY= removes the key (repeatable)',
+      collectKeys,
+    )
+    .option('--allow <path>', 'Allow reading a path (repeatable)', collectPaths)
+    .option('--forbid <path>', 'Forbid reading a path (repeatable)', collectPaths);
+}
+
+export function hasLayers({ path = [] }: GrantFlags): boolean {
+  return path.some(([, target]) => Array.isArray(target));
+}
+
+function collectPaths(path: string, others: readonly string[] = []): string[] {
+  if (path.startsWith('/')) return [...others, canonicalPath(path)];
+  throw new InvalidArgumentError('Expected a path, such as /roles/web.');
+}
+
+function collectKeys(text: string, others: readonly Key[] = []): Key[] {
+  const key = parseKey(text);
+  if (key === null) throw new InvalidArgumentError('Expected KEY=PATH, such as role=/roles/web.');
+  return [...others, key];
+}

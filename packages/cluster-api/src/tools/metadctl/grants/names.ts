@@ -1,0 +1,50 @@
+import { isIP } from 'node:net';
+import { HOST_NAME } from '@metad/kv-store/internal/host-model';
+import { canonicalClient, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
+import { InvalidArgumentError } from 'commander';
+import { printable } from '../../shared/text.ts';
+
+// Parsers for arguments. They return the spelling that the cluster stores.
+
+export function isHostName(text: string): boolean {
+  return HOST_NAME.test(text) && isIP(text) === 0;
+}
+
+const NAME_RULE = 'A name has up to 253 letters, digits, dots and hyphens';
+
+export function parseHostName(text: string): string {
+  if (isHostName(text)) return text;
+  throw new InvalidArgumentError(`${NAME_RULE}, and comes before the address.`);
+}
+
+/** For a name in a file, where the order of arguments is no advice. */
+export function parseListedHostName(text: string): string {
+  if (isHostName(text)) return text;
+  throw new InvalidArgumentError(`${NAME_RULE}.`);
+}
+
+export function parseAddress(text: string): string {
+  const address = canonicalClient(text);
+  if (address !== null) return address;
+  throw new InvalidArgumentError(
+    text.includes('/')
+      ? 'Expected one address. For a range, use metadctl range set.'
+      : 'Expected an IP address, such as 10.0.0.13, or 10.0.0.13@red in the network red.',
+  );
+}
+
+export function parseNetwork(text: string): string {
+  if (NETWORK_NAME.test(text)) return text;
+  throw new InvalidArgumentError('A network has up to 63 lower-case letters, digits, ".", "_" and "-".');
+}
+
+export function parseRange(text: string): string {
+  const range = readRange(text);
+  if (range.type === 'ok') return range.value;
+  throw new InvalidArgumentError(`${printable(range.problem.message)}.`);
+}
+
+/** Returns a parser that collects the different values of a repeated argument. */
+export function collect(parse: (text: string) => string) {
+  return (text: string, others: readonly string[] = []): string[] => [...new Set([...others, parse(text)])];
+}

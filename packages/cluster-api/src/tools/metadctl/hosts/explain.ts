@@ -1,0 +1,223 @@
+import { styleText } from 'node:util';
+import type { ExplainedBranch, Explanation, Refusal } from '@metad/metad-api/client';
+import { canonicalClient } from '@metad/metad-api/internal';
+import type { Command } from 'commander';
+import { allowedOutsideSelf, MAX_VALUES, pathText, reasonOf, refusalText } from '../../shared/explanation.ts';
+import { type Grant, grantOf, isEmpty, targetsOf } from '../../shared/grant.ts';
+import { type Client, differs, type Host } from '../../shared/hosts/host.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { HOST_ARGUMENT, type Named, readNamed } from './host-record.ts';
+
+/** `explain`: what a host sees, and why. */
+export function explainCommand(options: ProgramOptions): Command {
+  return manageCommand('explain', 'Show what a host sees, and which rule or layer decided.')
+    .argument(...HOST_ARGUMENT)
+    .argument('[path]', 'Path that the host reads. Default: everything that it may see')
+    .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { host, clients } = expectAddress(await readNamed(name, session));
+        const views: View[] = [];
+        for (const one of clients) views.push(await readView(host, one, path, session));
+        if (session.output === 'value') for (const view of views) warnOfRefusals(view, session);
+        session.show(
+          views.flatMap(({ explanations }) => explanations),
+          {
+            table: () => views.map(formatView).join('\n\n'),
+            value: () => views.flatMap(visiblePaths).join('\n'),
+          },
+        );
+      }),
+    );
+}
+
+/** The address whose answer `get --as` shows. Warns if the host gets that answer only with a session token. */
+export async function addressToAsk(text: string, session: ManageSession): Promise<string | undefined> {
+  const { client, signal, warn } = session;
+  const ip = await findAddress(text, session);
+  if (ip === undefined) return undefined;
+  // This path shows no data, so the answer is cheap.
+  const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
+  for (const refusal of refusals) if (refusal.status === 401) warn(`${ip}: ${refusalText(refusal)}`);
+  return ip;
+}
+
+async function findAddress(text: string, session: ManageSession): Promise<string | undefined> {
+  const address = canonicalClient(text);
+  if (address !== null && !address.includes('@')) return address;
+  const { clients } = expectAddress(await readNamed(text, session));
+  const first = clients[0]?.address;
+  if (differs(clients)) session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
+  return first;
+}
+
+function expectAddress(named: Named): Named {
+  if (named.clients.length > 0) return named;
+  const name = printable(named.host.name ?? '');
+  throw new CommandError(
+    `${name} has no address; give it one with metadctl host add ${name} ADDRESS`,
+    EXIT.notFound,
+  );
+}
+
+interface View {
+  readonly name: string | null;
+  readonly address: string;
+  /** The range that serves the address, which then has the grant of the range. */
+  readonly range: string | null;
+  readonly grant: Grant;
+  readonly explanations: readonly Explanation[];
+  /** Whether all values outside the explained paths are hidden. */
+  readonly hidesRest: boolean;
+}
+
+async function readView(
+  { name }: Host,
+  own: Client,
+  path: string | undefined,
+  { client, signal }: ManageSession,
+): Promise<View> {
+  const ask = (at: string) => client.explain({ ip: own.address, path: at, limit: MAX_VALUES }, { signal });
+  const first = await ask(path ?? '/self');
+  const { range = null } = first;
+  const served = range === null ? null : await client.ranges.get(range, { signal });
+  const grant = served?.found ? grantOf(served.value) : own;
+  const allowed = allowedOutsideSelf(grant);
+  const explanations = [first];
+  for (const one of path === undefined ? allowed : []) {
+    const explanation = await ask(one);
+    // The root shows the branches of /self again.
+    const branches = explanation.branches.filter(({ key }) => one !== '/' || key === undefined);
+    explanations.push({ ...explanation, branches });
+  }
+  const coversAll = [...targetsOf(grant), ...allowed].includes('/');
+  const hidesRest = path === undefined && !coversAll;
+  return { name, address: own.address, range, grant, explanations, hidesRest };
+}
+
+function visiblePaths({ explanations }: View): string[] {
+  const branches = explanations.flatMap((explanation) => explanation.branches);
+  return branches.flatMap(({ leaves }) => leaves.filter(({ visible }) => visible).map(({ path }) => path));
+}
+
+const HEADINGS = ['', 'PATH', 'VALUES', 'DECIDED BY'];
+const SEES = 'sees';
+const HIDDEN = 'hidden';
+const SHADOWED = 'shadowed';
+const REST = [HIDDEN, 'all other paths', '', 'nothing allows them'];
+
+function refusalsOf({ explanations }: View): readonly Refusal[] {
+  return explanations[0]?.refusals ?? [];
+}
+
+function warnOfRefusals(view: View, { warn }: ManageSession): void {
+  for (const refusal of refusalsOf(view)) warn(`${view.address}: ${refusalText(refusal)}`);
+}
+
+/** The refusals come first, because they decide before any rule does. */
+function formatView(view: View): string {
+  const refusals = refusalsOf(view).map((refusal) =>
+    styleText('red', `${view.address}: ${refusalText(refusal)}`),
+  );
+  const heading = refusals.length === 0 ? [] : ['A request that is not refused gets this:'];
+  return [...refusals, ...heading, formatContent(view)].join('\n');
+}
+
+function formatContent({ name, address, range, grant, explanations, hidesRest }: View): string {
+  const served = range === null ? address : `${address} (in the range ${range})`;
+  const title = name === null ? served : `${printable(name)} (${address})`;
+  const [{ bootFiles, answer } = { answer: null }] = explanations;
+  if (bootFiles !== undefined)
+    return answer?.status === 200
+      ? `${title} gets this path from its boot files: ${printable(bootFiles.join(', '))}. No rule applies to them.`
+      : `${title} sees nothing there: its boot files have no such path.`;
+  if (isEmpty(grant)) {
+    const remedy = range !== null ? `range edit ${range}` : `host edit ${address}`;
+    const advice =
+      (name ?? range) === null
+        ? `To add it, run metadctl host add NAME ${address}.`
+        : `To show it a path, run metadctl ${remedy} --path KEY=PATH.`;
+    return `${title} sees nothing: it has neither a mapping nor rules.\n${advice}`;
+  }
+  const rows = explanations.flatMap(({ branches }) => rowsIn(branches));
+  const show = range === null ? `host show ${address}` : `range show ${range}`;
+  if (rows.length === 0 && !hidesRest)
+    return `${title} sees nothing there: no key of its mapping leads to this path.\nmetadctl ${show} lists the keys.`;
+  const table = [HEADINGS, ...rows, ...(hidesRest ? [REST] : [])];
+  const lines = formatTable(table)
+    .split('\n')
+    .map((line, at) => colour(line, table[at]?.[0]));
+  return [title, ...lines, ...explanations.flatMap(notesOf)].join('\n');
+}
+
+function colour(line: string, verdict: string | undefined): string {
+  if (verdict === SEES) return styleText('green', line);
+  if (verdict === SHADOWED) return styleText('dim', line);
+  return verdict === HIDDEN ? styleText('red', line) : line;
+}
+
+function notesOf({ ip, path, answer, truncated }: Explanation): string[] {
+  if (typeof answer.document === 'string') return [`The value is ${printable(answer.document) || '""'}`];
+  if (answer.status === 413)
+    return [`It gets 413 for ${path} as a whole, because the response is too large.`, ...cutNote(ip, path)];
+  return truncated ? cutNote(ip, path) : [];
+}
+
+function cutNote(ip: string, path: string): string[] {
+  return [
+    `This covers only the first ${MAX_VALUES} values at ${path}. For others, run metadctl explain ${ip} PATH.`,
+  ];
+}
+
+function rowsIn(branches: readonly ExplainedBranch[]): string[][] {
+  const keys = Map.groupBy(branches, (branch) => (branch.layer === undefined ? branch : branch.key));
+  return [...keys.values()].flatMap((ofKey) =>
+    ofKey[0]?.layer === undefined ? ofKey.flatMap(rowsOf) : layerRows(ofKey),
+  );
+}
+
+/** One row for each value of the layers of one key. The candidates for a path follow each other. */
+function layerRows(layers: readonly ExplainedBranch[]): string[][] {
+  const values = layers.flatMap(({ layer = 0, leaves }) => leaves.map((leaf) => ({ ...leaf, layer })));
+  const rows = values
+    .sort((a, b) => Number(a.path > b.path) - Number(a.path < b.path))
+    .map((leaf) => {
+      const { path, data, visible, shadowedBy } = leaf;
+      const layer = `layer ${leaf.layer + 1}`;
+      const at = pathText(path, data);
+      if (shadowedBy !== undefined)
+        return [SHADOWED, at, '1', `${layer}, shadowed by ${printable(shadowedBy)}`];
+      return visible ? [SEES, at, '1', layer] : [HIDDEN, at, '1', `${layer}, ${reasonOf(leaf)}`];
+    });
+  return [...rows, ...layers.filter(({ leaves }) => leaves.length === 0).flatMap(rowsOf)];
+}
+
+/** One row for each rule that decided something in the branch. */
+function rowsOf({ path, data, leaves }: ExplainedBranch): string[][] {
+  if (leaves.length === 0) return [['empty', pathText(path, data), '0', 'there is no value']];
+  return [...Map.groupBy(leaves, reasonOf)]
+    .map(([reason, decided]) => {
+      const [{ visible, rule, target } = { visible: false }] = decided;
+      const below = belowBranch(data, rule?.path ?? target?.path ?? data);
+      const at = pathText(join(path, below), join(data, below));
+      return [visible ? SEES : HIDDEN, at, String(decided.length), reason];
+    })
+    .sort(([, a = ''], [, b = '']) => (a < b ? -1 : 1));
+}
+
+/** The part of a rule's path that lies below the branch. Only the depth counts, as a rule can contain `*`. */
+function belowBranch(branch: string, rule: string): string {
+  const depth = branch === '/' ? 1 : branch.split('/').length;
+  return rule === '/' ? '' : rule.split('/').slice(depth).join('/');
+}
+
+function join(path: string, below: string): string {
+  return below === '' ? path : `${path === '/' ? '' : path}/${below}`;
+}

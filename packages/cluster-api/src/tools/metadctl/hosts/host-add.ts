@@ -1,0 +1,90 @@
+import { networkNameOf, ruledGrant } from '@metad/kv-store/internal/host-model';
+import type { Command } from 'commander';
+import { fromStored, type Grant, grantForNext, isEmpty } from '../../shared/grant.ts';
+import { editGrant } from '../../shared/grant-edit.ts';
+import { differs, firstGrant, type Host, waitingNetworks } from '../../shared/hosts/host.ts';
+import { planChange } from '../../shared/hosts/host-changes.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
+import { collect, parseAddress, parseHostName } from '../grants/names.ts';
+import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
+import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import { readHost } from './host-record.ts';
+
+interface Addition {
+  readonly name: string;
+  readonly addresses: readonly string[];
+  readonly flags: HostFlags;
+  readonly files: BootFiles | null;
+}
+
+/** `host add`: registers a machine, or gives it further addresses. */
+export function addCommand(options: ProgramOptions): Command {
+  const add = writeCommand(
+    'add',
+    'Let a host read its own data, at /nodes/NAME and as /self/node, or give it further addresses.',
+  )
+    .argument('<name>', 'Name of the host, such as web-3', parseHostName)
+    .argument(
+      '[addresses...]',
+      'Its IP addresses, each as ADDRESS or ADDRESS@NETWORK',
+      collect(parseAddress),
+    );
+  return addHostOptions(add).action(
+    (name: string, addresses: readonly string[], flags: HostFlags, command: Command) => {
+      if (addresses.length === 0 && flags.network === undefined)
+        throw new CommandError('give an address, or --network if a DHCP hook binds one later', EXIT.usage);
+      const addition = { name, addresses, flags, files: readBootFiles(flags.cloud_init) };
+      return withClient(command, options, (session) =>
+        writeRetrying(() => planAddition(addition, session), flags, session),
+      );
+    },
+  );
+}
+
+async function planAddition(
+  { name, addresses, flags, files }: Addition,
+  session: ManageSession,
+): Promise<PlannedWrite> {
+  const before = await readHost(name, session);
+  expectUsable(flags, before);
+  expectSameTenant(flags, before);
+  const isOwn = (address: string) => before.clients.some((client) => client.address === address);
+  const wanted = addresses.filter((address) => !flags.take_over || !isOwn(address));
+  const owners = await readOwners(wanted, flags, session);
+  const edit = (grant: Grant) => editGrant(withSeedKey(grant, before, files), flags);
+  const isBlank = before.clients.length === 0 && isEmpty(firstGrant(before));
+  const start = isBlank ? fromStored(ruledGrant(name)) : undefined;
+  const clients = [
+    ...before.clients.map((client) => ({ address: client.address, ...edit(client) })),
+    ...wanted.map((address) => ({ address, ...edit(start ?? grantForNext(before, networkNameOf(address))) })),
+  ];
+  // Without the list, the host would move out of the networks in which its addresses are released.
+  const keeps =
+    flags.network !== undefined || (wanted.length > 0 && waitingNetworks(before, before.clients).length > 0);
+  const network = keeps && [...(flags.network ?? []), ...(before.record?.networks ?? [])];
+  const plan = planChange({
+    before,
+    clients,
+    edit,
+    start,
+    owners,
+    settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
+    boot: await planBoot(before, files, session),
+  });
+  if (!differs(clients)) return plan;
+  const warning = `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`;
+  return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
+}
+
+/** Names are shared by all tenants. Two that choose the same one would get one host, and each other's secrets. */
+function expectSameTenant({ tenant }: HostFlags, { record }: Host): void {
+  if (tenant === undefined || record?.tenant === undefined || record.tenant === tenant) return;
+  const name = printable(record.name);
+  throw new CommandError(
+    `${name} belongs to the tenant ${printable(record.tenant)}; choose another name, or hand the host over with metadctl host edit ${name} --tenant`,
+    EXIT.conflict,
+  );
+}

@@ -1,0 +1,98 @@
+import { networkNameOf } from '@metad/kv-store/internal';
+import { type Command, Option } from 'commander';
+import { type Grant, grantForNext } from '../../shared/grant.ts';
+import { editGrant } from '../../shared/grant-edit.ts';
+import { type Client, differs, networksAfterMove } from '../../shared/hosts/host.ts';
+import { planChange } from '../../shared/hosts/host-changes.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { type PlannedWrite, writeCommand, writeRetrying } from '../command/write.ts';
+import { REMOVE_RULE } from '../grants/grant-edit.ts';
+import { parseAddress } from '../grants/names.ts';
+import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
+import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import { HOST_ARGUMENT, type Named, readExisting } from './host-record.ts';
+
+interface EditFlags extends HostFlags {
+  readonly address?: string;
+  readonly like?: string;
+}
+
+/** `host edit`: changes all addresses of a host, or the one that the argument names. */
+export function editCommand(options: ProgramOptions): Command {
+  const edit = writeCommand(
+    'edit',
+    'Change a host. With an address, change only what this address may read.',
+  );
+  return addHostOptions(edit.argument(...HOST_ARGUMENT))
+    .option(...REMOVE_RULE)
+    .addOption(
+      new Option('--remove_identity', 'Give it no more identity tokens').conflicts(['audience', 'claim']),
+    )
+    .option('--address <address>', 'New IP address of the host', parseAddress)
+    .option('--like <address>', 'Copy the mapping and the rules from this address of the host', parseAddress)
+    .action((text: string, flags: EditFlags, command: Command) => {
+      const files = readBootFiles(flags.cloud_init);
+      return withClient(command, options, (session) =>
+        writeRetrying(
+          async () => planEdit(await readExisting(text, session), { flags, files }, session),
+          flags,
+          session,
+        ),
+      );
+    });
+}
+
+async function planEdit(
+  named: Named,
+  { flags, files }: { readonly flags: EditFlags; readonly files: BootFiles | null },
+  session: ManageSession,
+): Promise<PlannedWrite> {
+  const { host: before } = named;
+  expectUsable(flags, before);
+  const model = modelOf(named, flags.like);
+  const edit = (grant: Grant) => editGrant(withSeedKey(model ?? grant, before, files), flags);
+  const address = newAddress(named, flags.address);
+  const clients: Client[] = before.clients.map((client) =>
+    named.clients.includes(client)
+      ? { address: address ?? client.address, ...edit(client) }
+      : { address: client.address, ...withSeedKey(client, before, files) },
+  );
+  if (clients.length === 0 && address !== null)
+    clients.push({ address, ...edit(grantForNext(before, networkNameOf(address))) });
+  const network = flags.network ?? (address === null ? undefined : networksAfterMove(before, address));
+  const plan = planChange({
+    before,
+    clients,
+    edit: named.isByAddress ? undefined : edit,
+    owners: await readOwners(address === null ? [] : [address], flags, session),
+    settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
+    boot: await planBoot(before, files, session),
+  });
+  if (!differs(clients)) return plan;
+  const name = printable(before.name ?? '');
+  return {
+    ...plan,
+    warnings: [...(plan.warnings ?? []), `the addresses of ${name} differ; see metadctl host show ${name}`],
+  };
+}
+
+function modelOf({ host }: Named, address: string | undefined): Grant | undefined {
+  const model = host.clients.find((client) => client.address === address);
+  if (address === undefined || model !== undefined) return model;
+  throw new CommandError(`--like: ${address} is not an address of this host`, EXIT.usage);
+}
+
+/** Null if the address stays. */
+function newAddress({ host, clients }: Named, address: string | undefined): string | null {
+  if (address === undefined) return null;
+  if (clients.length > 1)
+    throw new CommandError(
+      `--address: ${printable(host.name ?? '')} has several addresses; name one of them instead`,
+      EXIT.usage,
+    );
+  if (address === clients[0]?.address) return null;
+  if (!host.clients.some((client) => client.address === address)) return address;
+  throw new CommandError(`--address: the host has ${address} already`, EXIT.conflict);
+}

@@ -1,0 +1,153 @@
+import { MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
+import type { ManagedHost, SessionMode } from '@metad/metad-api/client';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { GrantFlags } from '../../shared/grant-edit.ts';
+import { type Client, exists, type Host } from '../../shared/hosts/host.ts';
+import type { Settings } from '../../shared/hosts/host-changes.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import type { WriteFlags } from '../command/write.ts';
+import { addGrantOptions, hasLayers } from '../grants/grant-edit.ts';
+import { needsUpgrade } from '../grants/level.ts';
+import { collect, parseNetwork } from '../grants/names.ts';
+import { readOwner } from './host-record.ts';
+
+/** The options that `host add` and `host edit` share. */
+export interface HostFlags extends WriteFlags, GrantFlags {
+  readonly cloud_init?: string;
+  readonly instance_id?: string;
+  readonly tenant?: string;
+  readonly session?: SessionMode | 'default';
+  readonly network?: readonly string[];
+  readonly audience?: readonly string[];
+  /** Each is `NAME=VALUE`. */
+  readonly claim?: readonly string[];
+  readonly remove_identity?: true;
+  readonly take_over?: true;
+}
+
+export const TAKE_OVER = ['--take_over', 'Take an address from its present owner'] as const;
+
+export function sessionOption(): Option {
+  return new Option('--session <mode>', 'Whether reads need a session token').choices([
+    'off',
+    'reported',
+    'required',
+    'default',
+  ]);
+}
+
+export function addHostOptions(command: Command): Command {
+  return addGrantOptions(command)
+    .option('--cloud_init <folder>', 'Folder with user-data and other files for cloud-init')
+    .option(
+      '--instance_id <id>',
+      'The instance-id for cloud-init and OpenStack. A new host gets a random one',
+    )
+    .option('--tenant <id>', 'The OpenStack project; empty for none')
+    .addOption(sessionOption())
+    .option(
+      '--network <network>',
+      'Network in which a DHCP hook may bind an address to it (repeatable)',
+      collect(parseNetwork),
+    )
+    .option(
+      '--audience <audience>',
+      'Audience for which it may get identity tokens (repeatable; replaces the list)',
+      collect(String),
+    )
+    .option(
+      '--claim <name=value>',
+      'Further claim of its identity tokens (repeatable; replaces the list)',
+      collect(parseClaim),
+    )
+    .option(...TAKE_OVER);
+}
+
+function parseClaim(text: string): string {
+  if (text.indexOf('=') < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
+  return text;
+}
+
+/** Undefined: the identity stays. Sorted like the cluster's, so that an equal one is no change. */
+function identityOf(
+  { audience, claim, remove_identity }: HostFlags,
+  record: ManagedHost | null,
+): Settings['identity'] {
+  if (remove_identity) return null;
+  if (audience === undefined && claim === undefined) return undefined;
+  const audiences = audience ?? record?.identity?.audiences;
+  if (audiences === undefined)
+    throw new CommandError('--claim: the host needs an --audience, too', EXIT.usage);
+  const claims =
+    claim === undefined
+      ? (record?.identity?.claims ?? {})
+      : Object.fromEntries(claim.map((text) => text.split(/=(.*)/s, 2)));
+  return { audiences: [...new Set(audiences)].sort(), claims };
+}
+
+/** `clients` are the addresses after the change. A host is always in their networks. */
+export function settingsOf(flags: HostFlags, clients: readonly Client[], { record }: Host): Settings {
+  const { instance_id: instanceId, tenant, session, network } = flags;
+  const own = clients.map(({ address }) => networkNameOf(address));
+  const networks = network && [...new Set([...network, ...own])].sort();
+  return {
+    instanceId,
+    tenant,
+    session: session === 'default' ? null : session,
+    networks,
+    identity: identityOf(flags, record),
+  };
+}
+
+/** Throws a CommandError if an option needs a host record, and there can be none. */
+export function expectUsable(flags: HostFlags, { name, isEarlier, clients }: Host): void {
+  const flag = (
+    [
+      'instance_id',
+      'tenant',
+      'session',
+      'network',
+      'audience',
+      'claim',
+      'remove_identity',
+      'take_over',
+    ] as const
+  ).find((one) => flags[one] !== undefined);
+  if (isEarlier && flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if (isEarlier && hasLayers(flags)) throw needsUpgrade('--path with layers');
+  const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');
+  if (name !== null || unusable === undefined) return;
+  const address = clients[0]?.address;
+  throw new CommandError(
+    `--${unusable}: ${address} belongs to no host; make one with metadctl host add NAME ${address} --take-over`,
+    EXIT.usage,
+  );
+}
+
+/** Reads the owners of addresses that a host is to get. Throws a CommandError if one is taken, unless it is taken over. */
+export async function readOwners(
+  addresses: readonly string[],
+  { take_over: takesOver }: HostFlags,
+  session: ManageSession,
+): Promise<Map<string, Host>> {
+  if (addresses.length > MAX_HOST_ADDRESSES)
+    throw new CommandError(`a host can have at most ${MAX_HOST_ADDRESSES} addresses`, EXIT.usage);
+  const owners = new Map<string, Host>();
+  for (const address of addresses) {
+    const owner = await readOwner(address, session);
+    if (exists(owner) && !takesOver) throw taken(address, owner);
+    owners.set(address, owner);
+  }
+  return owners;
+}
+
+function taken(address: string, { name, isEarlier }: Host): CommandError {
+  const state = name === null ? 'already has a mapping or rules' : `is already ${printable(name)}`;
+  const takeOver = isEarlier ? '' : ', take it with --take-over';
+  return new CommandError(
+    `${address} ${state}; change it with metadctl host edit ${address}${takeOver}, or remove it with metadctl host remove ${address}`,
+    EXIT.conflict,
+  );
+}

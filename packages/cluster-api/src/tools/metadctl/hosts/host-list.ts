@@ -1,0 +1,178 @@
+import { canonicalPath } from '@metad/kv-store';
+import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { grantOf } from '../../shared/grant.ts';
+import { type Client, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { Listing, parseLimit } from '../command/listing.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { GRANT_HEADINGS, grantCells } from '../grants/grant.ts';
+import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+import { collect, parseNetwork } from '../grants/names.ts';
+import { readMappings } from './host-record.ts';
+import { documentsOf } from './host-show.ts';
+
+/** Hosts come first, and then the clients without a name. Each list has its own cursors. */
+interface Position {
+  readonly list: 'hosts' | 'clients';
+  readonly cursor: string | null;
+}
+
+interface ListFlags {
+  readonly prefix?: string;
+  readonly network?: string;
+  readonly instance_id?: string;
+  readonly limit?: number;
+  readonly cursor?: Position;
+  readonly format?: 'csv' | 'ansible';
+  readonly column?: readonly string[];
+}
+
+interface HostPage {
+  readonly hosts: readonly Host[];
+  readonly next: Position | null;
+}
+
+const MAX_PAGE_HOSTS = 1000;
+
+/** `host list`: prints page after page, so its memory does not grow with the fleet. */
+export function listCommand(options: ProgramOptions): Command {
+  return manageCommand('list', 'List the hosts by name, and then the addresses that have no host.')
+    .option('--prefix <text>', 'Only hosts whose name starts with this')
+    .option('--network <network>', 'Only hosts and addresses in this network', parseNetwork)
+    .option('--instance_id <id>', 'Only hosts with this instance-id')
+    .option('--limit <number>', 'Maximum number of hosts', parseLimit)
+    .option('--cursor <cursor>', 'Continue a list that --limit has ended', parsePosition)
+    .addOption(
+      new Option('--format <format>', 'Print a table for spreadsheets and apply, or an inventory').choices([
+        'csv',
+        'ansible',
+      ]),
+    )
+    .option(
+      '--column <key>',
+      'With --format: add the value at /nodes/NAME/KEY (repeatable)',
+      collect((key) => canonicalPath(key).slice(1)),
+    )
+    .action((flags: ListFlags, command: Command) =>
+      withClient(command, options, (session) => listHosts(flags, session)),
+    );
+}
+
+async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {
+  const printer = await printerFor(flags, session);
+  let left = flags.limit ?? Number.POSITIVE_INFINITY;
+  let position: Position | null = flags.cursor ?? { list: 'hosts', cursor: null };
+  while (position !== null && left > 0 && !session.isOutputClosed()) {
+    const page: HostPage = await readPage(position, Math.min(left, MAX_PAGE_HOSTS), flags, session);
+    printer.add(page.hosts);
+    left -= page.hosts.length;
+    position = page.next;
+  }
+  printer.end();
+  if (position !== null && left <= 0)
+    process.stderr.write(`For more, add --cursor ${position.list}.${printable(position.cursor ?? '')}\n`);
+}
+
+async function printerFor(flags: ListFlags, session: ManageSession) {
+  const { format, column, network } = flags;
+  if (format !== undefined) {
+    const printer = await (await import('./host-printers.ts')).hostPrinter(format, column ?? [], session);
+    // Apply would release the addresses that a table omits.
+    const only = format === 'csv' ? undefined : network;
+    const listed = ({ name, clients }: Host) =>
+      name === null ? [] : [{ name, addresses: inNetwork(clients, only).map(({ address }) => address) }];
+    return { add: (hosts: readonly Host[]) => printer.add(hosts.flatMap(listed)), end: printer.end };
+  }
+  if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
+  const listing = new Listing(session, ['NAME', 'ADDRESS', ...GRANT_HEADINGS]);
+  const isFiltered = (flags.prefix ?? network ?? flags.instance_id ?? flags.cursor) !== undefined;
+  return {
+    add: (hosts: readonly Host[]) => listing.add(hosts.flatMap((host) => entriesOf(host, flags))),
+    end: () =>
+      listing.end(
+        isFiltered ? 'No host matches.' : 'There are no hosts. Add one with metadctl host add NAME ADDRESS.',
+      ),
+  };
+}
+
+async function readPage(
+  { list, cursor }: Position,
+  pageSize: number,
+  flags: ListFlags,
+  session: ManageSession,
+): Promise<HostPage> {
+  const { client, signal } = session;
+  const { prefix, network, instance_id: instanceId } = flags;
+  if (list === 'clients') {
+    const page = await client.clients.page({ cursor, pageSize, signal });
+    const clients = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
+    return {
+      hosts: inNetwork(clients, network).map((one) => alone(null, one)),
+      next: page.cursor === null ? null : { list, cursor: page.cursor },
+    };
+  }
+  const page = await unlessEarlier(
+    client.hosts.page({ prefix, network, instanceId, cursor, pageSize, signal }),
+  );
+  if (page === null) return { hosts: await readEarlierHosts(flags, session), next: null };
+  const hosts = page.items.map((record) => hostOf(record, page.version));
+  if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
+  const hasUnnamed =
+    (prefix ?? instanceId) === undefined &&
+    (await client.clients.page({ pageSize: 1, signal })).items.length > 0;
+  return { hosts, next: hasUnnamed ? { list: 'clients', cursor: null } : null };
+}
+
+/** Below feature level 3, all clients are read at once. */
+async function readEarlierHosts(flags: ListFlags, session: ManageSession): Promise<Host[]> {
+  const flag = (['instance_id', 'limit', 'cursor'] as const).find((one) => flags[one] !== undefined);
+  if (flag !== undefined) throw needsUpgrade(`--${flag}`);
+  if ((flags.network ?? DEFAULT_NETWORK) !== DEFAULT_NETWORK) throw needsUpgrade('--network');
+  const mappings = await readMappings(session);
+  const { rules } = await session.client.rules.get({ signal: session.signal });
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const orderOf = ({ name, clients }: Host) =>
+    `${name === null ? 1 : 0} ${name ?? ''} ${clients[0]?.address}`;
+  return [...new Set([...mappings.keys(), ...Object.keys(rules)])]
+    .map((address) => {
+      const mapping = mappings.get(address) ?? new Map<string, string>();
+      return alone(nameIn(mapping), { address, mapping, rules: rules[address] ?? null });
+    })
+    .filter(({ name }) => flags.prefix === undefined || name?.startsWith(flags.prefix))
+    .sort((a, b) => compare(orderOf(a), orderOf(b)));
+}
+
+function alone(name: string | null, client: Client): Host {
+  return { name, clients: [client], record: null, isEarlier: false, conditions: [] };
+}
+
+function inNetwork(clients: readonly Client[], network: string | undefined): readonly Client[] {
+  return clients.filter(({ address }) => network === undefined || networkNameOf(address) === network);
+}
+
+/** One entry for each address. */
+function entriesOf(host: Host, { network }: ListFlags) {
+  const clients = inNetwork(host.clients, network);
+  return documentsOf(host, clients).map((document, at) => {
+    const client = clients[at];
+    const cells = [
+      printable(host.name ?? '-'),
+      client?.address ?? '-',
+      ...grantCells(client ?? firstGrant(host)),
+    ];
+    return { document, cells, value: client?.address ?? null };
+  });
+}
+
+function parsePosition(text: string): Position {
+  const [, list, cursor] = /^(hosts|clients)\.([\w-]{0,2048})$/.exec(text) ?? [];
+  if (list === 'hosts' || list === 'clients') return { list, cursor: cursor || null };
+  throw new InvalidArgumentError('Expected the cursor that an earlier host list has printed.');
+}

@@ -1,0 +1,102 @@
+import type { HostListOptions } from '@metad/metad-api/client';
+import { canonicalClient } from '@metad/metad-api/internal';
+import type { Grant, Target } from '../../shared/grant.ts';
+import {
+  type Client,
+  exists,
+  type Host,
+  hostOf,
+  missingHost,
+  nameIn,
+  readAlone,
+} from '../../shared/hosts/host.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+
+/** A host, and those of its clients that an argument names. */
+export interface Named {
+  readonly host: Host;
+  readonly clients: readonly Client[];
+  readonly isByAddress: boolean;
+}
+
+export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
+
+/** Finds a host by its name, its id or an address. Throws a CommandError for an unknown name, but not for an address. */
+export async function readNamed(text: string, session: ManageSession): Promise<Named> {
+  const address = canonicalClient(text);
+  if (address !== null) {
+    const host = await readOwner(address, session);
+    return { host, clients: host.clients.filter((one) => one.address === address), isByAddress: true };
+  }
+  const named = await readHost(text, session);
+  const mayBeId = !exists(named) && !named.isEarlier && text.startsWith('h-');
+  const host = mayBeId ? await findHost({ id: text }, session) : named;
+  if (host !== null && exists(host)) return { host, clients: host.clients, isByAddress: false };
+  throw new CommandError(
+    `no host is called "${printable(text)}"; metadctl host list shows all hosts`,
+    EXIT.notFound,
+  );
+}
+
+/** Like `readNamed`, but also throws for an unknown address. */
+export async function readExisting(text: string, session: ManageSession): Promise<Named> {
+  const named = await readNamed(text, session);
+  if (exists(named.host)) return named;
+  throw new CommandError(
+    `${text} has neither a mapping nor rules; add it with metadctl host add NAME ${text}`,
+    EXIT.notFound,
+  );
+}
+
+async function findHost(filter: HostListOptions, { client, signal }: ManageSession): Promise<Host | null> {
+  const { items, version } = await client.hosts.page({ ...filter, pageSize: 1, signal });
+  return items[0] === undefined ? null : hostOf(items[0], version);
+}
+
+export async function readHost(name: string, session: ManageSession): Promise<Host> {
+  const { client, signal } = session;
+  // Unlike a read of the name, a list tells a missing host from a node that knows no hosts.
+  const page = await unlessEarlier(client.hosts.page({ prefix: name, pageSize: 1, signal }));
+  if (page === null) return readEarlierHost(name, session);
+  const [record] = page.items;
+  return record?.name === name ? hostOf(record, page.version) : missingHost(name);
+}
+
+/** Returns the host that has an address, or else the address alone. Below feature level 3, it is always alone. */
+export async function readOwner(address: string, session: ManageSession): Promise<Host> {
+  const { client, signal } = session;
+  const page = await unlessEarlier(client.hosts.page({ address, pageSize: 1, signal }));
+  if (page === null && address.includes('@')) throw needsUpgrade(`the address ${address}`);
+  const record = page?.items[0];
+  if (page !== null && record !== undefined) return hostOf(record, page.version);
+  return readAlone(address, { isEarlier: page === null }, session);
+}
+
+async function readEarlierHost(name: string, session: ManageSession): Promise<Host> {
+  const parts: Host[] = [];
+  for (const [address, mapping] of await readMappings(session))
+    if (nameIn(mapping) === name) parts.push(await readAlone(address, { isEarlier: true }, session));
+  return {
+    name,
+    clients: parts.flatMap(({ clients }) => clients),
+    record: null,
+    isEarlier: true,
+    conditions: parts.flatMap(({ conditions }) => conditions),
+  };
+}
+
+/** Downloads the mappings of the default network, by address. Below feature level 3 there is no index of names. */
+export async function readMappings({
+  client,
+  signal,
+}: ManageSession): Promise<Map<string, Grant['mapping']>> {
+  const mappings = new Map<string, Map<string, Target>>();
+  for await (const [path, target] of client.mapping.leaves('/', { signal })) {
+    const [, address = '', key = ''] = /^\/([^/]+)(.*)$/s.exec(path) ?? [];
+    mappings.set(address, (mappings.get(address) ?? new Map<string, Target>()).set(key, target));
+  }
+  return mappings;
+}

@@ -1,0 +1,66 @@
+import { dataPathOf } from '@metad/kv-store/internal';
+import type { Command } from 'commander';
+import { dataDifference } from '../../shared/differences.ts';
+import { grantOf } from '../../shared/grant.ts';
+import { nameIn } from '../../shared/hosts/host.ts';
+import { planChange, planRemoval } from '../../shared/hosts/host-changes.ts';
+import { printable } from '../../shared/text.ts';
+import { targetOf } from '../../shared/values.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { leavesOf } from '../command/output.ts';
+import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
+import { HOST_ARGUMENT, type Named, readExisting, readHost } from './host-record.ts';
+
+interface RemoveFlags extends WriteFlags {
+  readonly data?: true;
+}
+
+const MAX_NAMED_READERS = 5;
+
+/** `host remove`: ends a host, or takes one of several addresses from it. */
+export function removeCommand(options: ProgramOptions): Command {
+  return writeCommand('remove', 'Remove a host. With one of several addresses, remove only this address.')
+    .argument(...HOST_ARGUMENT)
+    .option('--data', 'Remove its data at /nodes/NAME, too')
+    .action((text: string, flags: RemoveFlags, command: Command) =>
+      withClient(command, options, (session) =>
+        writeRetrying(async () => planOf(await readExisting(text, session), flags, session), flags, session),
+      ),
+    );
+}
+
+async function planOf(named: Named, { data }: RemoveFlags, session: ManageSession): Promise<PlannedWrite> {
+  const { host } = named;
+  const clients = host.clients.filter((client) => !named.clients.includes(client));
+  const plan = clients.length === 0 ? planRemoval(host) : planChange({ before: host, clients });
+  if (!data) return plan;
+  if (host.name === null)
+    throw new CommandError('--data: this client has no data at /nodes/NAME', EXIT.usage);
+  await expectNoReaders(host.name, named, session);
+  const path = dataPathOf(host.name);
+  const state = await session.client.data.get(path, { signal: session.signal });
+  const removed = (state.found ? leavesOf(state.value) : []).map(([below, value]) =>
+    dataDifference(below === '/' ? path : `${path}${below}`, { from: value, to: null }),
+  );
+  return {
+    differences: [...plan.differences, ...removed],
+    batch: { ...plan.batch, do: [...plan.batch.do, { delete: targetOf('/v1/data', path) }] },
+  };
+}
+
+/** Throws a CommandError if an address that stays has the host's data as its key `node`. */
+async function expectNoReaders(
+  name: string,
+  { host, clients }: Named,
+  session: ManageSession,
+): Promise<void> {
+  const readers = (host.isEarlier ? await readHost(name, session) : host).clients.map((one) => one.address);
+  if (!host.isEarlier)
+    for await (const unnamed of session.client.clients.list({ signal: session.signal }))
+      if (nameIn(grantOf(unnamed).mapping) === name) readers.push(unnamed.address);
+  const others = readers.filter((address) => !clients.some((client) => client.address === address));
+  if (others.length === 0) return;
+  const list = others.slice(0, MAX_NAMED_READERS).join(', ');
+  throw new CommandError(`--data: ${list} still reads the data of ${printable(name)}`, EXIT.conflict);
+}

@@ -1,0 +1,185 @@
+import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import type { HostReport } from '@metad/metad-api/client';
+import { addressOf, canonicalClient } from '@metad/metad-api/internal';
+import { type Command, Option } from 'commander';
+import { duration, formatMs } from '../../../common/values/values.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { flagOf } from '../command/flag.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { waitUntil } from '../command/progress.ts';
+import { expectLevel } from '../grants/level.ts';
+import { parseNetwork } from '../grants/names.ts';
+import { HOST_ARGUMENT, readExisting } from './host-record.ts';
+
+const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
+
+/** The commands of `host` that concern what guests report back. */
+export const REPORT_COMMANDS = [waitCommand, reportCommand, knownHostsCommand, passwordCommand, resetCommand];
+
+function waitCommand(options: ProgramOptions): Command {
+  return manageCommand('wait', 'Wait until a host has reported its boot.')
+    .argument(...HOST_ARGUMENT)
+    .option('--password', 'Wait for its Windows password instead')
+    .addOption(
+      new Option('--timeout <time>', 'How long to wait, such as 90s or 10m')
+        .argParser(flagOf(duration(WAIT_MS)))
+        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
+    )
+    .action((text: string, flags: { password?: true; timeout: number }, command: Command) =>
+      withClient(command, options, async (session) => {
+        const name = await nameOf(text, session);
+        const part = flags.password ? 'password' : 'boot';
+        const findObstacle = (report: HostReport): string | null => {
+          if (report[part] !== null) return null;
+          if (!report.allowed) throw reportsOff(report);
+          return `${printable(name)} has not reported its ${part}`;
+        };
+        // One read may take as long as the whole wait, so that the command outlasts a lost quorum.
+        const endsAt = performance.now() + flags.timeout;
+        const read = () => readReport(name, session, Math.max(endsAt - performance.now(), LAST_READ_MS));
+        const report = await waitUntil(read, findObstacle, {
+          signal: session.signal,
+          patienceMs: flags.timeout,
+          giveUp: (obstacle) => new CommandError(`${obstacle} within ${formatMs(flags.timeout)}`),
+        });
+        showReport(report, session);
+      }),
+    );
+}
+
+const LAST_READ_MS = 5000;
+
+function reportCommand(options: ProgramOptions): Command {
+  return manageCommand('report', 'Show what a host has reported.')
+    .argument(...HOST_ARGUMENT)
+    .action((text: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) =>
+        showReport(await readReport(await nameOf(text, session), session), session),
+      ),
+    );
+}
+
+function passwordCommand(options: ProgramOptions): Command {
+  return manageCommand('password', 'Print the encrypted Windows password of a host, in base64.')
+    .argument(...HOST_ARGUMENT)
+    .action((text: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { name, password } = await readReport(await nameOf(text, session), session);
+        if (password === null)
+          throw new CommandError(`${printable(name)} has not reported a password`, EXIT.notFound);
+        const print = () => printable(password.encrypted);
+        session.show(password, { table: print, value: print });
+      }),
+    );
+}
+
+function resetCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'reset-report',
+    'Remove the report of a host, so that it can report again. This has no undo.',
+  )
+    .argument(...HOST_ARGUMENT)
+    .action((text: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const name = await nameOf(text, session);
+        await session.client.reports.delete(name, { signal: session.signal });
+        session.show(
+          { name },
+          { table: () => `${printable(name)} can report again.`, value: () => printable(name) },
+        );
+      }),
+    );
+}
+
+function knownHostsCommand(options: ProgramOptions): Command {
+  return manageCommand('known-hosts', 'Print the reported SSH host keys as a known_hosts file.')
+    .argument('[hosts...]', 'Names, addresses or ids; default: all hosts that have reported')
+    .option('--network <network>', 'Only hosts in this network, with their addresses there', parseNetwork)
+    .action((texts: string[], { network }: { network?: string }, command: Command) =>
+      withClient(command, options, async (session) => {
+        const entries: KnownHost[] = [];
+        await expectLevel('a report', session);
+        if (texts.length === 0)
+          for await (const report of session.client.reports.list({ signal: session.signal }))
+            entries.push(...knownHostsOf(report, network));
+        for (const text of texts) {
+          const found = knownHostsOf(await readReport(await nameOf(text, session), session), network);
+          const where = network === undefined ? '' : ` in the network ${network}`;
+          if (found.length === 0)
+            throw new CommandError(`${printable(text)} has no reported SSH host key${where}`, EXIT.notFound);
+          entries.push(...found);
+        }
+        const print = () => entries.map(({ names, key }) => `${names.join()} ${printable(key)}`).join('\n');
+        session.show(entries, { table: print, value: print });
+      }),
+    );
+}
+
+interface KnownHost {
+  readonly names: readonly string[];
+  readonly key: string;
+}
+
+/**
+ * Uses only what the operator chose: with its own hostname, a guest could pose as any machine. Addresses come from one
+ * network, as another tenant may have the same ones.
+ */
+function knownHostsOf({ name, addresses, boot }: HostReport, network: string | undefined): KnownHost[] {
+  const own = addresses.filter((one) => networkNameOf(one) === (network ?? DEFAULT_NETWORK)).map(addressOf);
+  if (network !== undefined && own.length === 0) return [];
+  // A mapping can give a host any name, also one that ssh would take for a pattern or an address.
+  const isPlain = /^[\w.-]+$/.test(name) && canonicalClient(name) === null;
+  const names = isPlain ? [name, ...own] : own;
+  return names.length === 0 ? [] : (boot?.keys ?? []).map((key) => ({ names, key }));
+}
+
+async function nameOf(text: string, session: ManageSession): Promise<string> {
+  await expectLevel('a report', session);
+  const { name } = (await readExisting(text, session)).host;
+  if (name === null) throw new CommandError(`${text} belongs to no host`, EXIT.notFound);
+  return name;
+}
+
+async function readReport(
+  name: string,
+  { client, signal }: ManageSession,
+  timeoutMs?: number,
+): Promise<HostReport> {
+  const state = await client.reports.get(name, { signal, timeoutMs });
+  if (!state.found) throw new CommandError(`the host ${printable(name)} was removed`, EXIT.notFound);
+  return state.value;
+}
+
+function reportsOff({ name, addresses: [first = ''] }: HostReport): CommandError {
+  const network = first === '' ? 'NETWORK' : networkNameOf(first);
+  return new CommandError(
+    `no network of ${printable(name)} allows reports; run metadctl network set ${network} --reports true`,
+  );
+}
+
+function showReport(report: HostReport, session: ManageSession): void {
+  const { name, boot, password } = report;
+  const origin = (part: HostReport['boot' | 'password']) =>
+    part === null ? 'not reported' : `${part.time.slice(0, 19).replace('T', ' ')} UTC from ${part.address}`;
+  const rows = [
+    ['boot', origin(boot)],
+    ['hostname', boot?.hostname ?? ''],
+    ['fqdn', boot?.fqdn ?? ''],
+    ['host keys', boot?.keys.map((key) => key.split(' ')[0]).join(' ') ?? ''],
+    ['password', origin(password)],
+  ] as const;
+  const cells = rows
+    .filter(([, value]) => value !== '')
+    .map(([label, value]) => [`  ${label}:`, printable(value)]);
+  session.show(report, {
+    table: () => `${printable(name)}\n${formatTable(cells)}`,
+    value: () => boot?.time ?? '',
+  });
+}

@@ -1,0 +1,106 @@
+import type { Command } from 'commander';
+import { nextOf } from '../../shared/grant.ts';
+import { type Client, differs, firstGrant, type Host } from '../../shared/hosts/host.ts';
+import { identityMembers } from '../../shared/hosts/host-changes.ts';
+import { printable } from '../../shared/text.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { formatGrant, shownGrant } from '../grants/grant.ts';
+import { HOST_ARGUMENT, readExisting } from './host-record.ts';
+import { formatLastAsked, type LastAsked, readLastAsked } from './last-asked.ts';
+
+/** `host show`: everything about one host. */
+export function showCommand(options: ProgramOptions): Command {
+  return manageCommand('show', 'Show the addresses, the mapping, the rules and the ids of a host.')
+    .argument(...HOST_ARGUMENT)
+    .action((text: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { host, clients } = await readExisting(text, session);
+        const warnings = await readWarnings(host, session);
+        const asked = await readLastAsked(host, session);
+        const documents = documentsOf(host, clients).map((one) => ({
+          ...one,
+          ...(asked && { lastRequest: asked.request }),
+          ...(warnings.length > 0 && { warnings }),
+        }));
+        session.show(documents, {
+          table: () =>
+            [formatHost(host, asked), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
+          value: () => clients.map(({ address }) => address).join('\n'),
+        });
+      }),
+    );
+}
+
+/** Lists have no warnings, and hosts are found through lists. */
+async function readWarnings({ record }: Host, { client, signal }: ManageSession): Promise<readonly string[]> {
+  if (record === null || record.files.length === 0) return [];
+  const state = await client.hosts.get(record.name, { signal });
+  return (state.found && state.value.warnings) || [];
+}
+
+/** One document for each of these clients, or one without an address if there is none. */
+export function documentsOf(host: Host, clients: readonly Client[]): object[] {
+  const { name, record } = host;
+  const shared = record && {
+    id: record.id,
+    instanceId: record.instanceId,
+    tenant: record.tenant ?? null,
+    session: record.session ?? null,
+    identity: record.identity ?? null,
+    addresses: record.addresses,
+    networks: record.networks,
+    files: record.files,
+    differs: Object.keys(record.differs),
+    ...(record.next && {
+      next: Object.fromEntries([...nextOf(record)].map(([network, grant]) => [network, shownGrant(grant)])),
+    }),
+  };
+  if (clients.length === 0) return [{ name, address: null, ...shownGrant(firstGrant(host)), ...shared }];
+  return clients.map((client) => ({ name, address: client.address, ...shownGrant(client), ...shared }));
+}
+
+function formatHost(host: Host, asked: LastAsked | null): string {
+  const { clients } = host;
+  const name = printable(host.name ?? '-');
+  const title = `${name}  ${clients.map(({ address }) => address).join(' ') || '(no address)'}`;
+  const next = [...nextOf(host.record)].flatMap(([network, grant]) => [
+    '',
+    `the next address in ${network}, at most`,
+    ...formatGrant(grant),
+  ]);
+  if (!differs(clients))
+    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, asked), ...next].join('\n');
+  return [
+    title,
+    ...formatRecord(host, asked),
+    ...clients.flatMap((client) => ['', client.address, ...formatGrant(client)]),
+    ...next,
+    '',
+    `The addresses differ. To make them equal, run metadctl host edit ${name} --like ADDRESS.`,
+  ].join('\n');
+}
+
+function formatRecord({ record }: Host, asked: LastAsked | null): string[] {
+  const lastAsked = asked === null ? '' : formatLastAsked(asked);
+  if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
+  const { id, instanceId, tenant = '', session = '', networks, files } = record;
+  const { audiences = [], claims = [] } = identityMembers(record.identity);
+  const rows = Object.entries({
+    id,
+    'instance-id': instanceId,
+    tenant,
+    'session tokens': session,
+    audiences: audiences.join(' '),
+    claims: claims.join(' '),
+    networks: networks.join() === 'default' ? '' : networks.join(' '),
+    'boot files': files.join(' '),
+    'last asked': lastAsked,
+  }).filter(([, value]) => value !== '');
+  return [formatTable(rows.map(([label, value]) => [`  ${label}:`, printable(value)]))];
+}

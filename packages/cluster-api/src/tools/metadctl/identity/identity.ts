@@ -1,0 +1,214 @@
+import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
+import type { IdentityState, ManagedKey, SigningAlgorithm } from '@metad/metad-api/client';
+import { noticeMs, readDuration } from '@metad/metad-api/internal';
+import { Command, InvalidArgumentError } from 'commander';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { confirm } from '../command/confirm.ts';
+import { Listing } from '../command/listing.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { type WriteFlags, writeCommand } from '../command/write.ts';
+import { expectLevel } from '../grants/level.ts';
+import { exportCommand, IDENTITY_OFF, verifyCommand } from './key-set-commands.ts';
+import { untilKeys } from './key-wait.ts';
+
+type Settings = NonNullable<IdentityState['settings']>;
+
+const HEADINGS = ['ID', 'NODE', 'ALGORITHM', 'STATE', 'PUBLISHED', 'SIGNS UNTIL', 'EXPIRES'];
+const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 } as const;
+
+/** `identity`: the issuer of the hosts' identity tokens, and its keys. */
+export function identityCommand(options: ProgramOptions): Command {
+  const identity = new Command('identity').description('Manage the signed identity of hosts.');
+  const commands = [setupCommand, showCommand, keysCommand, rotateCommand, withdrawCommand];
+  for (const make of [...commands, exportCommand, verifyCommand, offCommand])
+    identity.addCommand(make(options));
+  return identity;
+}
+
+function setupCommand(options: ProgramOptions): Command {
+  return manageCommand('setup', 'Turn identity on, or change some of its settings. The others stay.')
+    .option('--issuer <url>', 'URL at which verifiers reach a manage port, or the exported files')
+    .option(
+      '--algorithms <names>',
+      'RS256, ES256 or both, the default first. Initially RS256',
+      parseAlgorithms,
+    )
+    .option('--lifetime <duration>', 'How long a token is valid, up to 1h. Initially 5m', parseSeconds)
+    .option('--rotation <duration>', 'How long a key signs. Initially 30d', parseSeconds)
+    .action((flags: Partial<Settings>, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { client, signal } = session;
+        const { settings: before } = await readState(session);
+        const {
+          issuer = before?.issuer,
+          algorithms = before?.algorithms,
+          lifetime = before?.lifetime,
+          rotation = before?.rotation,
+        } = flags;
+        if (issuer === undefined) throw new CommandError('--issuer: the first setup needs it', EXIT.usage);
+        const { warnings = [] } = await client.identity.put(
+          { issuer, algorithms, lifetime, rotation },
+          { signal },
+        );
+        for (const warning of warnings) session.warn(warning);
+        await untilKeys(session);
+        showSettings((await readEnabled(session)).settings, session);
+      }),
+    );
+}
+
+function showCommand(options: ProgramOptions): Command {
+  return manageCommand('show', 'Show the issuer and its settings.').action((_: unknown, command: Command) =>
+    withClient(command, options, async (session) =>
+      showSettings((await readEnabled(session)).settings, session),
+    ),
+  );
+}
+
+function showSettings(settings: Settings, { show }: ManageSession): void {
+  const { issuer, algorithms, lifetime, rotation } = settings;
+  const rows = [
+    ['issuer:', printable(issuer)],
+    ['algorithms:', algorithms.join(' ')],
+    ['lifetime:', formatSeconds(lifetime)],
+    ['rotation:', formatSeconds(rotation)],
+  ];
+  show(settings, { table: () => formatTable(rows), value: () => issuer });
+}
+
+function keysCommand(options: ProgramOptions): Command {
+  return manageCommand('keys', 'List the public keys of the voters.').action((_: unknown, command: Command) =>
+    withClient(command, options, async (session) => {
+      const { keys } = await readEnabled(session);
+      const listing = new Listing(session, HEADINGS);
+      listing.add(keys.map((key) => ({ document: key, cells: cellsOf(key), value: key.id })));
+      listing.end('No voter has published a key yet.');
+    }),
+  );
+}
+
+function cellsOf({ id, node, algorithm, state, published, signsUntil, expires }: ManagedKey): string[] {
+  const times = [published, signsUntil, expires].map((time) => time.replace(/\.\d+Z$/, 'Z'));
+  return [id, String(node), algorithm, state, ...times].map(printable);
+}
+
+function rotateCommand(options: ProgramOptions): Command {
+  return manageCommand('rotate', 'Replace all keys. Their tokens stay valid.')
+    .option('--after <duration>', 'How long the present keys may still sign. Default: 1m', parseSeconds)
+    .action(({ after = 60 }: { readonly after?: number }, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { settings, keys } = await readEnabled(session);
+        const { version } = await session.client.identity.rotate({ after, signal: session.signal });
+        // The keys of a later rotation are not made yet.
+        if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation })) await untilKeys(session, keys);
+        showDone(
+          version,
+          `The voters make new keys, which sign in ${formatSeconds(after)} at the latest.`,
+          session,
+        );
+      }),
+    );
+}
+
+function withdrawCommand(options: ProgramOptions): Command {
+  return writeCommand(
+    'withdraw',
+    'Remove a key at once. Its tokens become invalid, and its node makes a new key.',
+  )
+    .argument('<id>', 'Id of the key, or "all"')
+    .action((id: string, flags: WriteFlags, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { keys: all } = await readEnabled(session);
+        const keys = all.filter((key) => id === 'all' || key.id === id);
+        if (keys.length === 0 && id !== 'all')
+          throw new CommandError(
+            `there is no key ${printable(id)}; see metadctl identity keys`,
+            EXIT.notFound,
+          );
+        if (!(await mayWithdraw(keys, flags, session))) return;
+        const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
+        await untilKeys(
+          session,
+          all.filter((key) => keys.some((gone) => signsNoLonger(key, gone))),
+        );
+        showDone(version, 'Withdrawn. Verifiers notice that when they fetch the key set again.', session);
+      }),
+    );
+}
+
+/** Whether `key` can't take the place of `gone`, a key of the same node and algorithm. */
+function signsNoLonger(key: ManagedKey, gone: ManagedKey): boolean {
+  return key.node === gone.node && key.algorithm === gone.algorithm && key.signsUntil <= gone.signsUntil;
+}
+
+function offCommand(options: ProgramOptions): Command {
+  return writeCommand('off', 'Turn identity off, and withdraw all keys. Hosts keep their audiences.').action(
+    (flags: WriteFlags, command: Command) =>
+      withClient(command, options, async (session) => {
+        if (!(await mayWithdraw((await readState(session)).keys, flags, session))) return;
+        const { version } = await session.client.identity.delete({ signal: session.signal });
+        showDone(version, 'Identity is off.', session);
+      }),
+  );
+}
+
+/** Shows the keys, and asks the user. False for a dry run. */
+async function mayWithdraw(
+  keys: readonly ManagedKey[],
+  flags: WriteFlags,
+  session: ManageSession,
+): Promise<boolean> {
+  const table = () => (keys.length === 0 ? '' : formatTable([HEADINGS, ...keys.map(cellsOf)]));
+  if (flags.dry_run) session.show(keys, { table, value: () => keys.map(({ id }) => id).join('\n') });
+  else if (!flags.yes && keys.length > 0) {
+    process.stderr.write(`${table()}\n`);
+    await confirm('Make all tokens of these keys invalid?', session.signal);
+  }
+  return !flags.dry_run;
+}
+
+function showDone(version: number, text: string, { show }: ManageSession): void {
+  show({ version }, { table: () => text, value: () => String(version) });
+}
+
+async function readState(session: ManageSession): Promise<IdentityState> {
+  await expectLevel('identity', session);
+  return await session.client.identity.get({ signal: session.signal });
+}
+
+async function readEnabled(session: ManageSession): Promise<IdentityState & { readonly settings: Settings }> {
+  const { settings, keys } = await readState(session);
+  if (settings === null) throw new CommandError(IDENTITY_OFF, EXIT.notFound);
+  return { settings, keys };
+}
+
+function parseAlgorithms(text: string): SigningAlgorithm[] {
+  return text.split(',').map((name) => {
+    const algorithm = SIGNING_ALGORITHMS.find((one) => one === name.trim().toUpperCase());
+    if (algorithm === undefined)
+      throw new InvalidArgumentError('Expected RS256, ES256, or both with a comma.');
+    return algorithm;
+  });
+}
+
+function parseSeconds(text: string): number {
+  const seconds = readDuration(text) / 1000;
+  if (Number.isNaN(seconds))
+    throw new InvalidArgumentError('Expected a duration such as 90s, 5m, 12h or 30d.');
+  if (!Number.isInteger(seconds)) throw new InvalidArgumentError('Expected a duration of whole seconds.');
+  return seconds;
+}
+
+function formatSeconds(seconds: number): string {
+  const [name, size] = Object.entries(UNIT_SECONDS).find(
+    ([, one]) => seconds >= one && seconds % one === 0,
+  ) ?? ['s', 1];
+  return `${seconds / size}${name}`;
+}

@@ -1,0 +1,119 @@
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
+import type { Discovery } from '@metad/metad-api/client';
+import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal';
+import type { Command } from 'commander';
+import type { errors as JoseErrors, JWTVerifyOptions } from 'jose';
+import { readUserText } from '../../../common/files/user-file.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+
+// These commands use only the public documents, so they need no token.
+
+export const IDENTITY_OFF = 'identity is off; turn it on with metadctl identity setup --issuer URL';
+
+const MAX_TOKEN_FILE_BYTES = 1024 * 1024;
+const TIME_CLAIMS = ['iat', 'nbf', 'exp'];
+
+/** `identity export`: the files for a public web server. */
+export function exportCommand(options: ProgramOptions): Command {
+  return manageCommand('export', 'Write the OpenID configuration and the key set as files for a web server.')
+    .argument('<folder>', "The folder that the server shows at the issuer's URL")
+    .action((folder: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const keyFile = join(folder, KEY_SET_PATH);
+        const discovery = await session.client.identity.discovery({ signal: session.signal });
+        // Otherwise the web server would show the withdrawn keys for ever.
+        if (discovery === null && existsSync(keyFile)) {
+          publish(keyFile, { keys: [] });
+          session.warn(`removed all keys from ${printable(keyFile)}`);
+        }
+        const { configuration, keySet } = enabled(discovery);
+        const files = [publish(keyFile, keySet), publish(join(folder, CONFIGURATION_PATH), configuration)];
+        const text = () => files.map(printable).join('\n');
+        session.show({ files }, { table: text, value: text });
+      }),
+    );
+}
+
+/** Replaces a file in one step, so that the server never shows a part of it. */
+function publish(file: string, document: object): string {
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(`${file}.part`, `${JSON.stringify(document, null, 2)}\n`);
+    renameSync(`${file}.part`, file);
+    return file;
+  } catch (error) {
+    throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
+  }
+}
+
+/** `identity verify`: judges a token as a verifier would. */
+export function verifyCommand(options: ProgramOptions): Command {
+  return manageCommand(
+    'verify',
+    'Check the signature, the issuer and the times of a token, and show its claims.',
+  )
+    .argument('<file>', 'File with the token, or - for standard input')
+    .option('--audience <audience>', 'The token must be for this audience')
+    .action((file: string, { audience }: { readonly audience?: string }, command: Command) => {
+      const token = readUserText(file, MAX_TOKEN_FILE_BYTES).trim();
+      return withClient(command, options, async (session) => {
+        const discovery = await session.client.identity.discovery({ signal: session.signal });
+        const claims = await verify(token, enabled(discovery), audience);
+        const rows = Object.entries(claims).map(([name, value]) =>
+          [
+            `${name}:`,
+            TIME_CLAIMS.includes(name) ? new Date(Number(value) * 1000).toISOString() : String(value),
+          ].map(printable),
+        );
+        session.show(claims, { table: () => formatTable(rows), value: () => String(claims.sub) });
+      });
+    });
+}
+
+async function verify(
+  token: string,
+  { configuration: { issuer }, keySet }: Discovery,
+  audience: string | undefined,
+): Promise<Readonly<Record<string, unknown>>> {
+  const { createLocalJWKSet, errors, jwtVerify } = await import('jose');
+  const keys = createLocalJWKSet({ keys: [...keySet.keys] });
+  const expected = {
+    issuer,
+    algorithms: [...SIGNING_ALGORITHMS],
+    ...(audience !== undefined && { audience }),
+  };
+  try {
+    return (await jwtVerify(token, keys, expected)).payload;
+  } catch (error) {
+    if (!(error instanceof errors.JOSEError)) throw error;
+    let reason = error.message;
+    if (error instanceof errors.JWTClaimValidationFailed) reason = describeClaim(error, expected);
+    if (error instanceof errors.JWTExpired) reason = 'it has expired';
+    if (error instanceof errors.JWKSNoMatchingKey)
+      reason = 'its key was withdrawn, has expired, or belongs to another cluster';
+    throw new CommandError(`the token is not valid: ${printable(reason)}`);
+  }
+}
+
+/** The token's signature is valid. */
+function describeClaim(
+  { claim, payload }: JoseErrors.JWTClaimValidationFailed,
+  expected: JWTVerifyOptions,
+): string {
+  if (claim === 'iss') return `its issuer is ${payload.iss}, not ${expected.issuer}`;
+  if (claim === 'aud') return `its audience is ${payload.aud}, not ${expected.audience}`;
+  return claim === 'nbf'
+    ? "it is from the future; check this machine's clock"
+    : `its claim ${claim} is wrong`;
+}
+
+function enabled(discovery: Discovery | null): Discovery {
+  if (discovery === null) throw new CommandError(IDENTITY_OFF, EXIT.notFound);
+  return discovery;
+}

@@ -1,0 +1,158 @@
+import { isUtf8 } from 'node:buffer';
+import { canonicalPath, ROOT, segmentsOf } from '@metad/kv-store';
+import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import type { AccessRule } from '@metad/metad-api/client';
+import { canonicalClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/internal';
+import { z } from 'zod';
+import { branchesAbove } from '../../shared/files/tree.ts';
+import { CommandError } from '../command/command-error.ts';
+import { Definition } from '../definition/definition.ts';
+
+const MAX_KEYS = 2_000_000;
+const MAX_BYTES = 1024 ** 3;
+
+/** Go reads member names in either case, and a missing member as its zero. */
+const RULES = z
+  .array(
+    z.preprocess(
+      (rule) =>
+        rule instanceof Object
+          ? Object.fromEntries(Object.entries(rule).map(([name, value]) => [name.toLowerCase(), value]))
+          : rule,
+      z.object({ path: z.string().default(''), mode: z.literal([-1, 0, 1]).default(0) }),
+    ),
+  )
+  .nullable();
+
+/** Collects the content of another store, and says what can't be carried over. */
+export class Cargo {
+  readonly #values = new Map<string, string>();
+  readonly #mappings = new Map<string, Map<string, string>>();
+  readonly #rules = new Map<string, AccessRule[]>();
+  readonly #definition = new Definition();
+  readonly #maxValueBytes: number;
+  #keys = 0;
+  #bytes = 0;
+
+  constructor(maxValueBytes = DEFAULT_METAD_SETTINGS.maxValueBytes) {
+    this.#maxValueBytes = maxValueBytes;
+  }
+
+  leaveOut(what: string, reason: string): void {
+    this.note(`left out ${what.length > 200 ? `${what.slice(0, 200)}…` : what}: ${reason}`);
+  }
+
+  note(text: string): void {
+    this.#definition.warnings.push(text);
+  }
+
+  addValue(path: string, value: Buffer | string): void {
+    this.#count(path.length + value.length);
+    const problem = findPathProblem(path) ?? this.#findValueProblem(value);
+    if (problem !== null) this.leaveOut(path, problem);
+    else if (this.#values.has(path)) this.leaveOut(path, 'the key occurs twice; the first value counts');
+    else this.#values.set(path, value.toString());
+  }
+
+  /** `path` is `/ADDRESS/KEY…`. */
+  addTarget(network: string, path: string, target: string): void {
+    this.#count(path.length + target.length);
+    const [address = '', ...names] = segmentsOf(path);
+    const client = clientIn(network, address);
+    const problem =
+      findPathProblem(path) ??
+      (names.length === 0 ? 'it has no key' : null) ??
+      (target.startsWith('/') ? findPathProblem(canonicalPath(`${target}/x`)) : 'its target is not a path');
+    if (client === null || problem !== null)
+      this.leaveOut(`the mapping ${path} in ${network}`, problem ?? NO_ADDRESS);
+    else
+      this.#mappings.set(
+        client,
+        (this.#mappings.get(client) ?? new Map()).set(`/${names.join('/')}`, target),
+      );
+  }
+
+  addRules(network: string, address: string, document: unknown): void {
+    const client = clientIn(network, address);
+    const parsed = RULES.safeParse(document);
+    const rules = parsed.success ? convertRules(parsed.data ?? []) : null;
+    this.#count(address.length);
+    if (client === null) this.leaveOut(`the rules of ${address} in ${network}`, NO_ADDRESS);
+    else {
+      // Without rules, the client would read all that its mapping shows.
+      if (rules === null) this.leaveOut(`the rules of ${client}`, 'they are invalid, so it may read nothing');
+      this.#rules.set(client, rules ?? []);
+    }
+  }
+
+  finish(): Definition {
+    const { data, addresses } = this.#definition;
+    for (const [path, value] of this.#withoutHidden(this.#values, '')) {
+      const problem = data.set(path, value);
+      if (problem !== null) this.leaveOut(path, problem);
+    }
+    for (const client of new Set([...this.#mappings.keys(), ...this.#rules.keys()])) {
+      const mapping = this.#withoutHidden(this.#mappings.get(client) ?? new Map(), `the mapping /${client}`);
+      const rules = this.#rules.get(client) ?? null;
+      addresses.set(client, { mapping, rules });
+      if (rules === null && [...mapping.values()].some((target) => segmentsOf(target).includes('*')))
+        this.note(`${client} has * in a target and no rules; here the * allows nothing, so give it rules`);
+      if (mapping.has('/cloud-init'))
+        this.note(`${client} has the key cloud-init; here its target can serve /latest and /openstack`);
+    }
+    return this.#definition;
+  }
+
+  #withoutHidden(values: Map<string, string>, prefix: string): Map<string, string> {
+    for (const path of branchesAbove(values.keys()))
+      if (values.delete(path))
+        this.leaveOut(prefix + path, 'it has a value and also keys below it, which are imported');
+    return values;
+  }
+
+  #findValueProblem(value: Buffer | string): string | null {
+    if (typeof value === 'string' ? !value.isWellFormed() : !isUtf8(value))
+      return 'the value is not UTF-8 text; store it as base64';
+    if (Buffer.byteLength(value) <= this.#maxValueBytes) return null;
+    return `the value has more than ${this.#maxValueBytes} bytes; raise --max_value_size here and on the nodes`;
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    if (++this.#keys > MAX_KEYS || this.#bytes > MAX_BYTES)
+      throw new CommandError('the source has more than 2,000,000 keys or 1 GiB; nothing was written');
+  }
+}
+
+const NO_ADDRESS = 'that is not an IP address as a client would have it';
+
+/** The original compares addresses as text, so another spelling never matched a client. */
+function clientIn(network: string, address: string): string | null {
+  if (address.includes('@') || canonicalClient(address) !== address) return null;
+  return network === DEFAULT_NETWORK ? address : `${address}@${network}`;
+}
+
+function findPathProblem(path: string): string | null {
+  const { maxPathBytes, maxPathDepth } = DEFAULT_METAD_SETTINGS;
+  if (path === ROOT || canonicalPath(path) !== path || !path.isWellFormed())
+    return 'a name in it is empty, "." or ".."';
+  const isLong = Buffer.byteLength(path) > maxPathBytes || segmentsOf(path).length > maxPathDepth;
+  return isLong ? `a path can have ${maxPathBytes} bytes and ${maxPathDepth} names` : null;
+}
+
+/**
+ * Returns rules that decide as these do in the original, or null if there are none. There, the last rule for a path counts.
+ * Mode -1 forbids, unless rules below it exist: then it inherits.
+ */
+function convertRules(
+  given: readonly { readonly path: string; readonly mode: -1 | 0 | 1 }[],
+): AccessRule[] | null {
+  const modes = new Map(
+    given.map(({ path, mode }) => [`/${path.split('/').filter(Boolean).join('/')}`, mode]),
+  );
+  if ([...modes.keys()].some((path) => path !== ROOT && findPathProblem(path) !== null)) return null;
+  const branches = branchesAbove(modes.keys());
+  return [...modes].flatMap(([path, mode]) =>
+    mode === -1 && branches.has(path) ? [] : [{ path, mode: mode === 1 ? 1 : 0 }],
+  );
+}

@@ -1,0 +1,87 @@
+import { ROOT } from '@metad/kv-store';
+import { NETWORK_NAME } from '@metad/metad-api/internal';
+import { plural } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { hideProgress } from '../command/progress.ts';
+import type { Cargo } from './cargo.ts';
+import { Denied, type Etcd, parseJson } from './etcd.ts';
+
+// The original Metad keeps its data at PREFIX/path. Its mappings are at /_metad/mapping/GROUP/ADDRESS/key, and its rules at
+// /_metad/rule/GROUP/ADDRESS, whatever the prefix is.
+
+export interface EtcdOptions {
+  /** A canonical path. */
+  readonly prefix: string;
+  /** The network of each group to import. Empty: all groups, each under its own name. */
+  readonly groups: ReadonlyMap<string, string>;
+}
+
+const OWN = '/_metad';
+const GROUP_KEY = /^\/_metad\/(mapping|rule)\/([^/]+)(\/.+)$/s;
+
+/** Reads the data, and the original Metad's mappings and rules. */
+export async function readEtcd(etcd: Etcd, cargo: Cargo, { prefix, groups }: EtcdOptions): Promise<void> {
+  let seen: ReadonlyMap<string, number>;
+  try {
+    seen = await readGroups(etcd, cargo, groups);
+    for await (const [key, value] of etcd.below(prefix, cargo, OWN))
+      cargo.addValue(prefix === ROOT ? key : key.slice(prefix.length), value);
+  } finally {
+    hideProgress();
+  }
+  for (const group of groups.keys())
+    if (!seen.has(group))
+      throw new CommandError(
+        `etcd has no group ${group}; it has ${[...seen.keys()].join(', ') || 'none'}`,
+        EXIT.notFound,
+      );
+  for (const [group, keys] of seen)
+    if (networkOf(group, groups) === undefined)
+      cargo.leaveOut(
+        `the group ${group} (${plural(keys, 'key')})`,
+        `to import it, add --group ${group}=NETWORK`,
+      );
+  // etcd does not record which prefix a group was started with.
+  if (prefix !== ROOT && groups.size === 0 && seen.size > 1)
+    cargo.note(
+      `the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some had another prefix, choose with --group`,
+    );
+  const others = await etcd.countUnread();
+  if (others !== 0)
+    cargo.leaveOut(
+      others === null ? 'any other keys' : plural(others, 'other key'),
+      `only keys below ${prefix === ROOT ? '/' : `${prefix}/`} are data`,
+    );
+}
+
+/** Returns the number of keys in each group. */
+async function readGroups(
+  etcd: Etcd,
+  cargo: Cargo,
+  groups: EtcdOptions['groups'],
+): Promise<Map<string, number>> {
+  const seen = new Map<string, number>();
+  try {
+    for await (const [key, value] of etcd.below(OWN, cargo)) {
+      const [, kind, group = '', path = ''] = GROUP_KEY.exec(key) ?? [];
+      if (kind === undefined) {
+        cargo.leaveOut(key, 'it is neither a mapping nor rules');
+        continue;
+      }
+      seen.set(group, (seen.get(group) ?? 0) + 1);
+      const network = networkOf(group, groups);
+      if (network === undefined) continue;
+      if (kind === 'mapping') cargo.addTarget(network, path, value.toString());
+      else cargo.addRules(network, path.slice(1), parseJson(value.toString()));
+    }
+  } catch (error) {
+    // A mapping must never be imported without its rules.
+    if (!(error instanceof Denied) || groups.size + seen.size > 0) throw error;
+    cargo.leaveOut('any mappings and rules of the original Metad', `this user of etcd may not read ${OWN}/`);
+  }
+  return seen;
+}
+
+function networkOf(group: string, groups: EtcdOptions['groups']): string | undefined {
+  return groups.size === 0 && NETWORK_NAME.test(group) ? group : groups.get(group);
+}

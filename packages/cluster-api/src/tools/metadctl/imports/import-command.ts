@@ -1,0 +1,71 @@
+import { canonicalPath } from '@metad/kv-store';
+import { Command, InvalidArgumentError } from 'commander';
+import { MAX_FILE_BYTES } from '../../../common/files/user-file.ts';
+import { size } from '../../../common/values/values.ts';
+import { flagOf } from '../command/flag.ts';
+import { type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { planCommand } from '../fleet/fleet-commands.ts';
+import { parseNetwork } from '../grants/names.ts';
+import type { ImportFlags, Source } from './import.ts';
+
+/** `import`: copies the content of another store. The work is loaded on demand. */
+export function importCommand(options: ProgramOptions): Command {
+  const run = async (source: Source, flags: ImportFlags, command: Command): Promise<void> => {
+    const { importFrom } = await import('./import.ts');
+    await withClient(command, options, (session) => importFrom(source, flags, session));
+  };
+  const metad = serverCommand(
+    'metad',
+    'Copy data, mappings and rules from the manage port of the original Metad.',
+  )
+    .option('--network <network>', 'Network for its mappings and rules', parseNetwork)
+    .action((url: URL, flags: ImportFlags, command: Command) => run({ type: 'metad', url }, flags, command));
+  const etcd = serverCommand('etcd', "Copy keys from etcd. The original Metad's groups become networks.")
+    .option('--prefix <path>', 'Only the data below this path, which becomes the root', (path) =>
+      canonicalPath(path),
+    )
+    .option('--group <group[=network]>', 'Only this group (repeatable)', addGroup)
+    .option('--source_user <name>', 'User of etcd')
+    .option('--source_password_file <path>', 'File with the password of that user')
+    .action((url: URL, flags: ImportFlags, command: Command) => run({ type: 'etcd', url }, flags, command));
+  const consul = sourceCommand('consul', 'Copy the keys from the output of consul kv export.')
+    .argument('<file>', 'The export; - is standard input')
+    .action((file: string, flags: ImportFlags, command: Command) =>
+      run({ type: 'consul', file }, flags, command),
+    );
+  return new Command('import')
+    .description('Copy the content of the original Metad, etcd or Consul.')
+    .addCommand(metad)
+    .addCommand(etcd)
+    .addCommand(consul);
+}
+
+function sourceCommand(name: string, description: string): Command {
+  return planCommand(name, description).option(
+    '--max_value_size <size>',
+    "The nodes' limit, if it is not the default. Larger values are left out",
+    (text) => flagOf(size({ min: 1, max: MAX_FILE_BYTES }))(text),
+  );
+}
+
+function serverCommand(name: string, description: string): Command {
+  return sourceCommand(name, description)
+    .argument('<url>', 'HOST:PORT or http(s)://HOST:PORT', parseUrl)
+    .option('--source_ca <path>', 'Authorities that sign the certificate of the source (PEM)')
+    .option('--source_cert <path>', 'Client certificate for the source (PEM)')
+    .option('--source_key <path>', 'Private key of --source_cert (PEM)');
+}
+
+function parseUrl(text: string): URL {
+  const url = URL.parse(text.includes('://') ? text : `http://${text}`);
+  if (url !== null && /^https?:$/.test(url.protocol) && url.username === '') return url;
+  throw new InvalidArgumentError('Expected HOST:PORT or http(s)://HOST:PORT, without a user.');
+}
+
+function addGroup(text: string, others: ReadonlyMap<string, string> = new Map()): Map<string, string> {
+  const [, group = text, written = text] = /^(.+)=([^=]*)$/s.exec(text) ?? [];
+  const network = parseNetwork(written);
+  if (others.has(group) || [...others.values()].includes(network))
+    throw new InvalidArgumentError('Each group needs one network of its own.');
+  return new Map([...others, [group, network]]);
+}

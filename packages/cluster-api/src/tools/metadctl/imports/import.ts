@@ -1,0 +1,69 @@
+import { readUserText } from '../../../common/files/user-file.ts';
+import { plural } from '../../shared/text.ts';
+import { formatDifferences } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import type { WriteFlags } from '../command/write.ts';
+import { withoutLastBreak } from '../files/document-file.ts';
+import { apply } from '../fleet/apply.ts';
+import { makePlan } from '../fleet/plan.ts';
+import { Cargo } from './cargo.ts';
+import { downloaderFor, type SourceFlags } from './download.ts';
+import { Etcd } from './etcd.ts';
+import { grpcDownloaderFor } from './etcd-grpc.ts';
+import { readConsul } from './from-consul.ts';
+import { readEtcd } from './from-etcd.ts';
+import { readMetad } from './from-metad.ts';
+
+export interface ImportFlags extends WriteFlags, SourceFlags {
+  readonly max_value_size?: number;
+  readonly network?: string;
+  readonly prefix?: string;
+  readonly group?: ReadonlyMap<string, string>;
+  readonly source_user?: string;
+  readonly source_password_file?: string;
+}
+
+export type Source =
+  { readonly type: 'metad' | 'etcd'; readonly url: URL } | { readonly type: 'consul'; readonly file: string };
+
+const MAX_SHOWN = 20;
+
+/** Reads the source, applies it, and compares every value afterwards. The source is never written to. */
+export async function importFrom(source: Source, flags: ImportFlags, session: ManageSession): Promise<void> {
+  const cargo = new Cargo(flags.max_value_size);
+  await load(source, cargo, flags, session.signal);
+  const definition = cargo.finish();
+  if (definition.isEmpty) {
+    definition.warnings.forEach(session.warn);
+    throw new CommandError('the source has nothing to import', EXIT.notFound);
+  }
+  if (!(await apply(definition, flags, session))) return;
+  const { parts } = await makePlan(definition, { prune: [], takesOver: false }, session);
+  const differences = parts.flatMap((part) => part.differences);
+  if (differences.length > 0)
+    throw new CommandError(
+      `after the import, the cluster differs from the source:\n${formatDifferences(differences.slice(0, MAX_SHOWN))}`,
+      EXIT.conflict,
+    );
+  if (session.output !== 'table') return;
+  const { data, addresses, warnings } = definition;
+  const compared = `${plural(data.values.size, 'value')} and ${plural(addresses.size, 'address', 'addresses')}`;
+  session.print(`Compared ${compared} with the source: all are equal.`);
+  if (warnings.length > 0) session.print(`Check the ${plural(warnings.length, 'warning')} above.`);
+}
+
+async function load(source: Source, cargo: Cargo, flags: ImportFlags, signal: AbortSignal): Promise<void> {
+  if (source.type === 'consul') return readConsul(source.file, cargo);
+  const download = downloaderFor(source.url, flags, signal);
+  if (source.type === 'metad') return readMetad(download, cargo, flags.network ?? 'default');
+  const { prefix = '/', group: groups = new Map(), source_user: name, source_password_file: file } = flags;
+  if ((name === undefined) !== (file === undefined))
+    throw new CommandError('--source-user and --source-password-file: set both', EXIT.usage);
+  const login =
+    name === undefined || file === undefined
+      ? null
+      : { name, password: withoutLastBreak(readUserText(file)) };
+  const grpc = grpcDownloaderFor(source.url, flags, signal);
+  return readEtcd(await Etcd.open({ gateway: download, grpc }, login), cargo, { prefix, groups });
+}

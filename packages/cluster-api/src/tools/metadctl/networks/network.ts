@@ -1,0 +1,174 @@
+import type { ManagedNetwork, NetworkSettings, SessionMode } from '@metad/metad-api/client';
+import { readSeconds } from '@metad/metad-api/internal';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { networkDifferences } from '../../shared/differences.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { Listing } from '../command/listing.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
+import { expectLevel } from '../grants/level.ts';
+import { parseNetwork } from '../grants/names.ts';
+import { sessionOption } from '../hosts/host-flags.ts';
+import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
+
+const NETWORK = [
+  '<network>',
+  'Name of the network; "default" is that of bare addresses',
+  parseNetwork,
+] as const;
+const HEADINGS = ['NAME', 'MAX LAG', 'SESSION', 'NEUTRON', 'REPORTS', 'PROXIES'];
+const MAX_LAG_SECONDS = 86_400;
+
+interface SetFlags extends WriteFlags, ProxyFlags {
+  readonly max_lag?: number | 'none';
+  readonly session?: SessionMode | 'default';
+  readonly neutron?: 'true' | 'false';
+  readonly reports?: 'true' | 'false';
+}
+
+/** `network`: the settings of tenants' networks. */
+export function networkCommand(options: ProgramOptions): Command {
+  const network = new Command('network').description('Manage the settings of networks.');
+  for (const make of [setCommand, listCommand, showCommand, removeCommand]) network.addCommand(make(options));
+  return network;
+}
+
+function setCommand(options: ProgramOptions): Command {
+  const set = writeCommand('set', 'Change some settings of a network. The others stay.').argument(...NETWORK);
+  for (const option of proxyOptions()) set.addOption(option);
+  return set
+    .option(
+      '--max_lag <seconds>',
+      'Seconds that a node may be behind and still serve it, or "none"',
+      parseLag,
+    )
+    .addOption(sessionOption())
+    .addOption(
+      new Option('--neutron <switch>', "Whether OpenStack's proxy may ask for its hosts").choices([
+        'true',
+        'false',
+      ]),
+    )
+    .addOption(
+      new Option('--reports <switch>', 'Whether its hosts may report their boot and password').choices([
+        'true',
+        'false',
+      ]),
+    )
+    .action((name: string, flags: SetFlags, command: Command) =>
+      withClient(command, options, (session) =>
+        writeRetrying(() => planSettings(name, flags, session), flags, session),
+      ),
+    );
+}
+
+async function planSettings(name: string, flags: SetFlags, session: ManageSession): Promise<SingleWrite> {
+  const { settings: before, version } = await readNetwork(name, session);
+  const { max_lag: lag, session: mode, neutron, reports } = flags;
+  const proxies = editProxies(before?.proxies ?? [], flags);
+  const others: NetworkSettings = {
+    ...(lag !== undefined && { maxLag: lag === 'none' ? null : lag }),
+    ...(mode && { session: mode === 'default' ? null : mode }),
+    ...(neutron && { neutron: neutron === 'true' }),
+    ...(reports && { reports: reports === 'true' }),
+  };
+  const after = { ...before, proxies, ...others };
+  const onlyIf = before === null ? 'absent' : { version };
+  // Taking a proxy off must not create settings.
+  const isEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
+  const isIdle = flags.remove_proxies !== undefined && isEmpty;
+  return {
+    differences: isIdle ? [] : networkDifferences(name, before, after),
+    send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
+    preview: ({ reach }) =>
+      session.client.dryRun.network(name, after, { onlyIf, reach, signal: session.signal }),
+  };
+}
+
+function removeCommand(options: ProgramOptions): Command {
+  return writeCommand('remove', 'Remove the settings of a network. Its hosts and ranges stay.')
+    .argument(...NETWORK)
+    .action((name: string, flags: WriteFlags, command: Command) =>
+      withClient(command, options, (session) => {
+        const plan = async (): Promise<SingleWrite> => {
+          const { settings, version } = await readNetwork(name, session);
+          if (settings === null) throw noSettings(name);
+          const condition = { onlyIf: { version }, signal: session.signal };
+          return {
+            differences: networkDifferences(name, settings, null),
+            send: () => session.client.networks.delete(name, condition),
+            preview: ({ reach }) => session.client.dryRun.network(name, null, { ...condition, reach }),
+          };
+        };
+        return writeRetrying(plan, flags, session);
+      }),
+    );
+}
+
+function listCommand(options: ProgramOptions): Command {
+  return manageCommand('list', 'List the networks that have settings.').action(
+    (_: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        await expectLevel('a network', session);
+        const networks: ManagedNetwork[] = [];
+        for await (const one of session.client.networks.list({ signal: session.signal })) networks.push(one);
+        const listing = new Listing(session, HEADINGS);
+        listing.add(networks.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
+        listing.end('No network has settings. To give it some, run metadctl network set NAME.');
+      }),
+  );
+}
+
+function showCommand(options: ProgramOptions): Command {
+  return manageCommand('show', 'Show the settings of a network.')
+    .argument(...NETWORK)
+    .action((name: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { settings } = await readNetwork(name, session);
+        if (settings === null) throw noSettings(name);
+        const network = { name, ...settings };
+        session.show(network, { table: () => formatTable([HEADINGS, cellsOf(network)]), value: () => name });
+      }),
+    );
+}
+
+async function readNetwork(
+  name: string,
+  session: ManageSession,
+): Promise<{ readonly settings: NetworkSettings | null; readonly version: number }> {
+  await expectLevel('a network', session);
+  const state = await session.client.networks.get(name, { signal: session.signal });
+  if (!state.found) return { settings: null, version: state.version };
+  const { name: _, ...settings } = state.value;
+  return { settings, version: state.version };
+}
+
+function noSettings(name: string): CommandError {
+  return new CommandError(`the network ${name} has no settings`, EXIT.notFound);
+}
+
+function cellsOf({ name, maxLag, session, neutron, reports, proxies = [] }: ManagedNetwork): string[] {
+  const lag = maxLag === null || maxLag === undefined ? '-' : `${maxLag} s`;
+  return [
+    name,
+    lag,
+    session ?? '-',
+    neutron ? 'yes' : 'no',
+    reports ? 'yes' : 'no',
+    proxies.join(' ') || '-',
+  ].map(printable);
+}
+
+function parseLag(text: string): number | 'none' {
+  if (text === 'none') return text;
+  const seconds = readSeconds(text);
+  if (seconds <= MAX_LAG_SECONDS) return seconds;
+  throw new InvalidArgumentError(`Expected 0 to ${MAX_LAG_SECONDS} seconds, or "none".`);
+}

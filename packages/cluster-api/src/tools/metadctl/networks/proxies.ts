@@ -1,0 +1,59 @@
+import { isAddressRange, isAmong } from '@metad/metad-api/internal';
+import { InvalidArgumentError, Option } from 'commander';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+
+export interface ProxyFlags {
+  readonly proxies?: readonly string[];
+  readonly add_proxies?: readonly string[];
+  readonly remove_proxies?: readonly string[];
+}
+
+export function proxyOptions(): Option[] {
+  const edit = (flags: string, description: string): Option =>
+    new Option(flags, description).argParser(collectProxies).conflicts('proxies');
+  return [
+    new Option(
+      '--proxies <addresses>',
+      'Addresses and ranges of the proxies that may name it, separated by commas; empty for none',
+    ).argParser(splitList),
+    edit('--add_proxies <addresses>', 'Add these proxies, and keep the others'),
+    edit('--remove_proxies <addresses>', 'Take off these proxies, and keep the others'),
+  ];
+}
+
+/** The list after the flags. Throws if a proxy to take off would stay trusted. */
+export function editProxies(before: readonly string[], flags: ProxyFlags): readonly string[] {
+  const { proxies, add_proxies: added = [], remove_proxies: removed = [] } = flags;
+  if (proxies !== undefined) return proxies;
+  const after = before.filter((one) => !isListed(one, removed));
+  for (const one of removed) {
+    if (isListed(one, added)) throw new CommandError(`${one} can't be both added and taken off`, EXIT.usage);
+    const kept = after.find((other) => isAmong(one, [other]) || isAmong(other, [one]));
+    if (kept !== undefined)
+      throw new CommandError(
+        `${one} overlaps the proxy ${kept}, which would stay; take that off too, and add the addresses that you still need`,
+        EXIT.conflict,
+      );
+  }
+  for (const one of added) if (!isListed(one, after)) after.push(one);
+  return after;
+}
+
+/** `10.0.9.2` and `10.0.9.2/32` are one proxy, and so are the spellings of an IPv6 address. */
+function isListed(one: string, list: readonly string[]): boolean {
+  return list.some((other) => isAmong(one, [other]) && isAmong(other, [one]));
+}
+
+function splitList(text: string): string[] {
+  return text.split(',').flatMap((one) => one.trim() || []);
+}
+
+function collectProxies(text: string, others: readonly string[] = []): string[] {
+  const proxies = splitList(text);
+  const wrong = proxies.length === 0 ? text : proxies.find((one) => !isAddressRange(one));
+  if (wrong === undefined) return [...others, ...proxies];
+  throw new InvalidArgumentError(
+    `"${printable(wrong)}" is not an IP address, or a range such as 10.0.9.0/28.`,
+  );
+}

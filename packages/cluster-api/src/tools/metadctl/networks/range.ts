@@ -1,0 +1,102 @@
+import { Command } from 'commander';
+import { type Grant, grantOf, isEmpty, NO_GRANT } from '../../shared/grant.ts';
+import { editGrant, type GrantFlags } from '../../shared/grant-edit.ts';
+import { planRange, type Range } from '../../shared/hosts/range-changes.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { Listing } from '../command/listing.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../command/manage-command.ts';
+import { type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
+import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../grants/grant.ts';
+import { addGrantOptions, REMOVE_RULE } from '../grants/grant-edit.ts';
+import { expectLevel } from '../grants/level.ts';
+import { parseNetwork, parseRange } from '../grants/names.ts';
+
+const RANGE = ['<range>', 'Such as 10.0.8.0/24, or 10.0.8.0/24@red', parseRange] as const;
+
+type RangeFlags = WriteFlags & GrantFlags;
+
+/** `range`: one mapping for the addresses of a prefix that have nothing of their own. */
+export function rangeCommand(options: ProgramOptions): Command {
+  const writing = (command: Command, change: (range: Range, flags: RangeFlags) => Grant | null) =>
+    command.argument(...RANGE).action((range: string, flags: RangeFlags) =>
+      withClient(command, options, (session) => {
+        const plan = async () => {
+          const before = await readRange(range, session);
+          return planRange(before, change(before, flags));
+        };
+        return writeRetrying(plan, flags, session);
+      }),
+    );
+  const set = addGrantOptions(writeCommand('set', 'Create a range, or replace its mapping and its rules.'));
+  const edit = addGrantOptions(writeCommand('edit', 'Change some keys or rules of a range.'));
+  return new Command('range')
+    .description('Manage the ranges that serve addresses without a host.')
+    .addCommand(writing(set, (_, flags) => newGrant(flags)))
+    .addCommand(listCommand(options))
+    .addCommand(showCommand(options))
+    .addCommand(writing(edit.option(...REMOVE_RULE), (range, flags) => editGrant(expectGrant(range), flags)))
+    .addCommand(writing(writeCommand('remove', 'Remove a range.'), (range) => expectGrant(range) && null));
+}
+
+function newGrant(flags: GrantFlags): Grant {
+  const grant = editGrant(NO_GRANT, flags);
+  if (!isEmpty(grant)) return grant;
+  throw new CommandError('give --path KEY=PATH, or --forbid / for a range that shows nothing', EXIT.usage);
+}
+
+async function readRange(range: string, session: ManageSession): Promise<Range> {
+  await expectLevel('a range', session);
+  const state = await session.client.ranges.get(range, { signal: session.signal });
+  return { range, grant: state.found ? grantOf(state.value) : null, version: state.version };
+}
+
+function expectGrant({ range, grant }: Range): Grant {
+  if (grant !== null) return grant;
+  throw new CommandError(`there is no range ${range}; metadctl range list shows all ranges`, EXIT.notFound);
+}
+
+function listCommand(options: ProgramOptions): Command {
+  return manageCommand('list', 'List the ranges.')
+    .option('--network <network>', 'Only ranges in this network', parseNetwork)
+    .action(({ network }: { network?: string }, command: Command) =>
+      withClient(command, options, async (session) => {
+        await expectLevel('a range', session);
+        const listing = new Listing(session, ['RANGE', ...GRANT_HEADINGS]);
+        let cursor: string | null | undefined;
+        while (cursor !== null && !session.isOutputClosed()) {
+          const page = await session.client.ranges.page({ network, cursor, signal: session.signal });
+          listing.add(page.items.map((item) => entryOf(item.range, grantOf(item))));
+          cursor = page.cursor;
+        }
+        listing.end('There are no ranges. Add one with metadctl range set RANGE --path KEY=PATH.');
+      }),
+    );
+}
+
+function entryOf(range: string, grant: Grant) {
+  return {
+    document: { range, ...shownGrant(grant) },
+    cells: [printable(range), ...grantCells(grant)],
+    value: range,
+  };
+}
+
+function showCommand(options: ProgramOptions): Command {
+  return manageCommand('show', 'Show the mapping and the rules of a range.')
+    .argument(...RANGE)
+    .action((range: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const grant = expectGrant(await readRange(range, session));
+        session.show(entryOf(range, grant).document, {
+          table: () => [range, ...formatGrant(grant)].join('\n'),
+          value: () => range,
+        });
+      }),
+    );
+}

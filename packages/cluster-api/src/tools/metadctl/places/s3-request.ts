@@ -1,0 +1,194 @@
+import { hash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError } from '../command/command-error.ts';
+import type { S3Settings } from './s3-settings.ts';
+
+export interface S3Request {
+  readonly method: 'GET' | 'PUT' | 'DELETE';
+  /** Empty for the bucket itself. */
+  readonly key: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: {
+    readonly file: string;
+    readonly bytes: number;
+    readonly sha256: string;
+    readonly md5: string;
+  };
+  /** Begins an error message: `cannot list s3://…`. */
+  readonly failure: string;
+}
+
+/** The pauses before the second and the third attempt. */
+const RETRY_PAUSES_MS = [500, 2_000];
+const SILENCE_MS = 60_000;
+/** A server need not answer `Expect: 100-continue`. */
+const CONTINUE_MS = 1_000;
+/** A page of 1,000 keys of the greatest length is smaller. */
+const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
+
+/** The server has answered with an error. */
+export class S3Refusal extends CommandError {
+  readonly status: number;
+  readonly code: string;
+
+  constructor(failure: string, { statusCode = 0, headers }: IncomingMessage, document: string) {
+    const [code = ''] = textsIn(document, 'Code');
+    const [sentence = ''] = textsIn(document, 'Message');
+    const region = headers['x-amz-bucket-region'] ?? textsIn(document, 'Region')[0];
+    const isElsewhere = region !== undefined && (statusCode < 400 || code === 'AuthorizationHeaderMalformed');
+    const advice = isElsewhere ? `set AWS_REGION=${region}` : ADVICE.get(code);
+    const said = `${statusCode} ${code}${sentence && `: ${sentence.replace(/\.$/, '')}`}`
+      .trim()
+      .slice(0, 300);
+    super(printable(`${failure}: the server answers ${said}${advice ? `; ${advice}` : ''}`));
+    this.status = statusCode;
+    this.code = code;
+  }
+}
+
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['InvalidAccessKeyId', 'check AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL'],
+  ['SignatureDoesNotMatch', 'check AWS_SECRET_ACCESS_KEY'],
+  ['AccessDenied', 'check what the bucket allows this key'],
+  ['RequestTimeTooSkewed', 'check the clock of this machine'],
+  ['NoSuchBucket', 'create the bucket first'],
+]);
+
+/**
+ * Sends a signed request, and passes a successful response to `take`. Repeats both after a broken connection or a server
+ * error. Follows no redirect. Rejects with a CommandError, unless aborted.
+ */
+export async function askS3<T>(
+  { settings, signal }: { readonly settings: S3Settings; readonly signal: AbortSignal },
+  request: S3Request,
+  take: (response: IncomingMessage) => T | Promise<T>,
+): Promise<T> {
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      const response = await send(settings, request, signal);
+      const { statusCode = 0 } = response;
+      if (statusCode >= 200 && statusCode < 300) return await take(response);
+      throw new S3Refusal(request.failure, response, await documentOf(response));
+    } catch (error) {
+      signal.throwIfAborted();
+      const pauseMs = isPassing(error) ? RETRY_PAUSES_MS[attempt] : undefined;
+      if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
+      else if (error instanceof CommandError) throw error;
+      else throw new CommandError(`${request.failure}: ${new URL(settings.base).origin}: ${explain(error)}`);
+    }
+  }
+}
+
+function isPassing(error: unknown): boolean {
+  if (error instanceof S3Refusal)
+    return [408, 429, 500, 502, 503, 504].includes(error.status) || error.code === 'RequestTimeout';
+  return !(error instanceof CommandError) && !hasUnknownAuthority(error);
+}
+
+function hasUnknownAuthority(error: unknown): boolean {
+  return /^UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED/.test(String(Object(error).code));
+}
+
+/** The reason why a connection has failed. */
+export function explain(error: unknown): string {
+  if (hasUnknownAuthority(error))
+    return 'its certificate is from an unknown authority; name that in AWS_CA_BUNDLE';
+  const { code } = Object(error);
+  return code === 'ECONNRESET' || code === 'EPIPE'
+    ? `the connection broke (${code})`
+    : reasonOf(error).trim();
+}
+
+async function send(settings: S3Settings, request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
+  const { method, key, query = {}, body } = request;
+  const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`);
+  const url = new URL(settings.base + key.split('/').map(encode).join('/'));
+  url.search = search.join('&');
+  const { AwsV4Signer } = await import('aws4fetch');
+  const signed = await new AwsV4Signer({
+    ...settings,
+    service: 's3',
+    method,
+    url: url.href,
+    // Some providers refuse an unsigned payload, and Object Lock needs the MD5.
+    headers: {
+      'x-amz-content-sha256': body?.sha256 ?? hash('sha256', ''),
+      ...(body && { 'content-md5': body.md5 }),
+    },
+  }).sign();
+  const headers = {
+    ...Object.fromEntries(signed.headers),
+    // A server that refuses in the middle of a body closes the connection, and its reason is lost.
+    ...(body && { 'content-length': body.bytes, expect: '100-continue' }),
+  };
+  const start = url.protocol === 'https:' ? httpsRequest : httpRequest;
+  return new Promise((resolve, reject) => {
+    const outgoing = start(url, { method, headers, signal, ca: settings.ca, timeout: SILENCE_MS });
+    let response: IncomingMessage | undefined;
+    outgoing.on('error', reject).once('response', (arrived) => {
+      response = arrived;
+      resolve(arrived);
+    });
+    outgoing.once('timeout', () =>
+      (response ?? outgoing).destroy(new Error(`no data for ${SILENCE_MS / 1000} s`)),
+    );
+    if (body === undefined) outgoing.end();
+    else sendBody(outgoing, body.file);
+  });
+}
+
+function sendBody(outgoing: ClientRequest, file: string): void {
+  const begin = (): void => {
+    stopWaiting();
+    const content = createReadStream(file).on('error', (error) => outgoing.destroy(error));
+    outgoing.once('close', () => content.destroy());
+    content.pipe(outgoing);
+  };
+  const timer = setTimeout(begin, CONTINUE_MS);
+  const stopWaiting = (): void => {
+    clearTimeout(timer);
+    outgoing.off('continue', begin);
+  };
+  outgoing.once('continue', begin).once('close', stopWaiting);
+  outgoing.once('response', (response) => {
+    stopWaiting();
+    // The connection still expects the rest of the body.
+    if (!outgoing.writableEnded) response.once('end', () => outgoing.destroy());
+  });
+}
+
+/** As the signature encodes it. */
+function encode(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+export async function documentOf(response: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    bytes += chunk.length;
+    if (bytes > MAX_DOCUMENT_BYTES) throw new Error('the response is larger than 8 MiB');
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+
+/** The texts of all XML elements with this name and without children. */
+export function textsIn(document: string, element: string): string[] {
+  return [...document.matchAll(new RegExp(`<${element}>([^<]*)</${element}>`, 'g'))].map(([, text = '']) =>
+    text.replace(
+      /&(?:(amp|lt|gt|quot|apos)|#(\d{1,6}|x[\da-fA-F]{1,5}));/g,
+      (_, name: string, number: string) => ENTITIES[name] ?? String.fromCodePoint(Number(`0${number}`)),
+    ),
+  );
+}

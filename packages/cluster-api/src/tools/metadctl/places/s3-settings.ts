@@ -1,0 +1,73 @@
+import { isIP } from 'node:net';
+import { readUserBytes } from '../../../common/files/user-file.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+
+export interface S3Settings {
+  /** The URL of the bucket. It ends in `/`. */
+  readonly base: string;
+  readonly region: string;
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+  readonly ca?: Buffer;
+}
+
+const MAX_CA_BYTES = 1024 * 1024;
+
+/**
+ * Only these variables count. There is no chain of providers: on a machine of this cluster, the instance metadata address
+ * may be metad itself, or a service with the keys of somebody else. Throws a CommandError or a FileError.
+ */
+export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settings {
+  const accessKeyId = word(env, 'AWS_ACCESS_KEY_ID');
+  const secretAccessKey = word(env, 'AWS_SECRET_ACCESS_KEY');
+  if (accessKeyId === undefined || secretAccessKey === undefined)
+    throw invalid(
+      'a bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; profiles and instance roles are not used',
+    );
+  const region = word(env, 'AWS_REGION') ?? word(env, 'AWS_DEFAULT_REGION') ?? 'us-east-1';
+  if (!/^[\w-]{1,64}$/.test(region))
+    throw invalid(`AWS_REGION: expected a name such as eu-central-1, not ${JSON.stringify(region)}`);
+  const sessionToken = word(env, 'AWS_SESSION_TOKEN');
+  return {
+    base: baseOf(bucket, region, env),
+    region,
+    accessKeyId,
+    secretAccessKey,
+    ...(sessionToken !== undefined && { sessionToken }),
+    ...(env.AWS_CA_BUNDLE ? { ca: readUserBytes(env.AWS_CA_BUNDLE, MAX_CA_BYTES) } : {}),
+  };
+}
+
+/** A Secret that was made from a file often ends in a line break. The value may be secret, so no message has it. */
+function word(env: NodeJS.ProcessEnv, name: string): string | undefined {
+  const value = env[name]?.trim() || undefined;
+  if (value === undefined || /^[!-~]{1,8192}$/.test(value)) return value;
+  throw invalid(`${name}: expected up to 8192 visible ASCII characters without spaces`);
+}
+
+function baseOf(bucket: string, region: string, env: NodeJS.ProcessEnv): string {
+  const given = word(env, 'AWS_ENDPOINT_URL_S3') ?? word(env, 'AWS_ENDPOINT_URL');
+  // A value that a template has lost must not send the backup to Amazon.
+  if (given === undefined && (env.AWS_ENDPOINT_URL ?? env.AWS_ENDPOINT_URL_S3) !== undefined)
+    throw invalid('AWS_ENDPOINT_URL is empty; name the endpoint, or unset it for Amazon S3');
+  const url = URL.parse(
+    given ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
+  );
+  if (url === null || !/^https?:$/.test(url.protocol) || url.username || url.password || url.search)
+    throw invalid('AWS_ENDPOINT_URL: expected https://HOST or http://HOST, with an optional port');
+  const root = url.pathname.replace(/\/?$/, '/');
+  // Amazon's certificate does not cover a bucket name with dots.
+  const usual = given === undefined && /^[a-z\d-]+$/.test(bucket) ? 'virtual' : 'path';
+  const style = word(env, 'AWS_S3_ADDRESSING_STYLE') ?? usual;
+  if (style === 'path') return `${url.origin}${root}${bucket}/`;
+  if (style !== 'virtual')
+    throw invalid(`AWS_S3_ADDRESSING_STYLE: expected path or virtual, not ${JSON.stringify(style)}`);
+  if (isIP(url.hostname.replace(/^\[|\]$/g, '')) !== 0)
+    throw invalid('AWS_S3_ADDRESSING_STYLE: virtual needs a host name in AWS_ENDPOINT_URL, not an address');
+  return `${url.protocol}//${bucket}.${url.host}${root}`;
+}
+
+function invalid(message: string): CommandError {
+  return new CommandError(message, EXIT.usage);
+}

@@ -1,0 +1,87 @@
+import { Command } from 'commander';
+import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
+import { PACKAGE_VERSION } from '../../common/process/program.ts';
+import { addDeprecatedCommands } from '../../deprecated.ts';
+import { readersCommand } from './audience/readers.ts';
+import { requestsCommand } from './audience/requests.ts';
+import { rolloutCommand } from './audience/rollout.ts';
+import { BACKUP_COMMANDS } from './backups/backup-commands.ts';
+import { eraseCommand } from './cluster/erase.ts';
+import { foundCommand } from './cluster/found.ts';
+import { checkCommand } from './cluster/health.ts';
+import { memberCommand } from './cluster/member.ts';
+import { statusCommand } from './cluster/status.ts';
+import { transferLeaderCommand } from './cluster/transfer-leader.ts';
+import type { ProgramOptions } from './command/manage-command.ts';
+import { withoutControls } from './command/output.ts';
+import { DATA_COMMANDS } from './data/data.ts';
+import { diffCommand } from './data/diff.ts';
+import { historyCommand, undoCommand } from './data/history.ts';
+import { applyCommand, exportCommand } from './fleet/fleet-commands.ts';
+import { explainCommand } from './hosts/explain.ts';
+import { hostCommand } from './hosts/host.ts';
+import { identityCommand } from './identity/identity.ts';
+import { importCommand } from './imports/import-command.ts';
+import { networkCommand } from './networks/network.ts';
+import { rangeCommand } from './networks/range.ts';
+import { certCommand } from './setup/cert.ts';
+import { completeCommand, completionCommand } from './setup/completion.ts';
+import { contextCommand } from './setup/context.ts';
+import { tokenCommand } from './setup/token.ts';
+
+/** The commands by their heading in the help, and by their name. */
+const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramOptions) => Command>>>> = {
+  'Data:': DATA_COMMANDS,
+  'History:': { history: historyCommand, undo: undoCommand, diff: diffCommand, erase: eraseCommand },
+  'Hosts:': { host: hostCommand, explain: explainCommand },
+  'Delivery:': { readers: readersCommand, requests: requestsCommand, rollout: rolloutCommand },
+  'Networks:': { range: rangeCommand, network: networkCommand },
+  'Files:': { export: exportCommand, apply: applyCommand, import: importCommand },
+  'Cluster:': {
+    status: statusCommand,
+    'transfer-leader': transferLeaderCommand,
+    member: memberCommand,
+    check: checkCommand,
+    found: foundCommand,
+  },
+  'Backups:': BACKUP_COMMANDS,
+  'Setup:': {
+    context: contextCommand,
+    token: tokenCommand,
+    completion: completionCommand,
+    cert: certCommand,
+  },
+  'Identity:': { identity: identityCommand },
+};
+
+/** All commands with their flags and help texts. If `wanted` names a command, the others are left out, which saves time. */
+export function buildProgram(options: ProgramOptions, wanted = ''): Command {
+  const program = new Command('metadctl')
+    .description('Manage a metad cluster.')
+    .version(`metadctl ${PACKAGE_VERSION}`, '-V, --version', 'Show the version')
+    .helpOption('-h, --help', 'Show this help')
+    .helpCommand(false)
+    .addHelpText('after', '\nFor the options of a command, run metadctl COMMAND --help.')
+    .configureOutput({
+      outputError: (text, write) =>
+        write(withoutControls(withoutSecrets(text)).replace(/^error: /, 'metadctl: ')),
+    })
+    .exitOverride();
+
+  const isKnown = Object.values(GROUPS).some((group) => Object.hasOwn(group, wanted));
+  for (const [heading, group] of Object.entries(GROUPS))
+    for (const [name, make] of Object.entries(group))
+      if (!isKnown || name === wanted) program.addCommand(make(options).helpGroup(heading));
+  program.addCommand(completeCommand(options), { hidden: true });
+  addDeprecatedCommands(program, options);
+  inheritSettings(program);
+  return program;
+}
+
+/** A command that was made by itself has its own exit code and error format. Gives it those of the program. */
+function inheritSettings(parent: Command): void {
+  for (const command of parent.commands) {
+    command.copyInheritedSettings(parent).helpCommand(false);
+    inheritSettings(command);
+  }
+}

@@ -1,0 +1,133 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeSync,
+} from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import type { Credentials } from '../../../common/certificates/sign.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { CommandError } from '../command/command-error.ts';
+
+/** Where a certificate and its key are, as absolute paths. */
+export interface CredentialFiles {
+  readonly certificate: string;
+  readonly key: string;
+}
+
+export function filesOf(dir: string, name: string): CredentialFiles {
+  return { certificate: resolve(dir, `${name}.crt`), key: resolve(dir, `${name}.key`) };
+}
+
+/** Reads the certificate authority in a directory. Throws a CommandError unless it can sign now. */
+export function readAuthority(dir: string): Credentials {
+  const files = filesOf(dir, 'ca');
+  for (const file of [files.certificate, files.key]) {
+    if (existsSync(file)) continue;
+    throw new CommandError(
+      `${file} is missing: name the directory of the certificate authority (--dir), or make one with "metadctl cert ca"`,
+    );
+  }
+  const certificate = read(files.certificate, (pem) => new X509Certificate(pem));
+  const key = read(files.key, createPrivateKey);
+  if (!certificate.ca) throw new CommandError(`${files.certificate} is not a certificate authority`);
+  if (!certificate.checkPrivateKey(key)) {
+    throw new CommandError(`${files.key} is not the key of ${files.certificate}`);
+  }
+  if (key.asymmetricKeyType !== 'ec') {
+    throw new CommandError(
+      `${files.key} is a key for ${key.asymmetricKeyType}: only ECDSA keys are supported`,
+    );
+  }
+  if (certificate.validToDate.getTime() < Date.now()) {
+    throw new CommandError(
+      `${files.certificate} expired on ${certificate.validTo}: make a new authority in another directory`,
+    );
+  }
+  return { certificate, key };
+}
+
+function read<T>(file: string, parse: (pem: Buffer) => T): T {
+  try {
+    return parse(readFileSync(file));
+  } catch (error) {
+    throw new CommandError(`cannot read ${file}: ${reasonOf(error)}`);
+  }
+}
+
+export interface WriteOptions {
+  /** Whether files that exist may be replaced. */
+  readonly replaces: boolean;
+  /** For the error when a file exists and must not be replaced. */
+  readonly advice: string;
+}
+
+/**
+ * Writes both files, each whole or not at all, and on disk when it returns. The unfinished key is also a lock: two
+ * commands at once would leave the key of one with the certificate of the other. Throws a CommandError.
+ */
+export function writeCredentials(
+  { certificate, key }: Credentials,
+  files: CredentialFiles,
+  { replaces, advice }: WriteOptions,
+): void {
+  const parts = { certificate: `${files.certificate}.part`, key: `${files.key}.part` };
+  inFile(dirname(files.key), (dir) => mkdirSync(dir, { recursive: true }));
+  if (existsSync(parts.key)) {
+    throw new CommandError(
+      `${parts.key} exists: another command is writing it, or was killed; then remove it`,
+    );
+  }
+  inFile(parts.key, (part) => create(part, String(key.export({ type: 'pkcs8', format: 'pem' })), 0o600));
+  try {
+    const existing = [files.certificate, files.key].find((file) => existsSync(file));
+    if (existing !== undefined && !replaces) throw new CommandError(`${existing} exists: ${advice}`);
+    rmSync(parts.certificate, { force: true });
+    inFile(parts.certificate, (part) => create(part, certificate.toString(), 0o644));
+    inFile(files.key, (file) => renameSync(parts.key, file));
+    inFile(files.certificate, (file) => renameSync(parts.certificate, file));
+    inFile(dirname(files.key), sync);
+  } finally {
+    for (const part of Object.values(parts)) rmSync(part, { force: true });
+  }
+}
+
+/** Creates a file with exactly this mode, whatever the umask is. Fails if it exists, and leaves nothing else behind. */
+function create(file: string, text: string, mode: number): void {
+  const handle = openSync(file, 'wx', mode);
+  try {
+    fchmodSync(handle, mode);
+    writeSync(handle, text);
+    fsyncSync(handle);
+  } catch (error) {
+    rmSync(file);
+    throw error;
+  } finally {
+    closeSync(handle);
+  }
+}
+
+function sync(directory: string): void {
+  const handle = openSync(directory, 'r');
+  try {
+    fsyncSync(handle);
+  } finally {
+    closeSync(handle);
+  }
+}
+
+/** Turns an error of the file system into a CommandError. */
+function inFile(file: string, action: (file: string) => void): void {
+  try {
+    action(file);
+  } catch (error) {
+    throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
+  }
+}

@@ -1,0 +1,110 @@
+import { isIPv6 } from 'node:net';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { CLIENT_NAME_FORM, isClientName } from '../../../common/certificates/names.ts';
+import { isHostName, isWildcard } from '../../../common/values/address.ts';
+import { identifier, integer, path } from '../../../common/values/values.ts';
+import { flagOf } from '../command/flag.ts';
+import type { ProgramOptions } from '../command/manage-command.ts';
+import type { AuthorityFlags, ClientFlags, NodeFlags } from './make-cert.ts';
+
+const AUTHORITY_DAYS = 3650;
+const DEFAULT_DAYS = 365;
+const MAX_DAYS = 36_500;
+
+/** `cert`: makes certificates. The code of a subcommand is loaded when it runs. */
+export function certCommand({ print }: ProgramOptions): Command {
+  const cert = new Command('cert').description('Make certificates for TLS.').addHelpText('after', AFTERWORD);
+
+  withCommonFlags(
+    cert
+      .command('ca')
+      .description('Make a private certificate authority: ca.crt and ca.key.')
+      .addOption(
+        new Option('--name <name>', 'Name of the authority').argParser(authorityName).default('metad CA'),
+      ),
+    AUTHORITY_DAYS,
+  ).action(async (flags: AuthorityFlags) => (await import('./make-cert.ts')).makeAuthority(flags, print));
+
+  withCommonFlags(
+    cert
+      .command('node')
+      .description('Make the certificate of a node: node-ID.crt and node-ID.key.')
+      .requiredOption('--id <id>', 'Number of the node', flagOf(identifier()))
+      .requiredOption(
+        '--address <hosts>',
+        'IP addresses and host names of the node, separated by commas',
+        addresses,
+      ),
+    DEFAULT_DAYS,
+  ).action(async (flags: NodeFlags) => (await import('./make-cert.ts')).makeNode(flags, print));
+
+  withCommonFlags(
+    cert
+      .command('client')
+      .description('Make the certificate of a client: NAME.crt and NAME.key.')
+      .requiredOption('--name <name>', 'Name of the client', clientName),
+    DEFAULT_DAYS,
+  ).action(async (flags: ClientFlags) => (await import('./make-cert.ts')).makeClient(flags, print));
+  return cert;
+}
+
+function withCommonFlags(command: Command, days: number): Command {
+  return command
+    .addOption(
+      new Option('--dir <path>', 'Directory of the certificate authority and of the new files')
+        .argParser(flagOf(path()))
+        .default('.', 'current directory'),
+    )
+    .addOption(
+      new Option('--days <number>', 'Days until the certificate expires')
+        .argParser(flagOf(integer({ min: 1, max: MAX_DAYS })))
+        .default(days),
+    )
+    .option('--force', 'Replace the files if they exist')
+    .addHelpText('after', EXIT_CODE);
+}
+
+const EXIT_CODE = '\nExit code: 0 on success, 1 on failure, 2 for invalid arguments.';
+
+const AFTERWORD = `
+Start with "metadctl cert ca". Then make a certificate for each node.
+Keep ca.key secret: whoever has it can make certificates that every node trusts.`;
+
+/** Reads addresses in the spelling that certificates need; the flag may come several times. */
+function addresses(raw: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, ...raw.split(',').map((item) => hostAddress(item.trim()))];
+}
+
+function hostAddress(text: string): string {
+  // A zone (fe80::1%eth0) has a meaning on one machine only.
+  if (isIPv6(text) && !text.includes('%'))
+    return reachable(new URL(`http://[${text}]`).hostname.slice(1, -1));
+  if (isHostName(text)) return reachable(text.toLowerCase().replace(/\.$/, ''));
+  throw new InvalidArgumentError(
+    `"${text}" is neither an IP address nor a host name; write them without ports, such as 10.0.0.2,node2.example`,
+  );
+}
+
+function reachable(host: string): string {
+  if (!isWildcard({ host, port: 0 })) return host;
+  throw new InvalidArgumentError(
+    `"${host}" is a wildcard; pass the addresses at which other nodes reach this one`,
+  );
+}
+
+/** X.520 limits common names to this. */
+const MAX_NAME_LENGTH = 64;
+
+function authorityName(raw: string): string {
+  if (/^\P{C}+$/u.test(raw) && raw.trim() !== '' && [...raw].length <= MAX_NAME_LENGTH) return raw;
+  throw new InvalidArgumentError(`expected a name of 1 to ${MAX_NAME_LENGTH} printable characters`);
+}
+
+function clientName(raw: string): string {
+  if (!isClientName(raw)) throw new InvalidArgumentError(`expected ${CLIENT_NAME_FORM}`);
+  // Some file systems ignore case.
+  if (!/^(ca|node-\d+)$/i.test(raw)) return raw;
+  throw new InvalidArgumentError(
+    'expected another name: the authority and the nodes have files of this name',
+  );
+}

@@ -1,0 +1,85 @@
+import type { X509Certificate } from 'node:crypto';
+import type { NodeId } from '@metad/raft-core';
+import { issueAuthority, issueClient, issueNode } from '../../../common/certificates/issue.ts';
+import type { Credentials } from '../../../common/certificates/sign.ts';
+import { type CredentialFiles, filesOf, readAuthority, writeCredentials } from './cert-files.ts';
+
+interface CommonFlags {
+  readonly dir: string;
+  readonly days: number;
+  readonly force?: true;
+}
+
+export interface AuthorityFlags extends CommonFlags {
+  readonly name: string;
+}
+
+export interface NodeFlags extends CommonFlags {
+  readonly id: NodeId;
+  readonly address: readonly string[];
+}
+
+export interface ClientFlags extends CommonFlags {
+  readonly name: string;
+}
+
+type Print = (text: string) => void;
+
+/** Makes a certificate authority. Throws a CommandError, as the others here do. */
+export async function makeAuthority(flags: AuthorityFlags, print: Print): Promise<void> {
+  const files = filesOf(flags.dir, 'ca');
+  const { certificate, key } = await issueAuthority(flags);
+  writeCredentials({ certificate, key }, files, {
+    replaces: flags.force ?? false,
+    advice:
+      'make a new authority in another directory (--dir). If you replace this one (--force), the certificates that it has signed are not trusted any more',
+  });
+  print(`${written(files)}\nThe certificate expires on ${dateOf(certificate)}.`);
+  print(`In metad.yaml of every node:\n  tls_ca: ${files.certificate}`);
+  print(
+    'Nodes need only ca.crt. Keep ca.key secret: whoever has it can make certificates that every node trusts.',
+  );
+}
+
+export async function makeNode(flags: NodeFlags, print: Print): Promise<void> {
+  const authority = readAuthority(flags.dir);
+  const node = await issueNode(authority, { id: flags.id, addresses: flags.address, days: flags.days });
+  const files = save(node, `node-${flags.id}`, { authority, flags, print });
+  print(`In metad.yaml of node ${flags.id}, with the paths on its machine:
+  tls_cert: ${files.certificate}
+  tls_key: ${files.key}
+  tls_ca: ${filesOf(flags.dir, 'ca').certificate}`);
+}
+
+export async function makeClient(flags: ClientFlags, print: Print): Promise<void> {
+  const authority = readAuthority(flags.dir);
+  const files = save(await issueClient(authority, flags), flags.name, { authority, flags, print });
+  print(`For example:
+  curl --cert ${files.certificate} --key ${files.key} --cacert ${filesOf(flags.dir, 'ca').certificate} https://HOST:PORT/`);
+}
+
+/** Writes what an authority has signed, and says until when it is good. */
+function save(
+  credentials: Credentials,
+  name: string,
+  options: { readonly authority: Credentials; readonly flags: CommonFlags; readonly print: Print },
+): CredentialFiles {
+  const { authority, flags, print } = options;
+  const files = filesOf(flags.dir, name);
+  writeCredentials(credentials, files, {
+    replaces: flags.force ?? false,
+    advice: 'replace it with --force, or choose another directory (--dir)',
+  });
+  const isCutShort = credentials.certificate.validTo === authority.certificate.validTo;
+  const reason = isCutShort ? ', together with its certificate authority' : '';
+  print(`${written(files)}\nThe certificate expires on ${dateOf(credentials.certificate)}${reason}.`);
+  return files;
+}
+
+function written({ certificate, key }: CredentialFiles): string {
+  return `wrote ${certificate} and ${key}`;
+}
+
+function dateOf({ validToDate }: X509Certificate): string {
+  return validToDate.toISOString().slice(0, 10);
+}

@@ -1,0 +1,122 @@
+import type { CredentialScopes, ManagedCredential } from '@metad/metad-api/client';
+import { Command, InvalidArgumentError } from 'commander';
+import { shortTime } from '../../shared/text.ts';
+import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
+import { formatTable } from '../command/output.ts';
+
+interface CreateFlags {
+  readonly scope: CredentialScopes;
+  readonly expires?: string;
+  readonly certificate?: true;
+}
+
+/** `token`: the credentials of programs and people for the manage and the cluster port. */
+export function tokenCommand(options: ProgramOptions): Command {
+  const create = manageCommand('create', 'Make a token. Earlier tokens of the name stay valid.')
+    .argument('<name>', 'Name of a program or a person, for the history')
+    .requiredOption(
+      '--scope <scope>',
+      `Allowed requests: ${SCOPES.join(', ')}. Can be repeated. read=/PATH and write=/PATH allow only a part of the data, addresses=NETWORK only one network`,
+      addScope,
+    )
+    .option(
+      '--expires <when>',
+      'A date such as 2027-01-31, or a time from now such as 90d or 12h. Default: never',
+    )
+    .option('--certificate', 'Accept client certificates with this name, instead of a token')
+    .addHelpText('after', CREATE_EXAMPLE)
+    .action((name: string, { scope, expires, certificate }: CreateFlags, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        const wanted = { scopes: scope, expires: expires ?? null, certificate: certificate ?? false };
+        const made = await client.credentials.make(name, wanted, { signal });
+        const text = { table: () => describeMade(made), value: () => made.token ?? made.name };
+        show(made, text);
+      }),
+    );
+
+  const list = manageCommand('list', 'List the tokens and certificates, with their scopes and ends.').action(
+    (_: unknown, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        const found = await client.credentials.list({ signal });
+        const text = {
+          table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
+          value: () => [...new Set(found.map(({ name }) => name))].join('\n'),
+        };
+        show(found, text);
+      }),
+  );
+
+  const revoke = manageCommand('revoke', 'Revoke all tokens and the certificate of a name.')
+    .argument('<name>', 'Name of a program or a person')
+    .option('--keep_newest', 'Revoke only the older tokens')
+    .action((name: string, { keep_newest: keeps }: { keep_newest?: true }, command: Command) =>
+      withClient(command, options, async ({ client, signal, show }) => {
+        await client.credentials.revoke(name, { signal, keep: keeps && 'newest' });
+        const text = keeps ? `revoked the older tokens of ${name}` : `revoked ${name}`;
+        show({ name }, { table: () => text, value: () => name });
+      }),
+    );
+
+  const token = new Command('token').description('Manage the tokens of programs and people.');
+  for (const command of [create, list, revoke]) token.addCommand(command);
+  return token;
+}
+
+const CREATE_EXAMPLE = `
+For example, a token for a program that reads /apps, writes /apps/web and works for 90 days:
+
+  metadctl token create ci --scope read=/apps --scope write=/apps/web --expires 90d -o value > ci.token`;
+
+const SCOPES = [
+  'read',
+  'write',
+  'rules',
+  'addresses',
+  'metrics',
+  'backup',
+  'membership',
+  'admin',
+] as const satisfies readonly (keyof CredentialScopes)[];
+
+/** Adds a scope, written `metrics`, `read=/apps` or `addresses=red`, to the earlier ones. */
+function addScope(written: string, earlier: CredentialScopes = {}): CredentialScopes {
+  const [, word, path] = /^([^=]*)(?:=(.*))?$/s.exec(written) ?? [];
+  const name = SCOPES.find((scope) => scope === word);
+  if (name === undefined) throw new InvalidArgumentError(`expected one of ${SCOPES.join(', ')}`);
+  if (path === undefined) return { ...earlier, [name]: true };
+  if (name !== 'read' && name !== 'write' && name !== 'addresses')
+    throw new InvalidArgumentError(`only read and write can have a path; use --scope ${name}`);
+  if (name !== 'addresses' && !path.startsWith('/'))
+    throw new InvalidArgumentError(`expected a path that starts with "/", such as ${name}=/apps`);
+  const known = earlier[name] ?? [];
+  return known === true ? earlier : { ...earlier, [name]: [...known, path] };
+}
+
+function describeMade(made: ManagedCredential & { readonly token?: string }): string {
+  const { name, token, expires } = made;
+  const end = expires === null ? 'It never expires' : `It expires at ${shortTime(expires)}`;
+  return token === undefined
+    ? `client certificates with the name ${name} are accepted now. ${end}.`
+    : `${token}\n\nThis is the token of ${name}. ${end}. Save it now: it is never shown again.`;
+}
+
+const HEADINGS = ['NAME', 'TYPE', 'CREATED', 'EXPIRES', 'SCOPES'];
+
+function rowOf({ name, type, created, expires, scopes }: ManagedCredential): string[] {
+  return [
+    name,
+    type,
+    shortTime(created),
+    expires === null ? 'never' : shortTime(expires),
+    formatScopes(scopes),
+  ];
+}
+
+/** Writes scopes as `--scope` reads them. */
+function formatScopes(scopes: CredentialScopes): string {
+  return SCOPES.flatMap((name) => {
+    const allowed = scopes[name];
+    if (allowed === undefined) return [];
+    return allowed === true ? [name] : allowed.map((path) => `${name}=${path}`);
+  }).join(' ');
+}

@@ -1,0 +1,160 @@
+import { printable } from '../../shared/text.ts';
+import { keyOf } from './cells.ts';
+import { textAt, wordOf } from './columns.ts';
+import { type NamedRow, namePartsOf } from './row-names.ts';
+
+// A name in several rows can be one machine with several addresses. But inventories also give one name to machines of different
+// tenants or sites, and as one host they would read each other's data. So all columns are compared, stored or not.
+
+/** A machine has one value of each: its owner, its place, or its identity. */
+const OF_MACHINE = new RegExp(
+  `^(?:${[
+    'tenant|customer|project|account|subscription|namespace|organi[sz]ation|resourcegroup',
+    'region|site|datacent(?:er|re)|availabilityzone|rack|cluster|vcenter|visdkserver|(?:vm|esxi?)?host|hypervisor|node|folder',
+    'parent|vm|virtualmachine|guest|instance|(?:vm|bios|smbios|instance)?uuid|serial(?:number)?|assettag',
+  ].join('|')})(?:name|id)?$`,
+);
+/** Rows that all have one value here are one machine for certain. */
+const UUID = /^(?:vm|instance)uuid$/;
+const INTERFACE = /^(?:interface|nic|niclabel)(?:name)?$/;
+/** An interface has one value of each. NetBox's `Assigned` is its id. */
+const OF_INTERFACE = /^(?:vrf|assigned|mac(?:address)?)$/;
+
+const TWO_MACHINES =
+  'so these look like two machines; give each its own name, as with --name-prefix-column HEADING';
+const MAX_LISTED = 5;
+
+/** The result for the rows of one name. `line` is that of the row which shows it. */
+export type Repetition =
+  | { readonly type: 'conflict'; readonly line: number; readonly cause: string }
+  | { readonly type: 'merge'; readonly line: number; readonly warning: string; readonly isPlain: boolean };
+
+interface Seen {
+  readonly line: number;
+  readonly value: string;
+}
+
+/** Returns an entry for each name that has different rows. */
+export function findRepetitions(rows: readonly NamedRow[]): Map<string, Repetition> {
+  const found = new Map<string, Repetition>();
+  const headings = new Map<NamedRow['header'], Heading[]>();
+  const headingsOf = ({ header, columns }: NamedRow): Heading[] => {
+    const known = headings.get(header) ?? readHeadings({ header, columns });
+    headings.set(header, known);
+    return known;
+  };
+  for (const [name, group] of Map.groupBy(rows, (row) => row.name)) {
+    if (name === '' || group.length === 1) continue;
+    const repetition = findCollision(group) ?? compare(group, headingsOf);
+    if (repetition !== null) found.set(name, repetition);
+  }
+  return found;
+}
+
+interface Heading {
+  readonly key: string;
+  /** Unique in its header, where a key can occur twice. */
+  readonly id: string;
+  readonly of: 'address' | 'machine' | 'interface' | 'unknown';
+  readonly isInterface: boolean;
+  readonly isUuid: boolean;
+  readonly isStored: boolean;
+}
+
+function readHeadings({ header, columns }: Pick<NamedRow, 'header' | 'columns'>): Heading[] {
+  const counts = new Map<string, number>();
+  return header.cells.map((cell, at) => {
+    const [key, word] = [keyOf(cell), wordOf(cell)];
+    counts.set(key, (counts.get(key) ?? 0) + 1);
+    const other = OF_INTERFACE.test(word) ? 'interface' : 'unknown';
+    return {
+      key,
+      id: `${counts.get(key)} ${key}`,
+      of: columns.addresses.includes(at) ? 'address' : OF_MACHINE.test(word) ? 'machine' : other,
+      isInterface: INTERFACE.test(word),
+      isUuid: UUID.test(word),
+      isStored: columns.data.includes(at),
+    };
+  });
+}
+
+/** Different texts can give one name after they are joined or fixed. */
+function findCollision(group: readonly NamedRow[]): Repetition | null {
+  const [first, ...others] = group.map((row) => ({
+    row,
+    written: namePartsOf(row, row.columns).map(quoted).join(' with '),
+    parts: JSON.stringify(namePartsOf(row, row.columns)),
+  }));
+  const other = others.find(({ parts }) => parts !== first?.parts);
+  if (first === undefined || other === undefined) return null;
+  const { line, name } = other.row;
+  const cause = `${other.written} and ${first.written} in line ${first.row.line} would both be named ${name}; rename one`;
+  return { type: 'conflict', line, cause };
+}
+
+function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Heading[]): Repetition | null {
+  const [first, second] = group;
+  if (first === undefined || second === undefined) return null;
+  const { name } = first;
+  const seen = new Map<string, Seen>();
+  /** Returns the earlier value of this subject, if it is another one. */
+  const otherThan = (subject: string, cell: Seen): Seen | undefined => {
+    const earlier = seen.get(subject) ?? cell;
+    seen.set(subject, earlier);
+    return earlier.value === cell.value ? undefined : earlier;
+  };
+  const differing = new Map<string, Heading>();
+  let ofData: Repetition | undefined;
+  for (const row of group) {
+    const { line } = row;
+    const headings = headingsOf(row);
+    const nicColumn = headings.findIndex(({ isInterface }) => isInterface);
+    const nic = textAt(row, nicColumn);
+    for (const [at, heading] of headings.entries()) {
+      const { key, id, of, isStored } = heading;
+      const cell = { line, value: textAt(row, at) };
+      if (otherThan(`any\n${id}`, cell)) differing.set(id, heading);
+      if (cell.value === '' || of === 'address') continue;
+      const inRows = otherThan(`filled\n${id}`, cell);
+      const inNic = of === 'interface' && nic !== '' ? otherThan(`nic\n${id}\n${nic}`, cell) : undefined;
+      const earlier = of === 'machine' ? inRows : inNic;
+      if (earlier !== undefined) {
+        const subject = of === 'machine' ? name : `${quoted(nic)} of ${name}`;
+        const values = `${quoted(cell.value)} here, but ${quoted(earlier.value)} in line ${earlier.line}`;
+        return {
+          type: 'conflict',
+          line,
+          cause: `${subject} has the ${printable(key)} ${values}, ${TWO_MACHINES}`,
+        };
+      }
+      if (isStored && inRows !== undefined)
+        ofData ??= {
+          type: 'conflict',
+          line,
+          cause: `${name} has another ${printable(key)} in an earlier row; it starts in line ${first.line}; if these are two machines, give each its own name; if they are one, choose other columns with --data-column or --name-column`,
+        };
+    }
+  }
+  if (ofData !== undefined) return ofData;
+  const hasUuid = (row: NamedRow) =>
+    headingsOf(row).some(({ isUuid }, at) => isUuid && textAt(row, at) !== '');
+  const areCopies = differing.size === 0 && group.every(({ header }) => header === first.header);
+  if (areCopies || group.every(hasUuid)) return null;
+  const warning = describeMerge(first, group.length, [...differing.values()]);
+  const isPlain = [...differing.values()].every(({ of }) => of === 'address');
+  return { type: 'merge', line: second.line, warning, isPlain };
+}
+
+function describeMerge({ name, line }: NamedRow, count: number, differing: readonly Heading[]): string {
+  // The columns that say most about the machine come first.
+  const { machine = [], interface: nic = [], unknown = [] } = Object.groupBy(differing, ({ of }) => of);
+  const keys = [...machine, ...nic, ...unknown].map(({ key }) => quoted(key));
+  const more = keys.length > MAX_LISTED ? ` and ${keys.length - MAX_LISTED} more` : '';
+  const how =
+    keys.length === 0 ? '' : `, although they differ in ${keys.slice(0, MAX_LISTED).join(', ')}${more}`;
+  return `${count} rows from line ${line} on become the one host ${name}${how}; if they are different machines, give each its own name`;
+}
+
+function quoted(text: string): string {
+  return printable(JSON.stringify(text.slice(0, 80)));
+}

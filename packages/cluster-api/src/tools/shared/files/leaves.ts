@@ -1,0 +1,68 @@
+import { canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
+import { FileError } from '../../../common/files/file-error.ts';
+import { addBranchesAbove, type Parsed, type Tree } from './tree.ts';
+
+/** Limits the memory of repeated paths. A node allows far less. */
+const MAX_PATH_CHARACTERS = 16 * 1024;
+const MAX_CHARACTERS = 1024 ** 3;
+
+/** The values that files give to paths. Each of them can be read back after a write: none hides or overwrites another. */
+export class Leaves {
+  readonly values = new Map<string, string>();
+  /** The paths that have values below them. */
+  readonly branches = new Set<string>([ROOT]);
+  /** The paths that were written as lists, also as empty ones. */
+  readonly lists = new Set<string>();
+  #characters = 0;
+
+  /** Adds a document at a path. Throws a FileError. */
+  add(base: string, { tree, where }: Parsed): this {
+    const keys: string[] = [];
+    const fail = (cause: string): never => {
+      throw new FileError(`${where(keys)}: ${cause}`);
+    };
+    const visit = (path: string, part: Tree): void => {
+      if (path.length > MAX_PATH_CHARACTERS) fail(`a path has more than ${MAX_PATH_CHARACTERS} characters`);
+      if (typeof part === 'string') {
+        const problem = this.set(path, part);
+        if (problem !== null) fail(problem);
+        return;
+      }
+      if (Array.isArray(part) && path !== ROOT) this.lists.add(path);
+      for (const [key, member] of Object.entries(part)) {
+        keys.push(key);
+        // As in the API, a key may be a relative path.
+        const below = canonicalPath(path === ROOT ? `/${key}` : `${path}/${key}`);
+        if (!isAtOrBelow(below, base)) fail(`the key ${JSON.stringify(key)} leads out of ${base}`);
+        visit(below, member);
+        keys.pop();
+      }
+    };
+    visit(base, tree);
+    return this;
+  }
+
+  /** Adds one value. Returns the reason if it can't be added. */
+  set(path: string, value: string): string | null {
+    const problem = this.#findProblem(path);
+    if (problem !== null) return problem;
+    this.#characters += path.length + value.length;
+    if (this.#characters > MAX_CHARACTERS) return 'the paths and values need more than 1 GiB';
+    this.values.set(path, value);
+    addBranchesAbove(path, this.branches);
+    return null;
+  }
+
+  #findProblem(path: string): string | null {
+    if (path === ROOT) return "the root can't have a value; name a path below it";
+    if (this.values.has(path)) return `${path} gets two values; keep one`;
+    if (this.branches.has(path)) return bothKinds(path);
+    for (let up = parentOf(path); up !== null && !this.branches.has(up); up = parentOf(up))
+      if (this.values.has(up)) return bothKinds(up);
+    return null;
+  }
+}
+
+function bothKinds(path: string): string {
+  return `${path} gets a value and also values below it; a slash in a key separates names, and an empty key is no name`;
+}
