@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import { withoutSecrets } from '../../common/process/hidden-secrets.ts';
 import { PACKAGE_VERSION } from '../../common/process/program.ts';
-import { addDeprecatedCommands } from '../../deprecated.ts';
 import { readersCommand } from './audience/readers.ts';
 import { requestsCommand } from './audience/requests.ts';
 import { rolloutCommand } from './audience/rollout.ts';
@@ -17,6 +16,7 @@ import { withoutControls } from './command/output.ts';
 import { DATA_COMMANDS } from './data/data.ts';
 import { diffCommand } from './data/diff.ts';
 import { historyCommand, undoCommand } from './data/history.ts';
+import { addDeprecatedCommands } from './deprecated-commands.ts';
 import { applyCommand, exportCommand } from './fleet/fleet-commands.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host.ts';

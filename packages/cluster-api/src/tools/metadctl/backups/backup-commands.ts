@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { removeAbandonedCopies } from '../../../common/backup-streams/temporary-copy.ts';
-import { SETTINGS } from '../../../server/config/settings.ts';
+import { SETTINGS } from '../../../server/for-tools.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { flagOf } from '../command/flag.ts';
 import {

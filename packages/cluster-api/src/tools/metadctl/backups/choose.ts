@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import type { BackupInput } from '../../../common/backup-streams/backup-input.ts';
-import { QUARANTINE_FILE } from '../../../server/node/membership/data-directory.ts';
+import { QUARANTINE_FILE } from '../../../server/for-tools.ts';
 import { shortTime } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';

@@ -1,6 +1,6 @@
 import type { NodeId } from '@metad/raft-core';
 import { inputName } from '../../../common/backup-streams/backup-input.ts';
-import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/node/membership/data-directory.ts';
+import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/for-tools.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
 import { inputFinder, type SourceFlags } from './choose.ts';
 

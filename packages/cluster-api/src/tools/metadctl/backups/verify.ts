@@ -1,7 +1,7 @@
 import { type SnapshotManifest, StoreError, verifyBackup, verifyDataDirectory } from '@metad/kv-store';
 import type { InitialState } from '@metad/raft-core';
 import { inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
-import { QuarantineError, refuseQuarantined } from '../../../server/node/membership/data-directory.ts';
+import { QuarantineError, refuseQuarantined } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
 import { CommandError } from '../command/command-error.ts';
 import {

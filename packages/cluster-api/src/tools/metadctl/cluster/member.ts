@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { SETTINGS } from '../../../server/config/settings.ts';
+import { SETTINGS } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
 import { flagOf } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';

@@ -4,7 +4,7 @@ import type { ManageConnectionOptions, MetadError, MetadManageClient } from '@me
 import { Command, Option } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isLoopback, parseAddress } from '../../../common/values/address.ts';
-import { readTokenFile } from '../../../server/config/secrets.ts';
+import { readTokenFile } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';

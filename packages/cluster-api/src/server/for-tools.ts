@@ -1,0 +1,17 @@
+// Everything that the tools may import from the server. Otherwise they reach a node only through its HTTP APIs.
+
+// Flags that mean the same in metadctl as in metad.
+export { readTokenFile } from './config/secrets.ts';
+export { SETTINGS } from './config/settings.ts';
+// `restore` and `check` work on a data directory, without a running node.
+export {
+  ONE_RESTORE_ADVICE,
+  QUARANTINE_FILE,
+  QuarantineError,
+  refuseQuarantined,
+  restoreFrom,
+} from './node/membership/data-directory.ts';
+// The deprecated commands connect to the cluster port, as a peer does.
+export { readStart, sendRequest } from './peers/client-request.ts';
+export { SharedKeyError, type Ways } from './tls/connect.ts';
+export { sharedKeyOf } from './tls/shared-key.ts';

@@ -1,0 +1,296 @@
+// The commands of metadctl 0.1.0, which use the cluster port. They are hidden from the help, and stay for existing scripts.
+
+import type { IncomingMessage } from 'node:http';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { z } from 'zod';
+import { reasonOf } from '../../common/process/reason.ts';
+import {
+  formatAddress,
+  isLoopback,
+  type ListenAddress,
+  parseDialAddress,
+} from '../../common/values/address.ts';
+import {
+  readStart,
+  readTokenFile,
+  SharedKeyError,
+  sendRequest,
+  sharedKeyOf,
+  type Ways,
+} from '../../server/for-tools.ts';
+import { formatBytes } from '../shared/text.ts';
+import { backUp } from './backups/backup.ts';
+import { CommandError, EXIT } from './command/command-error.ts';
+import { ContextFile } from './command/context-file.ts';
+import type { ProgramOptions } from './command/manage-command.ts';
+import { formatTable } from './command/output.ts';
+import { isDirectory, isUrl } from './places/place.ts';
+
+const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
+const PROBE_TIMEOUT_MS = 3_000;
+/** A node copies its whole state before it answers. */
+const COPY_TIMEOUT_MS = 30 * 60_000;
+const SILENCE_TIMEOUT_MS = 60_000;
+const MAX_ANSWER_BYTES = 8 * 1024 * 1024;
+const MAX_REASON_BYTES = 400;
+const CLUSTER_PORT_FLAGS = ['endpoint', 'token_file', 'force', 'local', 'insecure'];
+
+interface Endpoint {
+  readonly address: ListenAddress;
+  readonly isHttps: boolean;
+}
+
+interface Port extends Endpoint {
+  readonly token: string | null;
+  readonly insecure: boolean;
+  readonly signal: AbortSignal;
+}
+
+type Print = ProgramOptions['print'];
+
+/** Adds the hidden command `snapshot`, and the hidden flag `--endpoint` of `status` and `backup`. */
+export function addDeprecatedCommands(program: Command, { print, interruption }: ProgramOptions): void {
+  const snapshot = new Command('snapshot')
+    .description('Deprecated: use metadctl member snapshot.')
+    .addOption(endpointOption())
+    .option('--token_file <path>', 'File with the cluster token')
+    .option('--insecure', 'Send the token without encryption to other machines');
+  snapshot.action(() => takeSnapshot(portOf(snapshot, interruption()), print));
+  program.addCommand(snapshot, { hidden: true });
+
+  for (const [name, run] of Object.entries({ status: showStatus, backup: takeBackup })) {
+    const found = program.commands.find((command) => command.name() === name);
+    found?.addOption(endpointOption().hideHelp()).hook('preAction', async (command) => {
+      if (await usesClusterPort(command))
+        command.action(() => run(portOf(command, interruption()), print, command));
+    });
+  }
+}
+
+function endpointOption(): Option {
+  return new Option('--endpoint <url>', 'Cluster port of a node')
+    .argParser(parseEndpoint)
+    .default(parseEndpoint(DEFAULT_ENDPOINT), DEFAULT_ENDPOINT);
+}
+
+function parseEndpoint(text: string): Endpoint {
+  const address = parseDialAddress(text.replace(/^https?:\/\/|\/$/gi, ''));
+  if (address !== null) return { address, isHttps: /^https:\/\//i.test(text) };
+  throw new InvalidArgumentError(`expected HOST:PORT or http(s)://HOST:PORT, such as ${DEFAULT_ENDPOINT}`);
+}
+
+/** A call without an address is valid in both releases. It uses the cluster port only if the manage port can't serve it. */
+async function usesClusterPort(command: Command): Promise<boolean> {
+  const names = command.options.map((option) => option.attributeName());
+  const from = (source: string) => names.filter((name) => command.getOptionValueSource(name) === source);
+  const newer = from('cli').find((name) => !CLUSTER_PORT_FLAGS.includes(name));
+  if (from('cli').includes('endpoint')) {
+    if (newer === undefined) return true;
+    throw new CommandError(
+      `--${newer} does not work with --endpoint; name the manage port with --endpoints`,
+      EXIT.usage,
+    );
+  }
+  if (newer !== undefined || from('env').length > 0 || new ContextFile().current !== null) return false;
+  const cluster = portOf(command, new AbortController().signal);
+  const manage = { ...cluster, ...parseEndpoint(command.getOptionValue('endpoints')) };
+  const status = await probe(manage, '/v1/cluster/status', [null]);
+  // Nothing listens, or the port needs TLS, has another token, or belongs to 0.1.0.
+  const isUnusable = [null, 400, 401, 404].includes(status);
+  return isUnusable && (await probe(cluster, '/metrics', waysTo(cluster))) === 200;
+}
+
+/** Returns the status of the answer, or null if there is none. */
+async function probe(port: Port, path: string, ways: Ways): Promise<number | null> {
+  const [sent] = await Promise.allSettled([send(port, { path, ways })]);
+  return sent.status === 'fulfilled' ? (sent.value.destroy().statusCode ?? null) : null;
+}
+
+/** Ignores METADCTL_ variables and contexts: their token is for the manage port, maybe of another cluster. */
+function portOf(command: Command, signal: AbortSignal): Port {
+  const isGiven = (name: string) => command.getOptionValueSource(name) === 'cli';
+  const { endpoint, token_file } = command.opts<{ endpoint: Endpoint; token_file: string }>();
+  const tokens = isGiven('token_file') ? readTokenFile(token_file) : [];
+  if (typeof tokens === 'string') throw new CommandError(`--token_file: ${tokens}`);
+  return { ...endpoint, token: tokens[0] ?? null, insecure: isGiven('insecure'), signal };
+}
+
+/** The cluster token encrypts the connection, as between nodes. So it reaches other machines without a certificate. */
+function waysTo({ address, isHttps, token, insecure }: Port): Ways {
+  if (isHttps) return [{ type: 'certificate', ca: null, certificate: null }];
+  if (token === null) return [null];
+  const encrypted = { type: 'sharedKey', sharedKey: sharedKeyOf(token) } as const;
+  return insecure || isLoopback(address) ? [encrypted, null] : [encrypted];
+}
+
+function originOf({ address, isHttps }: Endpoint): string {
+  return `${isHttps ? 'https' : 'http'}://${formatAddress(address)}`;
+}
+
+interface Question {
+  readonly path: string;
+  readonly method?: 'GET' | 'HEAD' | 'POST';
+  readonly headersTimeoutMs?: number;
+  readonly ways?: Ways;
+}
+
+/** Throws a CommandError if there is no answer. */
+async function send(port: Port, { path, ...question }: Question): Promise<IncomingMessage> {
+  try {
+    // `ways` decides on TLS. A URL with http: would lose the port 80.
+    return await sendRequest(new URL(path, `https://${formatAddress(port.address)}`), {
+      method: 'GET',
+      headers: port.token === null ? {} : { authorization: `Bearer ${port.token}` },
+      headersTimeoutMs: PROBE_TIMEOUT_MS,
+      silenceTimeoutMs: SILENCE_TIMEOUT_MS,
+      signal: port.signal,
+      ways: waysTo(port),
+      ...question,
+    });
+  } catch (error) {
+    const reason =
+      error instanceof SharedKeyError
+        ? 'the token would be sent unencrypted; check that it is the cluster token, or use https:// or --insecure'
+        : reasonOf(error);
+    throw new CommandError(`${originOf(port)} cannot be reached: ${reason}`);
+  }
+}
+
+/** Throws a CommandError unless the status is 200. */
+async function ask(port: Port, question: Question): Promise<IncomingMessage> {
+  const answer = await send(port, question);
+  if (answer.statusCode === 200) return answer;
+  const text = await readStart(answer, MAX_REASON_BYTES).catch(reasonOf);
+  const reason = String(answer.headers['x-metad-error'] ?? text)
+    .replace(/\p{Cc}+/gu, ' ')
+    .trim();
+  const advice = answer.statusCode === 401 ? ' (--token_file)' : '';
+  throw new CommandError(`${originOf(port)} answers ${answer.statusCode}: ${reason}${advice}`);
+}
+
+async function askFor<T>(schema: z.ZodType<T>, port: Port, question: Question): Promise<T> {
+  const answer = await ask(port, question);
+  try {
+    return schema.parse(JSON.parse(await readStart(answer, MAX_ANSWER_BYTES)).Ok);
+  } catch {
+    throw new CommandError(`${originOf(port)} is no cluster port of metad, or its answer is incomplete`);
+  }
+}
+
+async function takeSnapshot(port: Port, print: Print): Promise<void> {
+  const schema = z.object({
+    log_id: z.object({ index: z.number() }),
+    version: z.number(),
+    bytes: z.number(),
+  });
+  const question = { method: 'POST', path: '/snapshot', headersTimeoutMs: COPY_TIMEOUT_MS } as const;
+  const { log_id, version, bytes } = await askFor(schema, port, question);
+  print(`took a snapshot up to log index ${log_id.index}: version ${version}, ${formatBytes(bytes)}`);
+}
+
+function takeBackup(port: Port, print: Print, command: Command): Promise<void> {
+  const { force = false, local = false } = command.opts<{ force?: true; local?: true }>();
+  if (isUrl(command.processedArgs[0]) || isDirectory(command.processedArgs[0]))
+    throw new CommandError('a folder or a bucket needs the manage port; name it with --endpoints');
+  const path = `/backup?consistency=${local ? 'local' : 'linearizable'}`;
+  const source = { backup: () => ask(port, { path, headersTimeoutMs: COPY_TIMEOUT_MS }) };
+  return backUp(source, {
+    file: command.processedArgs[0],
+    replaces: force,
+    local,
+    signal: port.signal,
+    print,
+    verdict: 'checked',
+  });
+}
+
+function readMetrics(port: Port) {
+  const logId = z.object({ leader_id: z.object({ term: z.number() }), index: z.number() }).nullable();
+  const membership = z.object({
+    configs: z.array(z.array(z.number())),
+    nodes: z.record(z.string(), z.object({ addr: z.string() })),
+  });
+  const schema = z.object({
+    id: z.number(),
+    current_term: z.number(),
+    state: z.string(),
+    last_log_index: z.number().nullable(),
+    last_applied: logId,
+    cluster: z.string().nullable(),
+    instance: z.string(),
+    instances: z.record(z.string(), z.string().nullable()),
+    removed: z.boolean(),
+    feature_level: z.number(),
+    max_feature_level: z.number(),
+    membership_config: z.object({ log_id: logId, membership }),
+  });
+  return askFor(schema, port, { path: '/metrics' });
+}
+
+type Metrics = Awaited<ReturnType<typeof readMetrics>>;
+
+type Member = { readonly id: number; readonly addr: string } & (
+  | { readonly type: 'up'; readonly metrics: Metrics; readonly version: string }
+  | { readonly type: 'down' | 'foreign'; readonly reason: string }
+);
+
+/** Scripts parse this table, so it keeps the columns of 0.1.0. */
+async function showStatus(port: Port, print: Print): Promise<void> {
+  const asked = await readMetrics(port);
+  const { nodes, configs } = asked.membership_config.membership;
+  const members = await Promise.all(
+    Object.entries(nodes).map(([id, { addr }]) => readMember(port, { id: Number(id), addr }, asked)),
+  );
+  if (members.length === 0) throw new CommandError(`${originOf(port)} waits to be added to a cluster`);
+  const [leader] = members
+    .flatMap((member) => (member.type === 'up' && member.metrics.state === 'Leader' ? [member.metrics] : []))
+    .sort((a, b) => b.current_term - a.current_term);
+  const rows = members.map((member) => rowOf(member, configs.flat(), leader?.last_log_index ?? null));
+  const head = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL'];
+  print(formatTable([head, ...rows]));
+  if (configs.length > 1) print('a change of voters is under way');
+  if (asked.removed)
+    throw new CommandError(`${originOf(port)} is node ${asked.id}, which was removed; ask a member`);
+  const foreign = members.find(({ type }) => type === 'foreign');
+  if (foreign)
+    throw new CommandError(`another node answers for node ${foreign.id}; stop it, or correct the address`);
+  if (leader === undefined) throw new CommandError('no node leads: a majority of the voters must run');
+}
+
+function rowOf(member: Member, voters: readonly number[], lastIndex: number | null): string[] {
+  const { id, addr } = member;
+  if (member.type !== 'up')
+    return [String(id), addr, voters.includes(id) ? 'voter' : 'learner', '-', '-', '-', '-', member.reason];
+  const { state, last_applied, feature_level: level, max_feature_level: max } = member.metrics;
+  const applied = last_applied?.index ?? 0;
+  const lag = lastIndex === null ? '-' : Math.max(0, lastIndex - applied);
+  const levels = max > level ? `${level}, lets it rise to ${max}` : level;
+  return [id, addr, state.toLowerCase(), member.version, applied, lag, levels].map(String);
+}
+
+async function readMember(first: Port, node: Pick<Member, 'id' | 'addr'>, asked: Metrics): Promise<Member> {
+  try {
+    const port = { ...first, address: parseEndpoint(node.addr).address };
+    const metrics = await readMetrics(port);
+    const reason = findForeign(node.id, metrics, asked);
+    if (reason !== null) return { ...node, type: 'foreign', reason };
+    const { headers } = (await send(port, { method: 'HEAD', path: '/read-all?consistency=local' })).destroy();
+    return { ...node, type: 'up', metrics, version: String(headers['x-metad-version'] ?? '-') };
+  } catch (error) {
+    return { ...node, type: 'down', reason: reasonOf(error) };
+  }
+}
+
+/** Describes the node that answers in place of member `id`. Null if it is the member. */
+function findForeign(id: number, found: Metrics, asked: Metrics): string | null {
+  if (found.cluster !== null && found.cluster !== asked.cluster)
+    return `node ${found.id} of another cluster (${found.cluster}) answers there`;
+  if (found.id !== id) return `node ${found.id} answers there`;
+  // A later membership may have replaced the disk that `asked` knows.
+  const [its, known] = [found.membership_config.log_id, asked.membership_config.log_id];
+  const isLater =
+    its !== null &&
+    (known === null || (its.leader_id.term - known.leader_id.term || its.index - known.index) > 0);
+  if (isLater || found.instance === (asked.instances[id] ?? found.instance)) return null;
+  return `node ${id} answers there on another data directory than the member's`;
+}
