@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { readS3Settings } from '../src/tools/metadctl/backup-targets/s3-settings.ts';
 import {
   findEqual,
   findExpired,
@@ -10,7 +11,6 @@ import {
   readName,
   type StoredBackup,
 } from '../src/tools/metadctl/backups/catalogue.ts';
-import { readS3Settings } from '../src/tools/metadctl/places/s3-settings.ts';
 
 const HOUR = 3_600_000;
 const NOW = Date.parse('2027-01-31T12:30:00Z');

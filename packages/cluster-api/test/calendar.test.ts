@@ -4,7 +4,7 @@ import { type Membership, nodeId } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
 import { issueAuthority, issueNode } from '../src/common/certificates/issue.ts';
 import type { Credentials } from '../src/common/certificates/sign.ts';
-import { dueExpiries, readCalendar } from '../src/server/api/routes/calendar.ts';
+import { dueExpiries, readCalendar } from '../src/server/api/routes/expiries.ts';
 import type { PortTls, TlsConfig } from '../src/server/config/tls.ts';
 import { invitationIdOf, KeyPair, newSecret } from '../src/server/invitations/key-pair.ts';
 import { type StoredInvitation, settingOfInvitation } from '../src/server/node/learners/invitations.ts';

@@ -3,11 +3,11 @@ import { createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { Cargo } from '../src/tools/metadctl/imports/cargo.ts';
 import { type Downloader, OversizeResponse, Refusal } from '../src/tools/metadctl/imports/download.ts';
 import { Etcd } from '../src/tools/metadctl/imports/etcd.ts';
 import { grpcDownloaderFor } from '../src/tools/metadctl/imports/etcd-grpc.ts';
 import { readEtcd } from '../src/tools/metadctl/imports/from-etcd.ts';
+import { Cargo } from '../src/tools/metadctl/imports/import-buffer.ts';
 
 // etcd's refusals and limits. test/system/moving-in.test.ts meets them in a real etcd.
 

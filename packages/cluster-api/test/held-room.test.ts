@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { StoreError } from '@metad/kv-store';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { HeldRoom } from '../src/server/node/disk/held-room.ts';
+import { HeldRoom } from '../src/server/node/disk/reserve-file.ts';
 
 const KIB = 1024;
 

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { loadConfig } from '../src/server/config/load-config.ts';
 import { formatInvitation, parseInvitation } from '../src/server/invitations/invitation-text.ts';
 import { invitationIdOf, KeyPair, learnerIdOf, newSecret } from '../src/server/invitations/key-pair.ts';
-import { followRosters, type Roster, signRoster } from '../src/server/invitations/roster.ts';
+import { followRosters, type Roster, signRoster } from '../src/server/invitations/voter-list.ts';
 import {
   judgeClaim,
   MAX_INVITED_LEARNERS,

@@ -13,7 +13,7 @@ import {
 } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { LogUpkeep } from '../src/server/node/snapshots/log-upkeep.ts';
+import { LogUpkeep } from '../src/server/node/snapshots/log-compaction.ts';
 
 let dir: string;
 let store: Store;

@@ -6,8 +6,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { KEY_PROOF } from '../src/server/peers/invited/dialogue.ts';
 import { DEFAULT_PEER_LIMITS } from '../src/server/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../src/server/peers/link.ts';
+import { silent } from '../src/server/peers/wire/peer-query-call.ts';
 import { PEER_PROTOCOL_VERSION } from '../src/server/peers/wire/protocol.ts';
-import { silent } from '../src/server/peers/wire/survey-call.ts';
 import { DONE, TestPeer, until } from './peer-harness.ts';
 
 const LONG_MS = 3_600_000;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readDefinition, type SourceFlags } from '../src/tools/metadctl/fleet/apply.ts';
+import { readDefinition, type SourceFlags } from '../src/tools/metadctl/apply/apply.ts';
 
 // Tables as spreadsheets and inventory tools write them.
 

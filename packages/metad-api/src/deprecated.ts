@@ -16,16 +16,16 @@ import type { ManageApp } from './manage/manage-app.ts';
 import { UP } from './manage/routes/node-routes.ts';
 import type { Claimants } from './metadata/claimants.ts';
 import { createPortApp } from './middleware/port-app.ts';
-import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routes/context.ts';
-import { declarationsOf } from './routes/endpoints.ts';
-import { createGuard } from './routes/guard.ts';
-import { spellingOf } from './routes/header-case.ts';
-import { checkDocument, invalidParameter } from './routes/invalid.ts';
-import { parseJson } from './routes/json-body.ts';
-import { nodeListener, urlOf } from './routes/node-listener.ts';
-import { respond } from './routes/respond.ts';
-import { jsonBody, namesIn, needs, queryOf, response } from './routes/schemas.ts';
-import { webBody as currentWebBody } from './routes/web-exchange.ts';
+import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routing/context.ts';
+import { declarationsOf } from './routing/endpoints.ts';
+import { createGuard } from './routing/guard.ts';
+import { spellingOf } from './routing/header-case.ts';
+import { checkDocument, invalidParameter } from './routing/invalid.ts';
+import { parseJson } from './routing/json-body.ts';
+import { nodeListener, urlOf } from './routing/node-listener.ts';
+import { respond } from './routing/respond.ts';
+import { jsonBody, namesIn, needs, queryOf, response } from './routing/schemas.ts';
+import { webBody as currentWebBody } from './routing/web-exchange.ts';
 
 /** @deprecated Use `Reason`. */
 export type RefusalReason = 'noLeader' | 'overloaded' | 'tooLarge' | 'stateFull' | 'stopping';

@@ -9,6 +9,7 @@ export {
 } from './credentials/credential.ts';
 export { findLack } from './credentials/permission.ts';
 export { storedCredentials } from './credentials/stored-credentials.ts';
+export type { AccessEntry, MalformedRequest } from './delivery/request-log/recorder.ts';
 export {
   type BodySource,
   BodyText,
@@ -55,14 +56,13 @@ export type { Claimants } from './metadata/claimants.ts';
 export { createPortApp } from './middleware/port-app.ts';
 export { findServingProblem } from './read/freshness.ts';
 export type { BarrierOutcome, PreviewOutcome, ProposeOutcome, Replica, ReplicaStatus } from './replica.ts';
-export type { AccessEntry, MalformedRequest } from './requests/recorder.ts';
-export type { Content, PortApp, PortOptions, ProblemForm, Result } from './routes/context.ts';
-export { createGuard, type GuardOptions } from './routes/guard.ts';
-export { checkDocument } from './routes/invalid.ts';
-export { parseJsonBody } from './routes/json-body.ts';
-export { nodeListener } from './routes/node-listener.ts';
-export { respond } from './routes/respond.ts';
-export { CONSISTENCY, needs } from './routes/schemas.ts';
+export type { Content, PortApp, PortOptions, ProblemForm, Result } from './routing/context.ts';
+export { createGuard, type GuardOptions } from './routing/guard.ts';
+export { checkDocument } from './routing/invalid.ts';
+export { parseJsonBody } from './routing/json-body.ts';
+export { nodeListener } from './routing/node-listener.ts';
+export { respond } from './routing/respond.ts';
+export { CONSISTENCY, needs } from './routing/schemas.ts';
 export type { ReadsWithoutToken } from './sessions/sessions.ts';
 export { DEFAULT_METAD_SETTINGS, type MetadSettings } from './settings.ts';
 export type { Clock } from './wait/deadlines.ts';

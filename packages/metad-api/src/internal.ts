@@ -32,12 +32,12 @@ export { readClaims, type TokenClaims, type TokenOrder, type TokenSigner } from 
 export { HEALTH, UP } from './manage/routes/node-routes.ts';
 export { WRITE_HEADERS } from './manage/write/write.ts';
 export { clusterTimeOf, type SurveyOutcome } from './replica.ts';
-export { addRoute } from './routes/add-route.ts';
-export type { RequestVariables } from './routes/context.ts';
-export { withdrawalBetween } from './routes/guard.ts';
-export { parseJson } from './routes/json-body.ts';
-export { FEW_VALUES } from './routes/json-shape.ts';
-export { jsonBody, queryOf, response, type SchemaOf, type ShapeOf } from './routes/schemas.ts';
+export { addRoute } from './routing/add-route.ts';
+export type { RequestVariables } from './routing/context.ts';
+export { withdrawalBetween } from './routing/guard.ts';
+export { parseJson } from './routing/json-body.ts';
+export { FEW_VALUES } from './routing/json-shape.ts';
+export { jsonBody, queryOf, response, type SchemaOf, type ShapeOf } from './routing/schemas.ts';
 export { restoredSessionSettings } from './sessions/policy.ts';
 // From the sources, the main entry would make metadctl load the whole package.
 export { DEFAULT_METAD_SETTINGS } from './settings.ts';

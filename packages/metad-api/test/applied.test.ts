@@ -1,8 +1,8 @@
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
+import { noteClaim } from '../src/delivery/request-log/claims.ts';
+import { MAX_EARLIER_VERSIONS, PathEntry } from '../src/delivery/request-log/client-record.ts';
 import type { Replica } from '../src/replica.ts';
-import { noteClaim } from '../src/requests/claims.ts';
-import { MAX_EARLIER_VERSIONS, PathEntry } from '../src/requests/client-record.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import { settle, versionOf } from './test-node.ts';
 

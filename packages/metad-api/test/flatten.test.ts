@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { flatten } from '../src/manage/commands/data-tree.ts';
 import { WriteSize } from '../src/manage/commands/write-size.ts';
-import { type JsonValue, parseJson } from '../src/routes/json-body.ts';
+import { type JsonValue, parseJson } from '../src/routing/json-body.ts';
 import { finish } from '../src/steps.ts';
 
 const LIMITS = { maxPathDepth: 64, maxPathBytes: 2048, maxValueBytes: 1024, maxLeaves: 1000 };

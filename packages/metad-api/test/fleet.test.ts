@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { FleetActivity, FleetCounts } from '../src/client/delivery-activity.ts';
 import type { HistoryPage } from '../src/client/documents.ts';
-import type { FleetActivity, FleetCounts } from '../src/client/fleet.ts';
 import type { ManagedHost } from '../src/client/managed-hosts.ts';
 import { ObservedNode } from './observed-nodes.ts';
 

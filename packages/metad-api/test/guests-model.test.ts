@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
-import type { GuestCounts } from '../src/client/guests.ts';
-import type { FleetStates, RosterPage } from '../src/client/roster.ts';
+import type { GuestCounts } from '../src/client/delivery-guests.ts';
+import type { FleetStates, RosterPage } from '../src/client/delivery-states.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import { PROXY, viaProxy } from './tenant-node.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { GuestCounts } from '../src/client/guests.ts';
+import type { GuestCounts } from '../src/client/delivery-guests.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import { NEUTRON_SECRET, PROXY, viaNeutron, viaProxy } from './tenant-node.ts';
 import { type Sent, settle } from './test-node.ts';

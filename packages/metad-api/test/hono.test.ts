@@ -9,7 +9,7 @@ import { streamText } from 'hono/streaming';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { answerOf, createMetadApps, DEFAULT_METAD_SETTINGS, needs, respond, route } from '../src/index.ts';
-import { addRoute } from '../src/routes/add-route.ts';
+import { addRoute } from '../src/routing/add-route.ts';
 import { listening } from './listening.ts';
 import { requestOf, TestNode } from './test-node.ts';
 

@@ -4,8 +4,8 @@ import { type BOOT_FILES, type Grant, narrowest } from '@metad/kv-store/internal
 import fc from 'fast-check';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { BootFile, Grant as ClientGrant, SessionMode } from '../src/client/index.ts';
-import { accessOf } from '../src/manage/crossings/reach.ts';
-import { findLostRestriction } from '../src/manage/crossings/restrictions.ts';
+import { accessOf } from '../src/manage/isolation/reach.ts';
+import { findLostRestriction } from '../src/manage/isolation/restrictions.ts';
 import { ManagePort } from './manage-port.ts';
 
 test('the client, which loads no other code, has the types of the model', () => {

@@ -4,9 +4,9 @@ import { dataTree } from '../src/manage/commands/data-tree.ts';
 import { mappingTree } from '../src/manage/commands/mapping-tree.ts';
 import { setRules } from '../src/manage/commands/rule-commands.ts';
 import { WriteSize } from '../src/manage/commands/write-size.ts';
-import { parseJson, SentNumber } from '../src/routes/json-body.ts';
-import { shapeLimits } from '../src/routes/json-shape.ts';
-import { parseInSteps } from '../src/routes/large-json.ts';
+import { parseJson, SentNumber } from '../src/routing/json-body.ts';
+import { shapeLimits } from '../src/routing/json-shape.ts';
+import { parseInSteps } from '../src/routing/large-json.ts';
 import { DEFAULT_METAD_SETTINGS as SETTINGS } from '../src/settings.ts';
 import { finish, MAX_STEP_CHARACTERS, StepMeter } from '../src/steps.ts';
 

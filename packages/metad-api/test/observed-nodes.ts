@@ -1,6 +1,6 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { onTestFinished } from 'vitest';
-import type { AppliedState, GuestRequests, Reader, Rollout } from '../src/client/audience.ts';
+import type { AppliedState, GuestRequests, Reader, Rollout } from '../src/client/delivery.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../src/metad-apps.ts';
 import type { Replica } from '../src/replica.ts';
 import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../src/settings.ts';

@@ -1,6 +1,6 @@
 import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
-import type { Reader } from '../src/client/audience.ts';
+import type { Reader } from '../src/client/delivery.ts';
 import { ManagePort } from './manage-port.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import { TestNode } from './test-node.ts';

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import type { AccessEntry } from '../src/requests/recorder.ts';
-import { RequestLog } from '../src/requests/request-log.ts';
+import type { AccessEntry } from '../src/delivery/request-log/recorder.ts';
+import { RequestLog } from '../src/delivery/request-log/request-log.ts';
 import { ObservedNode, sentBy } from './observed-nodes.ts';
 import { NEUTRON_SECRET, viaNeutron } from './tenant-node.ts';
 import { NOT_FOUND } from './test-node.ts';

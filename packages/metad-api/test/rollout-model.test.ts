@@ -2,7 +2,7 @@ import { type ContentCommand, isAtOrBelow, type Operations, type Version, writeO
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../test/effort.ts';
-import { REQUEST_LIMITS } from '../src/requests/room.ts';
+import { REQUEST_LIMITS } from '../src/delivery/request-log/quota.ts';
 import { ModelGuests, markOf } from './model-guests.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import { WORLDS, type World } from './wait-worlds.ts';

@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { expect, test } from 'vitest';
+import { REQUEST_LIMITS } from '../src/delivery/request-log/quota.ts';
 import type { Replica } from '../src/replica.ts';
-import { REQUEST_LIMITS } from '../src/requests/room.ts';
 import { ObservedNode, sentBy } from './observed-nodes.ts';
 import { settle } from './test-node.ts';
 import { TestStream } from './test-stream.ts';

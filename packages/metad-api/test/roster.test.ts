@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { FleetStates, RosterHost, RosterPage } from '../src/client/roster.ts';
-import { Recent } from '../src/manage/roster/recent.ts';
+import type { FleetStates, RosterHost, RosterPage } from '../src/client/delivery-states.ts';
+import { Recent } from '../src/delivery/states/recent.ts';
 import { ObservedNode } from './observed-nodes.ts';
 import { PROXY, viaProxy } from './tenant-node.ts';
 import { ManualClock } from './test-node.ts';

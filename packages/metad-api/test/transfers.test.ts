@@ -5,7 +5,7 @@ import type { ApiRequest } from '../src/http/api-request.ts';
 import { Budget, claimantAt } from '../src/http/budget.ts';
 import { readBody } from '../src/http/read-body.ts';
 import { Transfers } from '../src/http/transfers.ts';
-import { webBody } from '../src/routes/web-exchange.ts';
+import { webBody } from '../src/routing/web-exchange.ts';
 import { listening } from './listening.ts';
 import { TestNode } from './test-node.ts';
 

@@ -9,7 +9,7 @@ import {
   type Roster,
   type SignedRoster,
   signRoster,
-} from '../../../packages/cluster-api/src/server/invitations/roster.ts';
+} from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
 import {
   Dialogue,
   LEARNER,

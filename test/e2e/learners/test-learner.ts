@@ -12,7 +12,7 @@ import {
   learnerIdOf,
   newSecret,
 } from '../../../packages/cluster-api/src/server/invitations/key-pair.ts';
-import type { Roster } from '../../../packages/cluster-api/src/server/invitations/roster.ts';
+import type { Roster } from '../../../packages/cluster-api/src/server/invitations/voter-list.ts';
 import type { Verdict } from '../../../packages/cluster-api/src/server/peers/invited/dialogue.ts';
 import {
   dialEncrypted,

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cargo } from '../../../packages/cluster-api/src/tools/metadctl/imports/cargo.ts';
+import { Cargo } from '../../../packages/cluster-api/src/tools/metadctl/imports/import-buffer.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';

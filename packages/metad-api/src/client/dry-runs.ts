@@ -1,6 +1,6 @@
 import { isString, warningDetailsOf } from './answer.ts';
-import type { Reach } from './audience.ts';
 import type { CallOptions } from './call.ts';
+import type { Reach } from './delivery.ts';
 import {
   type Batch,
   type BatchOperation,

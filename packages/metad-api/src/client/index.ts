@@ -1,4 +1,7 @@
 export type { MetadataState, MetadataTree, MetadataValue } from './answer.ts';
+export type { CallOptions } from './call.ts';
+export type { Claim, ClaimStep } from './claim.ts';
+export type { ConnectionOptions } from './connection.ts';
 export type {
   AppliedOptions,
   AppliedState,
@@ -13,10 +16,20 @@ export type {
   RolloutOptions,
   RolloutState,
   SilentNode,
-} from './audience.ts';
-export type { CallOptions } from './call.ts';
-export type { Claim, ClaimStep } from './claim.ts';
-export type { ConnectionOptions } from './connection.ts';
+} from './delivery.ts';
+export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './delivery-activity.ts';
+export type { GuestCounts, NetworkGuests, RefusalCause } from './delivery-guests.ts';
+export type {
+  FleetStates,
+  HostStanding,
+  HostState,
+  RosterHost,
+  RosterOptions,
+  RosterPage,
+  RosterSort,
+  StateCounts,
+  StateFilter,
+} from './delivery-states.ts';
 export type {
   AccessRule,
   Batch,
@@ -42,8 +55,6 @@ export type {
   ValueList,
   WritePreview,
 } from './dry-runs.ts';
-export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './fleet.ts';
-export type { GuestCounts, NetworkGuests, RefusalCause } from './guests.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,
@@ -129,15 +140,4 @@ export type {
 export { MetadClient, type MetadClientOptions, type ReadOptions } from './metad-client.ts';
 export { MetadError, type MetadErrorKind } from './metad-error.ts';
 export type { ProblemDetails, Remedy, Warned } from './problem-details.ts';
-export type {
-  FleetStates,
-  HostStanding,
-  HostState,
-  RosterHost,
-  RosterOptions,
-  RosterPage,
-  RosterSort,
-  StateCounts,
-  StateFilter,
-} from './roster.ts';
 export type { ClaimOptions, WatchFailure, WatchOptions } from './watch.ts';

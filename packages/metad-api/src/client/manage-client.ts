@@ -1,6 +1,7 @@
 import type { MetadataState } from './answer.ts';
-import { Audience } from './audience.ts';
 import type { CallOptions } from './call.ts';
+import { Audience } from './delivery.ts';
+import { Fleet } from './delivery-activity.ts';
 import {
   type Batch,
   type BatchOperation,
@@ -17,7 +18,6 @@ import {
 } from './documents.ts';
 import { DryRuns } from './dry-runs.ts';
 import { nameList, targetOf } from './exchange.ts';
-import { Fleet } from './fleet.ts';
 import {
   expectDocument,
   expectState,

@@ -1,5 +1,7 @@
 import { ROOT, type Version } from '@metad/kv-store';
 import type { ReportPart } from '@metad/kv-store/internal';
+import { readClaim } from '../delivery/request-log/claims.ts';
+import type { Recorder } from '../delivery/request-log/recorder.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
@@ -39,8 +41,6 @@ import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
 import type { Freshness, Verdict } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
-import { readClaim } from '../requests/claims.ts';
-import type { Recorder } from '../requests/recorder.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
 import { EC2_TOKEN_HEADER, type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
 import type { MetadSettings } from '../settings.ts';

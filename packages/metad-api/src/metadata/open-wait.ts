@@ -1,5 +1,5 @@
 import type { Version } from '@metad/kv-store';
-import type { OpenRequest } from '../requests/client-record.ts';
+import type { OpenRequest } from '../delivery/request-log/client-record.ts';
 import type { Waiter } from '../wait/waiter.ts';
 
 /** A long poll in the request log. */

@@ -1,5 +1,7 @@
 import { isAtOrBelow, type Version } from '@metad/kv-store';
 import { assert } from '@metad/raft-core';
+import type { OpenRequest } from '../delivery/request-log/client-record.ts';
+import type { Recorder, Visit } from '../delivery/request-log/recorder.ts';
 import type { Caller } from '../hosts/callers.ts';
 import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
@@ -18,8 +20,6 @@ import { readPreviousVersion } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import { problemAnswer } from '../render/render.ts';
-import type { OpenRequest } from '../requests/client-record.ts';
-import type { Recorder, Visit } from '../requests/recorder.ts';
 import type { OpenPasses } from '../sessions/open-passes.ts';
 import { PASS_ENDED, type Pass, type PassEnd, type Sessions } from '../sessions/sessions.ts';
 import { SELF } from '../view/mapping.ts';

@@ -1,9 +1,9 @@
 import type { Next } from 'hono';
 import { findLack } from '../credentials/permission.ts';
 import { INTERNAL_ERROR, type Problem } from '../http/problem.ts';
-import type { PortContext } from '../routes/context.ts';
-import { withdrawalBetween } from '../routes/guard.ts';
-import { respond } from '../routes/respond.ts';
+import type { PortContext } from '../routing/context.ts';
+import { withdrawalBetween } from '../routing/guard.ts';
+import { respond } from '../routing/respond.ts';
 
 /** How soon a request that is only waiting learns of a withdrawal. Nothing is sent to it in between. */
 const CHECK_INTERVAL_MS = 200;

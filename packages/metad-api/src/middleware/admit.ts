@@ -1,7 +1,7 @@
 import type { MiddlewareHandler } from 'hono';
-import type { PortEnv } from '../routes/context.ts';
-import type { Endpoints } from '../routes/endpoints.ts';
-import { respond } from '../routes/respond.ts';
+import type { PortEnv } from '../routing/context.ts';
+import type { Endpoints } from '../routing/endpoints.ts';
+import { respond } from '../routing/respond.ts';
 import { authenticate, authorize, endOnWithdrawal } from './access.ts';
 import { takeBody } from './body.ts';
 import { checkTarget } from './target.ts';

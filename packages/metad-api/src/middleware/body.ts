@@ -1,9 +1,9 @@
 import type { Problem } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
-import type { PortContext } from '../routes/context.ts';
-import type { JsonValue } from '../routes/json-body.ts';
-import { shapeLimits } from '../routes/json-shape.ts';
-import { parseInSteps } from '../routes/large-json.ts';
+import type { PortContext } from '../routing/context.ts';
+import type { JsonValue } from '../routing/json-body.ts';
+import { shapeLimits } from '../routing/json-shape.ts';
+import { parseInSteps } from '../routing/large-json.ts';
 import { inTurns } from '../steps.ts';
 
 const JSON_TYPE = 'application/json';

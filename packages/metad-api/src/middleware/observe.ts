@@ -8,11 +8,11 @@ import { waitRoute } from '../http/observer.ts';
 import { STATUS_OF } from '../http/problem.ts';
 import { isPretty, isWait } from '../http/query-options.ts';
 import { splitTarget } from '../http/target.ts';
-import { isAdded } from '../routes/add-route.ts';
-import type { PortContext, PortEnv, PortOptions } from '../routes/context.ts';
-import type { Endpoints } from '../routes/endpoints.ts';
-import { spellHeaders } from '../routes/header-case.ts';
-import { apiRequestOf, targetOf } from '../routes/web-exchange.ts';
+import { isAdded } from '../routing/add-route.ts';
+import type { PortContext, PortEnv, PortOptions } from '../routing/context.ts';
+import type { Endpoints } from '../routing/endpoints.ts';
+import { spellHeaders } from '../routing/header-case.ts';
+import { apiRequestOf, targetOf } from '../routing/web-exchange.ts';
 
 /** `observe` and `admit`. */
 const OWN_MIDDLEWARES = 2;

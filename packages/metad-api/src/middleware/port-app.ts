@@ -2,12 +2,12 @@ import { OpenAPIHono } from '@hono/zod-openapi';
 import { HTTPException } from 'hono/http-exception';
 import { INTERNAL_ERROR, NOT_FOUND } from '../http/problem.ts';
 import { splitTarget } from '../http/target.ts';
-import type { PortApp, PortEnv, PortOptions } from '../routes/context.ts';
-import { Endpoints } from '../routes/endpoints.ts';
-import { invalidDocument, invalidParameter } from '../routes/invalid.ts';
-import { openApiRoute } from '../routes/openapi.ts';
-import { respond } from '../routes/respond.ts';
-import { targetOf } from '../routes/web-exchange.ts';
+import type { PortApp, PortEnv, PortOptions } from '../routing/context.ts';
+import { Endpoints } from '../routing/endpoints.ts';
+import { invalidDocument, invalidParameter } from '../routing/invalid.ts';
+import { openApiRoute } from '../routing/openapi.ts';
+import { respond } from '../routing/respond.ts';
+import { targetOf } from '../routing/web-exchange.ts';
 import { admit } from './admit.ts';
 import { observe } from './observe.ts';
 

@@ -2,9 +2,9 @@ import { ROOT } from '@metad/kv-store';
 import { allows } from '../credentials/credential.ts';
 import { badParameter, badRequest, type Problem } from '../http/problem.ts';
 import { findPathProblem, splitTarget } from '../http/target.ts';
-import type { Endpoint, PortContext } from '../routes/context.ts';
-import type { Endpoints } from '../routes/endpoints.ts';
-import { namesIn } from '../routes/schemas.ts';
+import type { Endpoint, PortContext } from '../routing/context.ts';
+import type { Endpoints } from '../routing/endpoints.ts';
+import { namesIn } from '../routing/schemas.ts';
 
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
+import type { Bookmark } from '../delivery/request-log/client-record.ts';
 import type { Answer, Body } from '../http/answer.ts';
-import type { Bookmark } from '../requests/client-record.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
 import { type ClientProfile, followsRanges } from '../view/client-profiles.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';

@@ -1,7 +1,7 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import type { CacheNotes } from '../delivery/request-log/client-record.ts';
 import type { Form } from '../http/negotiate.ts';
 import { nameOf } from '../render/render.ts';
-import type { CacheNotes } from '../requests/client-record.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Access } from '../view/access.ts';
 import type { ClientProfile } from '../view/client-profiles.ts';

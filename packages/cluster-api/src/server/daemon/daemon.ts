@@ -8,7 +8,7 @@ import { cacheSizes } from '../config/cache-sizes.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { withTokenLists } from '../config/single-tokens.ts';
 import { takeSample } from '../node/consensus/sample.ts';
-import { HeldRoom } from '../node/disk/held-room.ts';
+import { HeldRoom } from '../node/disk/reserve-file.ts';
 import { refuseQuarantined, restoreIfAsked } from '../node/membership/data-directory.ts';
 import { withLearnerId } from '../node/membership/own-invitation.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';

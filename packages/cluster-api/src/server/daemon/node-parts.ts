@@ -22,7 +22,7 @@ import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
 import { SyncProbe } from '../node/disk/sync-probe.ts';
 import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
 import type { Replicated } from '../node/learners/replicated.ts';
-import { Rosters } from '../node/learners/rosters.ts';
+import { Rosters } from '../node/learners/voter-lists.ts';
 import { lostCommitMessage, quarantineMessage } from '../node/membership/data-directory.ts';
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { OwnMembership } from '../node/membership/own-membership.ts';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { KEY } from './key-pair.ts';
-import { ROSTER } from './roster.ts';
+import { ROSTER } from './voter-list.ts';
 
 const INVITATION = z.object({ secret: KEY, roster: ROSTER });
 

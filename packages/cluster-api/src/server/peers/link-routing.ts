@@ -7,7 +7,7 @@ import type { PeerLink } from './link.ts';
 import type { SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { DigestMark } from './wire/frame.ts';
-import { silent } from './wire/survey-call.ts';
+import { silent } from './wire/peer-query-call.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 /** The links that invited learners open with this node. */

@@ -21,8 +21,8 @@ import {
   type PeerFrame,
 } from './wire/frame.ts';
 import { messageBytesAtMost } from './wire/message-codec.ts';
+import { silent } from './wire/peer-query-call.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
-import { silent } from './wire/survey-call.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 export type LinkHandlers = Pick<

@@ -19,12 +19,12 @@ import {
   type Ways,
 } from '../../server/for-tools.ts';
 import { formatBytes } from '../shared/text.ts';
+import { isDirectory, isUrl } from './backup-targets/backup-target.ts';
 import { backUp } from './backups/backup.ts';
 import { CommandError, EXIT } from './command/command-error.ts';
 import { ContextFile } from './command/context-file.ts';
 import type { ProgramOptions } from './command/manage-command.ts';
 import { formatTable } from './command/output.ts';
-import { isDirectory, isUrl } from './places/place.ts';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
 const PROBE_TIMEOUT_MS = 3_000;

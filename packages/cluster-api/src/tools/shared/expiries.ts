@@ -1,6 +1,6 @@
 import type { Expiry } from '@metad/metad-api/client';
-import type { Fault } from './ailments.ts';
 import { type ClusterView, listNodes } from './cluster-view.ts';
+import type { Fault } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
 /** `when` is like `expires in 3d`. `nodes` have reported it. */

@@ -5,7 +5,7 @@ import {
   type NetworkGuests,
   type RefusalCause,
 } from '@metad/metad-api/client';
-import type { Fault } from './ailments.ts';
+import type { Fault } from './member-checks.ts';
 import { printable } from './text.ts';
 
 const MAX_NAMED_NETWORKS = 10;

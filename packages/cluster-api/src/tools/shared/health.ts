@@ -1,4 +1,16 @@
 import {
+  type ClusterView,
+  describeTolerance,
+  isClosed,
+  isStuck,
+  listNodes,
+  type Member,
+  spareVoters,
+} from './cluster-view.ts';
+import { findExpiryFaults } from './expiries.ts';
+import { findInvitedFaults, findRefusedFaults } from './invited.ts';
+import { findBackupFaults } from './last-backup.ts';
+import {
   BAD_DISK,
   CLOSED,
   diagnose,
@@ -12,19 +24,7 @@ import {
   START_EMPTY,
   STUCK,
   UNREACHABLE,
-} from './ailments.ts';
-import {
-  type ClusterView,
-  describeTolerance,
-  isClosed,
-  isStuck,
-  listNodes,
-  type Member,
-  spareVoters,
-} from './cluster-view.ts';
-import { findExpiryFaults } from './expiries.ts';
-import { findInvitedFaults, findRefusedFaults } from './invited.ts';
-import { findBackupFaults } from './last-backup.ts';
+} from './member-checks.ts';
 import { formatBytes } from './text.ts';
 
 export interface Finding extends Partial<Fault> {

@@ -1,5 +1,5 @@
-import { type Ailment, BAD_DISK, FAR_BEHIND, type Fault, hasWrongClock, STUCK } from './ailments.ts';
 import { type ClusterView, hasCaughtUp, type InvitedMember, listNodes } from './cluster-view.ts';
+import { type Ailment, BAD_DISK, FAR_BEHIND, type Fault, hasWrongClock, STUCK } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
 /** One way in which an invited learner can be unwell. Its texts quote nothing that a learner says, so many share one line. */

@@ -1,6 +1,6 @@
 import type { LastBackup } from '@metad/metad-api/client';
-import type { Fault } from './ailments.ts';
 import type { ClusterView } from './cluster-view.ts';
+import type { Fault } from './member-checks.ts';
 import { formatSpan, printable } from './text.ts';
 
 /** The record of the leader, or else of the member that has applied most. Nodes up to release 0.4.0 report none. */

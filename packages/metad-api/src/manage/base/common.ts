@@ -1,5 +1,7 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
+import type { Observations } from '../../delivery/peer-queries/observations.ts';
+import type { Scans } from '../../delivery/scan/scans.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
@@ -12,10 +14,9 @@ import type { TreeAnswers, TreeQuestion } from '../../read/tree-answers.ts';
 import type { Document } from '../../render/document.ts';
 import { nameOf, problemAnswer, renderDocument } from '../../render/render.ts';
 import type { Replica } from '../../replica.ts';
-import type { Observations } from '../../requests/observations.ts';
-import type { Content, PortContext, ProblemForm, RequestVariables } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { CONSISTENCY, queryOf, wholeNumber } from '../../routes/schemas.ts';
+import type { Content, PortContext, ProblemForm, RequestVariables } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import { CONSISTENCY, queryOf, wholeNumber } from '../../routing/schemas.ts';
 import type { Sessions } from '../../sessions/sessions.ts';
 import type { MetadSettings } from '../../settings.ts';
 import type { Steps } from '../../steps.ts';
@@ -23,9 +24,8 @@ import type { ClientProfiles } from '../../view/client-profiles.ts';
 import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import type { Crossings } from '../crossings/crossings.ts';
-import type { Scans } from '../delivery/scans.ts';
 import { findLevelProblem } from '../hosts/level.ts';
+import type { Crossings } from '../isolation/isolation-warnings.ts';
 import { DETAILS } from './details-schema.ts';
 
 /** The parts of a node that the routes of the manage port use. */

@@ -16,7 +16,7 @@ import {
   type JsonScalar,
   type JsonValue,
   SentNumber,
-} from '../../routes/json-body.ts';
+} from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';
 import type { WriteSize } from './write-size.ts';

@@ -1,7 +1,7 @@
 import type { AccessRule, Leaf } from '@metad/kv-store';
 import { z } from 'zod';
 import { type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
-import { isJsonObject, type JsonValue } from '../../routes/json-body.ts';
+import { isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import { SELF } from '../../view/mapping.ts';
 import { MAPPING, mappingLeaves } from './mapping-tree.ts';

@@ -3,7 +3,7 @@ import { DEFAULT_NETWORK, networkPath } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { describePathExcess, findPathExcess } from '../../http/target.ts';
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../../routes/json-body.ts';
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 import type { LeafLimits, TreeKind } from './tree-commands.ts';

@@ -2,7 +2,7 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { canonicalClient, EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
-import type { PortContext } from '../../routes/context.ts';
+import type { PortContext } from '../../routing/context.ts';
 
 /** The parameter `network` of a request. Null if it has none. */
 export type NamedNetwork = string | null;

@@ -2,7 +2,7 @@ import type { AccessRule, ContentCommand } from '@metad/kv-store';
 import { z } from 'zod';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
 import { type PathLimits, readPath } from '../../http/target.ts';
-import { isJsonArray, isJsonObject, type JsonValue } from '../../routes/json-body.ts';
+import { isJsonArray, isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import type { StepMeter, Steps } from '../../steps.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 

@@ -1,7 +1,7 @@
 import { type ContentCommand, joinPath, type Leaf, ROOT, type TreeName } from '@metad/kv-store';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import type { PathLimits } from '../../http/target.ts';
-import type { JsonValue } from '../../routes/json-body.ts';
+import type { JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import type { WriteSize } from './write-size.ts';
 

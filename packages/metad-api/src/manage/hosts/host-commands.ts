@@ -15,8 +15,8 @@ import {
   tooLarge,
 } from '../../http/problem.ts';
 import { HOST_IDENTITY, IDENTITY_SHAPE, storedIdentity } from '../../identity/host-identity.ts';
-import { checkDocument, findOtherName } from '../../routes/invalid.ts';
-import type { JsonValue } from '../../routes/json-body.ts';
+import { checkDocument, findOtherName } from '../../routing/invalid.ts';
+import type { JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import { dataTree } from '../commands/data-tree.ts';
 import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../commands/grant.ts';

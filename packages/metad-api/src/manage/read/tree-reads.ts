@@ -28,7 +28,7 @@ import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
 import { foundIn } from '../../render/read-result.ts';
 import { nameOf } from '../../render/render.ts';
-import type { RequestVariables, Result } from '../../routes/context.ts';
+import type { RequestVariables, Result } from '../../routing/context.ts';
 import type { Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
 import type { NamedChange } from '../../wait/change-window.ts';

@@ -18,11 +18,11 @@ import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/p
 import { findPathProblem, findWrittenExcess } from '../../http/target.ts';
 import { type Document, record } from '../../render/document.ts';
 import { clusterTimeOf } from '../../replica.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp } from '../../routes/context.ts';
-import { FEW_VALUES } from '../../routes/json-shape.ts';
-import { respond } from '../../routes/respond.ts';
-import { jsonBody, needs, queryOf, response } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp } from '../../routing/context.ts';
+import { FEW_VALUES } from '../../routing/json-shape.ts';
+import { respond } from '../../routing/respond.ts';
+import { jsonBody, needs, queryOf, response } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
 import {

@@ -3,11 +3,11 @@ import { canonicalPath, isAtOrBelow, ROOT, version as versionOf } from '@metad/k
 import { z } from 'zod';
 import { badRequest } from '../../http/problem.ts';
 import { findPathProblem } from '../../http/target.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp } from '../../routes/context.ts';
-import { FEW_VALUES } from '../../routes/json-shape.ts';
-import { respond } from '../../routes/respond.ts';
-import { jsonBody, needs, queryOf, REST, response, SWITCH } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp } from '../../routing/context.ts';
+import { FEW_VALUES } from '../../routing/json-shape.ts';
+import { respond } from '../../routing/respond.ts';
+import { jsonBody, needs, queryOf, REST, response, SWITCH } from '../../routing/schemas.ts';
 import {
   answerDocument,
   documentContent,

@@ -13,10 +13,10 @@ import { badRequest, type Checked, ok } from '../../http/problem.ts';
 import type { Reading, TreeQuestion } from '../../read/tree-answers.ts';
 import { type Document, record } from '../../render/document.ts';
 import { nameOf } from '../../render/render.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp, PortContext, RequestVariables, Result } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp, PortContext, RequestVariables, Result } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import { needs, queryOf, response } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
 import {

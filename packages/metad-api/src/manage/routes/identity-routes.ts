@@ -26,11 +26,11 @@ import {
 import { type Document, record } from '../../render/document.ts';
 import { problemAnswer } from '../../render/render.ts';
 import { clusterTimeOf } from '../../replica.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp, PortContext } from '../../routes/context.ts';
-import { FEW_VALUES } from '../../routes/json-shape.ts';
-import { respond } from '../../routes/respond.ts';
-import { jsonBody, needs, queryOf, response } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp, PortContext } from '../../routing/context.ts';
+import { FEW_VALUES } from '../../routing/json-shape.ts';
+import { respond } from '../../routing/respond.ts';
+import { jsonBody, needs, queryOf, response } from '../../routing/schemas.ts';
 import {
   documentAnswer,
   documentContent,

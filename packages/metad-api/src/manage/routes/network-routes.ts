@@ -7,12 +7,12 @@ import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp, PortContext, Result } from '../../routes/context.ts';
-import { findOtherName } from '../../routes/invalid.ts';
-import { FEW_VALUES } from '../../routes/json-shape.ts';
-import { respond } from '../../routes/respond.ts';
-import { jsonBody, needs, queryOf, response, wholeNumber } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp, PortContext, Result } from '../../routing/context.ts';
+import { findOtherName } from '../../routing/invalid.ts';
+import { FEW_VALUES } from '../../routing/json-shape.ts';
+import { respond } from '../../routing/respond.ts';
+import { jsonBody, needs, queryOf, response, wholeNumber } from '../../routing/schemas.ts';
 import { keyCommands } from '../../sessions/policy.ts';
 import { nextTurn, type Steps } from '../../steps.ts';
 import {

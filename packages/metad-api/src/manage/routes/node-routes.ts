@@ -2,10 +2,10 @@ import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { type Answer, answerOf } from '../../http/answer.ts';
 import type { Replica } from '../../replica.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, response } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import { needs, response } from '../../routing/schemas.ts';
 import type { ManageParts } from '../base/common.ts';
 
 /** Renders the metrics of the node. */

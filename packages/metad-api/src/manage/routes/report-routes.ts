@@ -6,10 +6,10 @@ import { readNetwork } from '../../hosts/networks.ts';
 import type { BootReport } from '../../hosts/report-body.ts';
 import { type Checked, ok, refuse } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp, PortContext } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, response } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp, PortContext } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import { needs, queryOf, response } from '../../routing/schemas.ts';
 import {
   cursorOf,
   documentAnswer,

@@ -3,10 +3,10 @@ import { parentOf, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp, PortContext } from '../../routes/context.ts';
-import { respond } from '../../routes/respond.ts';
-import { needs, queryOf, REST, response } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp, PortContext } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import { needs, queryOf, REST, response } from '../../routing/schemas.ts';
 import { LOOK_LEAVES, StepMeter, type Steps } from '../../steps.ts';
 import {
   answerDocument,

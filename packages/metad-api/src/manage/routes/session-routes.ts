@@ -4,11 +4,11 @@ import { findSessionProblem, tokensDropped } from '../../hosts/networks.ts';
 import { canonicalClient } from '../../http/client-name.ts';
 import { type Problem, tooLarge } from '../../http/problem.ts';
 import { record } from '../../render/document.ts';
-import { addRoute } from '../../routes/add-route.ts';
-import type { PortApp, PortContext } from '../../routes/context.ts';
-import { FEW_VALUES } from '../../routes/json-shape.ts';
-import { respond } from '../../routes/respond.ts';
-import { jsonBody, needs, queryOf, response } from '../../routes/schemas.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp, PortContext } from '../../routing/context.ts';
+import { FEW_VALUES } from '../../routing/json-shape.ts';
+import { respond } from '../../routing/respond.ts';
+import { jsonBody, needs, queryOf, response } from '../../routing/schemas.ts';
 import { MODE, type PolicyChange, settingsFor } from '../../sessions/policy.ts';
 import {
   documentAnswer,

@@ -1,14 +1,14 @@
 import type { Preview } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { Reach } from '../../client/audience.ts';
+import type { Reach } from '../../client/delivery.ts';
 import type { Identity } from '../../credentials/credential.ts';
+import type { Forecast } from '../../delivery/reach/reach.ts';
 import { type Document, documentOf, record } from '../../render/document.ts';
-import { queryOf, response, type ShapeOf, SWITCH } from '../../routes/schemas.ts';
+import { queryOf, response, type ShapeOf, SWITCH } from '../../routing/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY } from '../base/common.ts';
 import { DETAILS } from '../base/details-schema.ts';
 import { detailsOf, textOf } from '../base/warning-list.ts';
-import type { Forecast } from '../forecast/forecast.ts';
 import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from '../history/changes.ts';
 import { mayReadChange } from '../history/history-scope.ts';
 import type { Review } from './write-review.ts';

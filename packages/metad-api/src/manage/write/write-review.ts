@@ -4,8 +4,8 @@ import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from 
 import type { ManageParts } from '../base/common.ts';
 import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
-import { hasHandover } from '../crossings/own-machines.ts';
 import { warningsOfFiles } from '../hosts/file-warnings.ts';
+import { hasHandover } from '../isolation/own-machines.ts';
 import { warningsOf } from './warnings.ts';
 
 /** What the sender learns of a write that is applied, or would be. */

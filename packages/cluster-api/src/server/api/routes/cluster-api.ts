@@ -69,7 +69,7 @@ export class ClusterApi {
   async sampleCalendar(sample: MetricRegistry): Promise<void> {
     const [{ calendarOf }, { sampleCalendar }, { readLastBackup, sampleLastBackup }] = await Promise.all([
       import('./node-status.ts'),
-      import('./calendar.ts'),
+      import('./expiries.ts'),
       import('./last-backup.ts'),
     ]);
     const { node, now, state } = this.#parts;

@@ -15,7 +15,7 @@ import {
   stateOf,
 } from '../../node/learners/invitations.ts';
 import { type Replicated, write } from '../../node/learners/replicated.ts';
-import type { Rosters } from '../../node/learners/rosters.ts';
+import type { Rosters } from '../../node/learners/voter-lists.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
 type Terms = Pick<StoredInvitation, 'uses' | 'removeAfterMs' | 'reports' | 'tokens'> & {

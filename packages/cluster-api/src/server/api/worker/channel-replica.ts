@@ -33,7 +33,7 @@ import {
   type ToHttp,
 } from './messages.ts';
 import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
-import { SurveyChannel } from './survey-channel.ts';
+import { SurveyChannel } from './peer-query-channel.ts';
 
 /** The replica in the HTTP thread. It reads the state itself, and sends everything else to the consensus thread. */
 export class ChannelReplica implements Replica {

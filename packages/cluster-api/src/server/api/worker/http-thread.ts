@@ -13,7 +13,7 @@ import type { WriteTrace } from '../../node/metrics/write-trace.ts';
 import { OpenCalls } from '../../peers/open-calls.ts';
 import type { TcpTransport } from '../../peers/tcp-transport.ts';
 import type { CallOutcome } from '../../peers/wire/call.ts';
-import { silent } from '../../peers/wire/survey-call.ts';
+import { silent } from '../../peers/wire/peer-query-call.ts';
 import { type TokenOutcome, unsigned } from '../../peers/wire/token-call.ts';
 import { HTTP_THREAD_HEAP } from '../../process/heap.ts';
 import { startLogThread } from '../../process/log-output.ts';
@@ -33,7 +33,7 @@ import {
 } from './messages.ts';
 import { Outbox } from './outbox.ts';
 import { unpackProposals } from './packing.ts';
-import { SURVEY_TIMEOUT_MS, SurveyChannel } from './survey-channel.ts';
+import { SURVEY_TIMEOUT_MS, SurveyChannel } from './peer-query-channel.ts';
 
 /** How long a voter may take to sign a token. It may have to wait for an election. */
 const TOKEN_TIMEOUT_MS = 2500;

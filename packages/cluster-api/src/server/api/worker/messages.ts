@@ -6,7 +6,7 @@ import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
-import type { SurveyMessage } from './survey-channel.ts';
+import type { SurveyMessage } from './peer-query-channel.ts';
 
 /** The HTTP thread starts with this. It can open its ports, but not serve yet. */
 export interface HttpThreadData {

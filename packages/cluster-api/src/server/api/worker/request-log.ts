@@ -1,7 +1,7 @@
 import type { AccessEntry, MetadApps } from '@metad/metad-api';
-import { silent } from '../../peers/wire/survey-call.ts';
+import { silent } from '../../peers/wire/peer-query-call.ts';
 import type { Logger } from '../../process/logger.ts';
-import type { SurveyChannel } from './survey-channel.ts';
+import type { SurveyChannel } from './peer-query-channel.ts';
 
 /** Returns what writes the access log. An operator has asked for it, so the log level does not apply. */
 export function accessLog(logger: Logger): (entry: AccessEntry) => void {

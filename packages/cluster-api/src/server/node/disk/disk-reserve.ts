@@ -1,6 +1,6 @@
 import { statfsSync } from 'node:fs';
 import { type FileRoom, type Store, unlessFull } from '@metad/kv-store';
-import { HeldRoom } from './held-room.ts';
+import { HeldRoom } from './reserve-file.ts';
 
 /** The room on a node's disk when it was last checked. */
 export interface DiskRoom {

@@ -17,8 +17,8 @@ import { Admissions } from './admissions.ts';
 import { judgeClaim, readInvitation, stateOf } from './invitations.ts';
 import { LearnerRights, type RightsOptions } from './learner-rights.ts';
 import type { Replicated } from './replicated.ts';
-import { RosterKeeper } from './roster-keeper.ts';
-import type { Rosters } from './rosters.ts';
+import { RosterKeeper } from './voter-list-keeper.ts';
+import type { Rosters } from './voter-lists.ts';
 
 export const NODE_KEY_FILE = 'node-key';
 

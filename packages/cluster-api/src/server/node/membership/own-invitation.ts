@@ -7,7 +7,7 @@ import { LEARNER_KEY_FILE } from '../../config/invited-start.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Invitation } from '../../invitations/invitation-text.ts';
 import { KeyPair, learnerIdOf } from '../../invitations/key-pair.ts';
-import { ROSTER, type Roster } from '../../invitations/roster.ts';
+import { ROSTER, type Roster } from '../../invitations/voter-list.ts';
 import type { Trust } from '../../peers/invited/greet-voter.ts';
 import { IdentityError } from './identity.ts';
 

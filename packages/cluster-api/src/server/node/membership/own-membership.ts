@@ -9,7 +9,7 @@ import { problemOf } from '../calls/problem.ts';
 import type { Node } from '../consensus/node.ts';
 import { readInvitation, stateOf } from '../learners/invitations.ts';
 import type { Replicated } from '../learners/replicated.ts';
-import type { Rosters } from '../learners/rosters.ts';
+import type { Rosters } from '../learners/voter-lists.ts';
 import { IdentityError } from './identity.ts';
 import { firstRoster, openLearnerKey, SavedRoster } from './own-invitation.ts';
 import { SavedRefusal } from './saved-refusal.ts';

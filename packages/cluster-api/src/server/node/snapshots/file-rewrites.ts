@@ -5,7 +5,7 @@ import type { LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { Node } from '../consensus/node.ts';
 import type { LayoutConversion } from './layout-conversion.ts';
-import type { LogUpkeep } from './log-upkeep.ts';
+import type { LogUpkeep } from './log-compaction.ts';
 import type { SnapshotSender } from './sender.ts';
 
 export interface FileRewritesOptions {

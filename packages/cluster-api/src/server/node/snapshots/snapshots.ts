@@ -11,7 +11,7 @@ import { SnapshotBuilds } from './builds.ts';
 import { FileRewrites } from './file-rewrites.ts';
 import { LayoutConversion } from './layout-conversion.ts';
 import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
-import { LogUpkeep } from './log-upkeep.ts';
+import { LogUpkeep } from './log-compaction.ts';
 import { SnapshotReceiving } from './receiving.ts';
 import { SnapshotSender } from './sender.ts';
 

@@ -1,7 +1,7 @@
 import { LAST_FEATURE_LEVEL } from '@metad/kv-store';
 import { z } from 'zod';
 import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from '../../invitations/key-pair.ts';
-import { SIGNED_ROSTER } from '../../invitations/roster.ts';
+import { SIGNED_ROSTER } from '../../invitations/voter-list.ts';
 import { bindingOf } from '../../tls/connect.ts';
 import type { LinkProof } from '../handshake/link-proof.ts';
 import type { Encrypted } from './encrypt.ts';

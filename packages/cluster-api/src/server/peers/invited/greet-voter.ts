@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { ZERO_LOG_ID } from '@metad/raft-core';
 import type { KeyPair } from '../../invitations/key-pair.ts';
-import { followRosters, type Roster } from '../../invitations/roster.ts';
+import { followRosters, type Roster } from '../../invitations/voter-list.ts';
 import type { PeerIdentity } from '../handshake/peer-identity.ts';
 import { Dialogue, LEARNER, QUESTION, VERDICT, type Verdict, VOTER } from './dialogue.ts';
 import type { Encrypted } from './encrypt.ts';

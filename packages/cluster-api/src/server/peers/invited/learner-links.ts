@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { type NodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { type KeyPair, learnerIdOf } from '../../invitations/key-pair.ts';
-import type { SignedRoster } from '../../invitations/roster.ts';
+import type { SignedRoster } from '../../invitations/voter-list.ts';
 import type { PeerEvent } from '../events.ts';
 import { printable } from '../handshake/handshake.ts';
 import type { PeerIdentity } from '../handshake/peer-identity.ts';

@@ -1,7 +1,7 @@
 import type { NodeId } from '@metad/raft-core';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { KeyPair } from '../../invitations/key-pair.ts';
-import { hasKey } from '../../invitations/roster.ts';
+import { hasKey } from '../../invitations/voter-list.ts';
 import { type DialResult, PeerDialer } from '../dialer.ts';
 import type { PeerEvent } from '../events.ts';
 import { printable } from '../handshake/handshake.ts';

@@ -11,9 +11,9 @@ import {
   writeCallOutcome,
 } from './call.ts';
 import { readMessage, writeMessage } from './message-codec.ts';
+import { readSurveyOutcome, writeSurveyOutcome } from './peer-query-call.ts';
 import { readList } from './record-codec.ts';
 import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
-import { readSurveyOutcome, writeSurveyOutcome } from './survey-call.ts';
 import {
   readTokenOrder,
   readTokenOutcome,

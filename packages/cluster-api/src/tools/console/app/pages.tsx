@@ -1,8 +1,8 @@
 import type { CredentialScopes } from '@metad/metad-api/client';
 import { ClusterPage } from '../cluster/cluster-page.tsx';
 import { DataPage } from '../data/data-page.tsx';
-import { GuestsPage } from '../fleet/guests-page.tsx';
-import { HostsPage } from '../fleet/hosts-page.tsx';
+import { GuestsPage } from '../delivery/guests-page.tsx';
+import { HostsPage } from '../delivery/hosts-page.tsx';
 import { HistoryPage, VersionPage } from '../history/history-page.tsx';
 import { AddHostPage } from '../hosts/add-host.tsx';
 import { ClientPage, HostPage } from '../hosts/host-page.tsx';

@@ -1,6 +1,6 @@
 import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
 import type { RosterSort, StateFilter } from '@metad/metad-api/client';
-import { ROSTER_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/roster-order';
+import { ROSTER_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 // The place is in the fragment. So links work below any path of a proxy, and names never reach its log.

@@ -3,6 +3,8 @@ import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { removeAbandonedCopies } from '../../../common/backup-streams/temporary-copy.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
+import { inFile, isDirectory, isUrl } from '../backup-targets/backup-target.ts';
+import { Folder } from '../backup-targets/folder.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { flagOf } from '../command/flag.ts';
 import {
@@ -12,11 +14,9 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
-import { Folder } from '../places/folder.ts';
-import { inFile, isDirectory, isUrl } from '../places/place.ts';
 import { encrypterFor } from './age.ts';
 import { backUp } from './backup.ts';
-import { backUpToPlace } from './backup-to-place.ts';
+import { backUpToPlace } from './backup-to-target.ts';
 import { OBJECT_URL, placeAt, type SourceFlags } from './choose.ts';
 import { type ListFlags, list } from './list.ts';
 import { type RestoreFlags, restore } from './restore.ts';

@@ -5,9 +5,9 @@ import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import type { ManagedCluster } from '@metad/metad-api/client';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
+import { inFile, syncFolder } from '../backup-targets/backup-target.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { backupLines } from '../command/describe.ts';
-import { inFile, syncFolder } from '../places/place.ts';
 import type { Encrypt } from './age.ts';
 import { download, packed, summary, type VerifiedCopy, withVerifiedCopy, writeAnew } from './download.ts';
 

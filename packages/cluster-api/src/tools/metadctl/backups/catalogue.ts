@@ -1,5 +1,5 @@
 import type { SnapshotManifest } from '@metad/kv-store';
-import type { Place, PlacedFile } from '../places/place.ts';
+import type { Place, PlacedFile } from '../backup-targets/backup-target.ts';
 
 // The names of the backups in a place, and the choices that follow from them. No choice needs a key or a download.
 

@@ -2,11 +2,11 @@ import { readdirSync } from 'node:fs';
 import type { BackupInput } from '../../../common/backup-streams/backup-input.ts';
 import { QUARANTINE_FILE } from '../../../server/for-tools.ts';
 import { shortTime } from '../../shared/text.ts';
+import { isDirectory, isUrl, type Place } from '../backup-targets/backup-target.ts';
+import { Bucket } from '../backup-targets/bucket.ts';
+import { Folder } from '../backup-targets/folder.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
-import { Bucket } from '../places/bucket.ts';
-import { Folder } from '../places/folder.ts';
-import { isDirectory, isUrl, type Place } from '../places/place.ts';
 import { decrypterFor } from './age.ts';
 import { isFuture, listBackups, newestOf, readName, type StoredBackup } from './catalogue.ts';
 

@@ -5,9 +5,9 @@ import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatBytes } from '../../shared/text.ts';
+import { inFile, writePrivately } from '../backup-targets/backup-target.ts';
 import { CommandError } from '../command/command-error.ts';
 import { backupLines } from '../command/describe.ts';
-import { inFile, writePrivately } from '../places/place.ts';
 import type { Encrypt } from './age.ts';
 
 /** Writes a backup from a node to a new file, and verifies it. */

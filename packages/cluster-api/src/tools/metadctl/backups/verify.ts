@@ -3,6 +3,7 @@ import type { InitialState } from '@metad/raft-core';
 import { inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
 import { QuarantineError, refuseQuarantined } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
+import { isDirectory } from '../backup-targets/backup-target.ts';
 import { CommandError } from '../command/command-error.ts';
 import {
   backupLines,
@@ -13,7 +14,6 @@ import {
   table,
 } from '../command/describe.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
-import { isDirectory } from '../places/place.ts';
 import { inputFinder, isBackupFolder, type SourceFlags } from './choose.ts';
 
 /**

@@ -1,5 +1,4 @@
 import { readNodeAddress } from '../../../common/values/address.ts';
-import { CLOSED, diagnose, LATE } from '../../shared/ailments.ts';
 import {
   type ClusterView,
   describeTolerance,
@@ -11,6 +10,7 @@ import {
   type Member,
 } from '../../shared/cluster-view.ts';
 import { findOutsider } from '../../shared/health.ts';
+import { CLOSED, diagnose, LATE } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';

@@ -1,9 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { diagnose, type Fault, LATE } from '../../shared/ailments.ts';
 import { hasCaughtUp, isStuck, listNodes } from '../../shared/cluster-view.ts';
 import { findLeaderFault, findOutsider } from '../../shared/health.ts';
 import { isCatchingUp } from '../../shared/invited.ts';
+import { diagnose, type Fault, LATE } from '../../shared/member-checks.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError } from '../command/command-error.ts';
 import {

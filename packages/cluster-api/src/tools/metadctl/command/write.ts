@@ -9,9 +9,9 @@ import { printable } from '../../shared/text.ts';
 import { formatDifferences, printedChanges } from './changes.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
-import { effectLines, type Forecast, forecastOf, formatForecast } from './forecast.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
 import { previewed } from './preview.ts';
+import { effectLines, type Forecast, forecastOf, formatForecast } from './reach.ts';
 
 /** The options of every command that writes. */
 export interface WriteFlags {

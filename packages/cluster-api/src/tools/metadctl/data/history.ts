@@ -7,7 +7,6 @@ import { printable } from '../../shared/text.ts';
 import { formatDifferences, printedChanges } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
-import { forecastOf, formatForecast } from '../command/forecast.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -15,6 +14,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { previewed } from '../command/preview.ts';
+import { forecastOf, formatForecast } from '../command/reach.ts';
 import { joinWarnings, undoAdvice } from '../command/write.ts';
 import { isForbidden } from './selection.ts';
 

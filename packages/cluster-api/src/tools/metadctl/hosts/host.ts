@@ -5,7 +5,6 @@ import { refusalText } from '../../shared/problems.ts';
 import { printable } from '../../shared/text.ts';
 import { formatDifferences, printedChanges } from '../command/changes.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
-import { forecastOf, formatForecast } from '../command/forecast.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -13,6 +12,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { previewed } from '../command/preview.ts';
+import { forecastOf, formatForecast } from '../command/reach.ts';
 import { expectLevel } from '../grants/level.ts';
 import { parseAddress } from '../grants/names.ts';
 import { addCommand } from './host-add.ts';

@@ -3,8 +3,8 @@ import { ROOT } from '@metad/kv-store';
 import { z } from 'zod';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { showProgress } from '../command/progress.ts';
-import type { Cargo } from './cargo.ts';
 import { type Downloader, OversizeResponse, Refusal, unexpected } from './download.ts';
+import type { Cargo } from './import-buffer.ts';
 
 /** The first page fits a response even with values of 1.5 MiB, etcd's default limit. Later ones aim at `PAGE_BYTES`. */
 const PAGE_KEYS = { first: 64, max: 2000 };

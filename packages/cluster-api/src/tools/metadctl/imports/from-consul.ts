@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { FileError } from '../../../common/files/file-error.ts';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
-import type { Cargo } from './cargo.ts';
+import type { Cargo } from './import-buffer.ts';
 
 const ENTRY = z.object({ key: z.string(), value: z.base64(), flags: z.string().default('0') });
 

@@ -3,8 +3,8 @@ import { NETWORK_NAME } from '@metad/metad-api/internal';
 import { plural } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { hideProgress } from '../command/progress.ts';
-import type { Cargo } from './cargo.ts';
 import { Denied, type Etcd, parseJson } from './etcd.ts';
+import type { Cargo } from './import-buffer.ts';
 
 // The original Metad keeps its data at PREFIX/path. Its mappings are at /_metad/mapping/GROUP/ADDRESS/key, and its rules at
 // /_metad/rule/GROUP/ADDRESS, whatever the prefix is.

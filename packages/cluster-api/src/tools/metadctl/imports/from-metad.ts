@@ -1,6 +1,6 @@
 import { CommandError } from '../command/command-error.ts';
-import type { Cargo } from './cargo.ts';
 import { type Downloader, unexpected } from './download.ts';
+import type { Cargo } from './import-buffer.ts';
 
 /** Reads the manage port of the original Metad. Its group becomes `network`. */
 export async function readMetad(download: Downloader, cargo: Cargo, network: string): Promise<void> {

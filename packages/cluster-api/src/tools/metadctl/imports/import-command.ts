@@ -2,9 +2,9 @@ import { canonicalPath } from '@metad/kv-store';
 import { Command, InvalidArgumentError } from 'commander';
 import { MAX_FILE_BYTES } from '../../../common/files/user-file.ts';
 import { size } from '../../../common/values/values.ts';
+import { planCommand } from '../apply/apply-commands.ts';
 import { flagOf } from '../command/flag.ts';
 import { type ProgramOptions, withClient } from '../command/manage-command.ts';
-import { planCommand } from '../fleet/fleet-commands.ts';
 import { parseNetwork } from '../grants/names.ts';
 import type { ImportFlags, Source } from './import.ts';
 

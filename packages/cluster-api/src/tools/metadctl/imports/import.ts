@@ -1,19 +1,19 @@
 import { readUserText } from '../../../common/files/user-file.ts';
 import { plural } from '../../shared/text.ts';
+import { apply } from '../apply/apply.ts';
+import { makePlan } from '../apply/plan.ts';
 import { formatDifferences } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import type { WriteFlags } from '../command/write.ts';
 import { withoutLastBreak } from '../files/document-file.ts';
-import { apply } from '../fleet/apply.ts';
-import { makePlan } from '../fleet/plan.ts';
-import { Cargo } from './cargo.ts';
 import { downloaderFor, type SourceFlags } from './download.ts';
 import { Etcd } from './etcd.ts';
 import { grpcDownloaderFor } from './etcd-grpc.ts';
 import { readConsul } from './from-consul.ts';
 import { readEtcd } from './from-etcd.ts';
 import { readMetad } from './from-metad.ts';
+import { Cargo } from './import-buffer.ts';
 
 export interface ImportFlags extends WriteFlags, SourceFlags {
   readonly max_value_size?: number;

@@ -1,0 +1,83 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type NodeId, voters } from '@metad/raft-core';
+import type { KeyPair } from '../../invitations/key-pair.ts';
+import { hasKey, type Roster, signRoster } from '../../invitations/voter-list.ts';
+import type { Node } from '../consensus/node.ts';
+import { INVITATION_SETTING } from './invitations.ts';
+import { type Replicated, write } from './replicated.ts';
+import { addRoster, type Rosters } from './voter-lists.ts';
+
+export interface RosterKeeperOptions {
+  readonly node: Pick<Node, 'id' | 'state' | 'status'>;
+  readonly state: Replicated;
+  readonly rosters: Pick<Rosters, 'last'>;
+  readonly key: KeyPair | null;
+  /** The public key of a member that has a link with this node. */
+  readonly keyOf: (member: NodeId) => string | undefined;
+  readonly clusterId: () => string | null;
+}
+
+/** Writes a new roster when the voters, their addresses or their keys differ from the last one. */
+export class RosterKeeper {
+  readonly #options: RosterKeeperOptions;
+  /** The members that are about to vote, for each change that is under way. */
+  readonly #announced = new Set<readonly NodeId[]>();
+  #writing: Promise<unknown> | null = null;
+
+  constructor(options: RosterKeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Starts what is due. After a failure, the next call tries again. */
+  check(): void {
+    const { node, state, key } = this.#options;
+    const next = this.#writing === null ? this.#findNext() : null;
+    if (next === null || key === null) return;
+    this.#writing = write(state, addRoster(signRoster(next, key)), `node ${node.id}`).finally(() => {
+      this.#writing = null;
+    });
+  }
+
+  /** Puts new voters into the roster, then carries out their change. That may remove all who could sign it later. */
+  async announcing<T>(added: readonly NodeId[], change: () => Promise<T>): Promise<T> {
+    this.#announced.add(added);
+    await this.#writing;
+    this.check();
+    await this.#writing;
+    return await change().finally(() => this.#announced.delete(added));
+  }
+
+  /** Returns the next roster, if one is due and this node is to sign it. */
+  #findNext(): Roster | null {
+    const { node, state, rosters, key, clusterId } = this.#options;
+    const { leader, role, caughtUp } = node.state;
+    const cluster = clusterId();
+    if (!caughtUp || role === 'learner' || cluster === null) return null;
+    const { last } = rosters;
+    const leads = leader === node.id;
+    if (last === undefined && !(leads && state.read((view) => view.settings(INVITATION_SETTING).length > 0)))
+      return null;
+    const wanted = this.#listVoters(last);
+    if (wanted.length === 0 || isDeepStrictEqual(wanted, last?.voters)) return null;
+    const trusted = wanted.filter((voter) => last !== undefined && hasKey(last, voter.key));
+    // The leader signs, unless only others have a key that learners trust. If nobody has, a new chain begins.
+    const isLeadersTurn = trusted.length === 0 || trusted.some(({ id }) => id === leader);
+    const signs = isLeadersTurn ? leads : hasKey({ voters: trusted }, key?.publicKey);
+    return signs ? { cluster, serial: (last?.serial ?? 0) + 1, voters: wanted } : null;
+  }
+
+  /** Leaves out a voter whose key is not known yet. One that is being removed counts until that is applied. */
+  #listVoters(last: Roster | undefined): Roster['voters'] {
+    const { node, state, key, keyOf } = this.#options;
+    const memberships = [state.membership().membership, node.status().membership.membership];
+    const ids = new Set([...memberships.flatMap((one) => [...voters(one)]), ...[...this.#announced].flat()]);
+    return [...ids]
+      .sort((a, b) => a - b)
+      .flatMap((id) => {
+        const addr = memberships.findLast(({ nodes }) => nodes.has(id))?.nodes.get(id)?.addr;
+        const known = id === node.id ? key?.publicKey : keyOf(id);
+        const found = known ?? last?.voters.find((voter) => voter.id === id)?.key;
+        return addr === undefined || found === undefined ? [] : [{ id, addr, key: found }];
+      });
+  }
+}

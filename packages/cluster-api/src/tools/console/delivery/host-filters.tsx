@@ -1,0 +1,98 @@
+import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { SearchBox } from '../parts/controls.tsx';
+import { Failure } from '../parts/notice.tsx';
+import { count, shortened } from '../parts/text.tsx';
+import { type HostFilter, LINKS, navigate } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { download, exportHosts } from './host-export.ts';
+
+/** They offer the names of networks and tenants, which rarely change. */
+const CHOICES = { everyMs: 30_000 };
+const MAX_CHOICE_CHARACTERS = 60;
+
+export function HostFilters({
+  filter,
+  onEnter,
+}: {
+  readonly filter: HostFilter;
+  readonly onEnter: () => void;
+}) {
+  const { client } = useSession();
+  const { value: states } = useRead('choices', (options) => client.fleet.states(options), CHOICES);
+  const choice = (part: 'network' | 'tenant' | 'state', label: string, names: readonly string[] = []) => {
+    const options = [...new Set(['', ...names, filter[part]])];
+    return (
+      <select
+        aria-label={label}
+        value={filter[part]}
+        onChange={(event) =>
+          navigate(LINKS.hosts({ ...filter, [part]: options[event.currentTarget.selectedIndex] }))
+        }
+      >
+        {options.map((name) => (
+          <option key={name} value={name}>
+            {name === '' ? `All ${part}s` : shortened(name, MAX_CHOICE_CHARACTERS)}
+          </option>
+        ))}
+      </select>
+    );
+  };
+  return (
+    <div class="toolbar filters">
+      <SearchBox
+        label="Search hosts"
+        placeholder="Name, address or instance id"
+        value={filter.query}
+        onInput={(query) => navigate(LINKS.hosts({ ...filter, query }), { replace: true })}
+        onEnter={onEnter}
+      />
+      {choice(
+        'network',
+        'Network',
+        states?.networks.map(({ name }) => name),
+      )}
+      {choice('tenant', 'Tenant', states?.tenants)}
+      {choice('state', 'State', STATE_FILTERS)}
+      {LINKS.hosts(filter) !== LINKS.hosts() && (
+        <a class="button" href={LINKS.hosts()}>
+          Clear
+        </a>
+      )}
+      <Export filter={filter} />
+    </div>
+  );
+}
+
+function Export({ filter }: { readonly filter: HostFilter }) {
+  const { client } = useSession();
+  const [done, setDone] = useState<number | null>(null);
+  const [error, setError] = useState<unknown>(null);
+  const running = useRef<AbortController | null>(null);
+  useEffect(() => () => running.current?.abort(), []);
+  const start = async () => {
+    running.current = new AbortController();
+    const { signal } = running.current;
+    setError(null);
+    setDone(0);
+    try {
+      download('hosts.csv', await exportHosts(client, filter, { signal, onProgress: setDone }));
+    } catch (failure) {
+      if (!signal.aborted) setError(failure);
+    }
+    setDone(null);
+  };
+  return (
+    <>
+      <button
+        type="button"
+        class="export"
+        onClick={() => (done === null ? void start() : running.current?.abort())}
+      >
+        {done === null ? 'Export CSV' : `Cancel the export (${count(done, 'host')})`}
+      </button>
+      <Failure error={error} />
+    </>
+  );
+}

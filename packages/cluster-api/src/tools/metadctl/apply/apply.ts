@@ -1,0 +1,173 @@
+import { statSync } from 'node:fs';
+import type { WriteResult } from '@metad/metad-api/client';
+import { FileError } from '../../../common/files/file-error.ts';
+import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
+import type { Difference } from '../../shared/differences.ts';
+import { parseTree } from '../../shared/files/parse-tree.ts';
+import { plural, printable } from '../../shared/text.ts';
+import { formatDifferences, printedChanges } from '../command/changes.ts';
+import { CommandError, EXIT } from '../command/command-error.ts';
+import { confirm } from '../command/confirm.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import { formatForecast } from '../command/reach.ts';
+import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
+import { CLOUD_INIT, Definition } from '../definition/definition.ts';
+import { readFolder } from '../definition/read-folder.ts';
+import { addSections } from '../definition/read-sections.ts';
+import { addTable, type TableFlags } from '../definition/read-table.ts';
+import { makePlan, type Plan } from './plan.ts';
+import { previewPlan } from './preview-plan.ts';
+import { explain, writeParts } from './write-parts.ts';
+
+export interface ApplyFlags extends WriteFlags {
+  readonly prune?: readonly string[];
+  readonly take_over?: true;
+  readonly exit_code?: true;
+}
+
+export interface SourceFlags extends TableFlags {
+  readonly format?: 'json' | 'yaml' | 'csv';
+}
+
+const TABLE_FLAGS = [
+  'name_column',
+  'name_prefix_column',
+  'address_column',
+  'data_column',
+  'network',
+  'skip_invalid',
+  'fix_names',
+] as const;
+const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
+
+/** Reads a folder, a document or a table. `-` is standard input. Throws a FileError. */
+export function readDefinition(source: string, flags: SourceFlags = {}): Definition {
+  const { format } = flags;
+  const name = nameOfFile(source);
+  const isFolder = source !== '-' && isDirectory(source);
+  const definition = isFolder ? readFolder(source, flags) : new Definition();
+  if (!isFolder) {
+    const text = readUserText(source);
+    definition.isTable = format === undefined ? /\.(?:csv|tsv|txt)$/i.test(source) : format === 'csv';
+    if (definition.isTable) {
+      addTable(definition, { text, file: name }, flags);
+      definition.exclude.push(CLOUD_INIT);
+    } else addSections(definition, parseTree(text, name, { isJson: format === 'json' }));
+  }
+  const flag = TABLE_FLAGS.find((one) => flags[one] !== undefined);
+  if (flag !== undefined && definition.columns.length === 0)
+    throw new CommandError(`--${flag.replaceAll('_', '-')} is for tables, and ${name} has none`, EXIT.usage);
+  // With --prune, a wrong folder or a truncated file would remove everything.
+  if (definition.isEmpty) {
+    const causes = definition.warnings.slice(0, 1).map((warning) => `; ${warning}`);
+    throw new FileError(`${name} defines no data, host, address, range or network${causes.join()}`);
+  }
+  return definition;
+}
+
+function isDirectory(path: string): boolean {
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    return false; // Reading it gives the reason.
+  }
+}
+
+/** Shows the plan, asks, and writes. Returns whether the cluster now has the definition. */
+export async function apply(
+  definition: Definition,
+  flags: ApplyFlags,
+  session: ManageSession,
+): Promise<boolean> {
+  const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
+  definition.warnings.forEach(session.warn);
+  const plan = await makePlan(definition, options, session);
+  const {
+    changes,
+    warnings: foreseen,
+    reported,
+    forecast,
+  } = await previewPlan(plan, definition, flags).catch((error: unknown) => {
+    throw explain(error, [], session.signal.aborted);
+  });
+  const { columns, fixedNames } = definition;
+  const describe = () =>
+    [...describeTables(definition, flags), describePlan(plan, changes, flags)].join('\n');
+  if (session.output === 'table' && changes.length > 0) session.print(describe());
+  if (session.output === 'table' && forecast.reach !== undefined) session.print(formatForecast(forecast));
+  warnOf(plan.warnings, session);
+  warnOf(foreseen, session);
+  const writes = changes.length > 0 && !flags.dry_run;
+  if (writes && !flags.yes) {
+    if (session.output !== 'table') process.stderr.write(`${describe()}\n`);
+    await confirm(`Make ${plural(changes.length, 'change')}?`, session.signal);
+  }
+  const results = writes ? await writeParts(plan, () => makePlan(definition, options, session), session) : [];
+  const versions = results.map(({ version }) => version);
+  const late = joinWarnings(reported, results).slice(reported.length);
+  warnOf(late, session);
+  const warnings = [...definition.warnings, ...plan.warnings, ...foreseen, ...late];
+  session.show(
+    {
+      version: versions.at(-1) ?? null,
+      versions,
+      changes: printedChanges(changes),
+      ...forecast,
+      warnings,
+      ...(columns.length > 0 && { columns }),
+      ...(fixedNames.length > 0 && { fixedNames }),
+    },
+    {
+      table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, writes)),
+      value: () => versions.join('\n'),
+    },
+  );
+  if (flags.exit_code && changes.length > 0)
+    throw new CommandError(
+      `the cluster differs from the files in ${plural(changes.length, 'place')}`,
+      EXIT.differs,
+    );
+  return writes || changes.length === 0;
+}
+
+function warnOf(warnings: readonly string[], { warn }: ManageSession): void {
+  warnings.slice(0, MAX_SHOWN.beforeWrite).forEach(warn);
+  const left = warnings.length - MAX_SHOWN.beforeWrite;
+  if (left > 0) warn(`… and ${plural(left, 'more warning')}; --dry-run -o json lists all`);
+}
+
+function describeTables({ columns, fixedNames }: Definition, flags: ApplyFlags): string[] {
+  const shown = fixedNames.slice(0, flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite);
+  const left = fixedNames.length - shown.length;
+  const rest = left > 0 ? [`  … and ${plural(left, 'more name')}; --dry-run -o json lists all`] : [];
+  return [...columns, ...shown, ...rest].map(printable);
+}
+
+function describePlan({ parts }: Plan, changes: readonly Difference[], flags: ApplyFlags): string {
+  const shown = changes.slice(0, flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite);
+  const lines = [formatDifferences(shown)];
+  if (shown.length < changes.length)
+    lines.push(
+      `  … and ${(changes.length - shown.length).toLocaleString('en')} more; --dry-run -o json lists all`,
+    );
+  const countOf = (test: (one: Difference) => boolean) =>
+    changes.reduce((sum, one) => sum + Number(test(one)), 0);
+  const [added, removed] = [countOf(({ from }) => from === null), countOf(({ to }) => to === null)];
+  const [a, c, r] = [added, changes.length - added - removed, removed].map((count) =>
+    count.toLocaleString('en'),
+  );
+  lines.push(`Plan: ${a} to add, ${c} to change, ${r} to remove.`);
+  if (parts.length > 1)
+    lines.push(
+      `This takes ${plural(parts.length, 'write')}, restrictions first. After an interruption, run the command again.`,
+    );
+  return lines.join('\n');
+}
+
+function describeResults(results: readonly WriteResult[], hasTried: boolean): string {
+  const [first, last] = [results[0], results.at(-1)];
+  if (first === undefined || last === undefined)
+    return hasTried ? 'Somebody else has made these changes meanwhile.' : '';
+  if (first === last) return `Done. ${undoAdvice(first)}`;
+  return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. metadctl undo reverses one at a time, newest first.`;
+}

@@ -1,0 +1,154 @@
+import { isAtOrBelow, markHandled } from '@metad/kv-store';
+import type { Warned, WritePreview } from '@metad/metad-api/client';
+import type { Difference } from '../../shared/differences.ts';
+import { unplanned } from '../../shared/previews.ts';
+import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../shared/problems.ts';
+import { joinReach } from '../../shared/reach.ts';
+import { printable } from '../../shared/text.ts';
+import { EXIT, statusOf } from '../command/command-error.ts';
+import { type Previewed, previewed } from '../command/preview.ts';
+import { hideProgress, partProgress } from '../command/progress.ts';
+import { type Forecast, forecastOf } from '../command/reach.ts';
+import { NO_UNDO, type WriteFlags } from '../command/write.ts';
+import { CLOUD_INIT, type Definition } from '../definition/definition.ts';
+import { MAX_REFUSALS, type Origins, refusalOf } from '../definition/origins.ts';
+import { reviewBootFiles } from './boot-review.ts';
+import type { Part, Plan, Refused } from './plan.ts';
+
+export interface PlanPreview {
+  readonly changes: readonly Difference[];
+  readonly warnings: readonly string[];
+  /** The node's own words for the warnings, which the writes repeat. */
+  readonly reported: readonly string[];
+  readonly forecast: Forecast;
+}
+
+/** Lets the cluster try each part. Returns all changes and warnings. Throws the refusals, each with its place in the files. */
+export async function previewPlan(
+  plan: Plan,
+  definition: Definition,
+  flags: WriteFlags,
+): Promise<PlanPreview> {
+  const { parts } = plan;
+  const boot = reviewBootFiles(definition, plan);
+  const changes = parts.flatMap((part) => part.differences);
+  let places: Set<string> | undefined;
+  const reported = new Set<string>();
+  const trial = new Trial(definition.origins, flags, boot.refusals);
+  let forecast: Forecast = {};
+  const show = partProgress('checking');
+  let early: Promise<WritePreview | null> | undefined;
+  try {
+    for (const [i, part] of parts.entries()) {
+      if (trial.isOver) break;
+      show(i, parts.length);
+      // The node reads the next part while it tries this one.
+      const [asking, next] = [early ?? trial.ask(part), parts[i + 1]];
+      early = next && markHandled(trial.ask(next));
+      const { preview, warnings } = await trial.run(part, asking, { isFirst: i === 0 });
+      forecast = joinForecasts(forecast, preview ?? {});
+      for (const warning of withoutFilledTargets(preview ?? { warnings }, definition)) reported.add(warning);
+      if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
+      if (preview === null || preview.changes.length + (preview.records?.length ?? 0) === 0) continue;
+      places ??= new Set(changes.map(({ place }) => place));
+      for (const change of unplanned(places, preview)) {
+        changes.push(change);
+        places.add(change.place);
+      }
+    }
+  } finally {
+    hideProgress();
+  }
+  if (trial.refusals.size > 0) throw refusalOf([...trial.refusals].map(printable), trial.exitCode);
+  const warnings = [...boot.warnings, ...[...reported].filter((warning) => !boot.covers(warning))];
+  return { changes, warnings, reported: [...reported], forecast };
+}
+
+const MAX_EFFECTS = 20;
+
+function joinForecasts(one: Forecast, other: Forecast): Forecast {
+  const reach = joinReach(one.reach, other.reach);
+  const effects = [...(one.effects ?? []), ...(other.effects ?? [])];
+  return forecastOf({
+    ...(reach && { reach }),
+    effects: effects.slice(0, MAX_EFFECTS),
+    effectsTruncated: Boolean(one.effectsTruncated || other.effectsTruncated) || effects.length > MAX_EFFECTS,
+  });
+}
+
+/** Each part is tried on the present state. So the node warns of a mapping target whose data come with another part. */
+function withoutFilledTargets(warned: Warned, { data }: Definition): string[] {
+  const isFilled = (target: string) => [...data.values.keys()].some((path) => isAtOrBelow(path, target));
+  return warningsExcept(
+    warned,
+    ({ remedy, path }) => remedy === 'fillTarget' && path !== undefined && isFilled(path),
+  );
+}
+
+const NO_PREVIEW: Previewed = { preview: null, warnings: [] };
+
+/** Collects refusals. A node names only the first of a write, so the write is tried again without the refused step. */
+class Trial {
+  readonly refusals: Set<string>;
+  exitCode: number = EXIT.failed;
+  readonly #origins: Origins;
+  readonly #flags: WriteFlags;
+  #refusedTrials = 0;
+
+  constructor(origins: Origins, flags: WriteFlags, refusals: readonly string[]) {
+    this.refusals = new Set(refusals);
+    this.#origins = origins;
+    this.#flags = flags;
+  }
+
+  get isOver(): boolean {
+    return this.#refusedTrials > MAX_REFUSALS;
+  }
+
+  ask(part: Part): Promise<WritePreview | null> {
+    return part.preview(this.#flags.dry_run || !this.#flags.yes);
+  }
+
+  /** `isFirst`: the part needs no other change. Else such a change may remove what it conflicts with. */
+  async run(
+    part: Part,
+    asking: Promise<WritePreview | null>,
+    { isFirst }: { readonly isFirst: boolean },
+  ): Promise<Previewed> {
+    try {
+      return await previewed(asking, this.#flags);
+    } catch (error) {
+      const status = statusOf(error);
+      if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
+      const { refused, rest } = part.split(operationOf(error));
+      const text = refused === null ? withoutOperation(error) : locate(error, refused, this.#origins);
+      if (status === 409 && !isFirst)
+        return {
+          preview: null,
+          warnings: [`a later write is refused, unless an earlier one changes this: ${text}`],
+        };
+      if (status === 409) this.exitCode = EXIT.conflict;
+      this.refusals.add(text);
+      this.#refusedTrials += 1;
+      return rest === null || this.isOver
+        ? NO_PREVIEW
+        : await this.run(rest, this.ask(rest), { isFirst: false });
+    }
+  }
+}
+
+/** Starts a refusal with the place in the files of the value, the boot file or the item that it is about. */
+function locate(error: Error, { differences, subject }: Refused, origins: Origins): string {
+  const reason = withoutOperation(error);
+  const { path, file: name } = detailsOf(error) ?? {};
+  const written = differences.filter(({ to }) => to !== null);
+  for (const { kind, place, file } of written) {
+    if (file !== undefined && file.name === name)
+      return origins.locateFile({ folder: `${CLOUD_INIT}/${file.host}`, name }, reason);
+    if (kind === 'data' && place === path) return origins.locate(place, reason);
+  }
+  if (subject !== undefined) return origins.locate(subject, reason);
+  // The limits of data are all on sizes.
+  const sizeOf = ({ place, to }: Difference) => place.length + (to?.length ?? 0);
+  return origins.locate(written.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.place ?? '', reason);
+}

@@ -1,0 +1,49 @@
+import { statSync } from 'node:fs';
+import { readdir, rename, rm } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { createDirectory } from '@metad/kv-store/internal';
+import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
+import { inFile, type Place, type PlacedFile, syncFolder, writePrivately } from './backup-target.ts';
+
+export class Folder implements Place {
+  readonly location: string;
+
+  constructor(path: string) {
+    this.location = join(resolve(path), '/');
+  }
+
+  /** Does nothing if it exists. */
+  create(): void {
+    createDirectory(resolve(this.location), 'the folder');
+  }
+
+  list(beginning: string): Promise<PlacedFile[]> {
+    const read = async () =>
+      (await readdir(this.location))
+        .filter((name) => name.startsWith(beginning))
+        .flatMap((name) => {
+          // Another voter may have pruned it meanwhile.
+          const stats = statSync(this.location + name, { throwIfNoEntry: false });
+          return stats?.isFile() ? [{ name, bytes: stats.size }] : [];
+        });
+    return inFile(this.location, read, 'list');
+  }
+
+  store(name: string, content: AsyncIterable<Uint8Array>): Promise<number> {
+    const file = this.location + name;
+    return withTemporaryCopy({ name, parent: this.location }, (part) =>
+      inFile(file, async () => {
+        await writePrivately(part, content);
+        const { size } = statSync(part);
+        await rename(part, file);
+        await syncFolder(this.location);
+        return size;
+      }),
+    );
+  }
+
+  remove(name: string): Promise<void> {
+    const file = this.location + name;
+    return inFile(file, () => rm(file, { force: true }), 'remove');
+  }
+}

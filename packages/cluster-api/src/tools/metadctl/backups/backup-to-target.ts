@@ -1,0 +1,159 @@
+import type { Readable } from 'node:stream';
+import type { BackupRecord, ManagedCluster } from '@metad/metad-api/client';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { formatSpan } from '../../shared/text.ts';
+import type { Place } from '../backup-targets/backup-target.ts';
+import { CommandError, statusOf } from '../command/command-error.ts';
+import type { ManageSession } from '../command/manage-command.ts';
+import type { Encrypt } from './age.ts';
+import { findEqual, findExpired, listBackups, MAX_SKEW_MS, nameOf, type StoredBackup } from './catalogue.ts';
+import { packed, summary, withVerifiedCopy } from './download.ts';
+
+export interface PlaceOptions extends Pick<ManageSession, 'signal' | 'print' | 'warn'> {
+  readonly cluster: Pick<ManagedCluster, 'backup' | 'lastBackup' | 'recordBackup'>;
+  readonly place: Place;
+  readonly local: boolean;
+  readonly encrypt: Encrypt | undefined;
+  /** Null keeps all. */
+  readonly keep: number | null;
+  readonly everyMs: number | undefined;
+}
+
+type Planned = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>;
+
+/** Until `--every` has named a period, the cluster expects a backup each day. */
+const USUAL_PERIOD_S = 86_400;
+
+/** Stores a verified backup in a folder or a bucket, records it, and prunes. Once it is stored, a failure is only a warning. */
+export async function backUpToPlace(options: PlaceOptions): Promise<void> {
+  const { place, local, encrypt, everyMs, print } = options;
+  const startedMs = performance.now();
+  const known = await askCluster(options);
+  const wanted = {
+    time: Math.floor((known.now ?? Date.now)() / 1000) * 1000,
+    isLocal: local,
+    isEncrypted: encrypt !== undefined,
+  };
+  const isDone = periodCheck(options);
+  if (await isDone(known.cluster, wanted)) return;
+  const { body, isLocal } = await openDownload(options);
+  const stored = await withVerifiedCopy(body, async (copy) => {
+    const { manifest } = copy;
+    const planned = { ...wanted, isLocal };
+    // Another voter may have finished meanwhile.
+    if (await isDone(manifest.cluster, planned)) return null;
+    const name = nameOf(manifest, planned);
+    const bytes = await place.store(name, packed(copy, options));
+    const verdict = `verified, ${encrypt ? 'encrypted' : 'not encrypted'}`;
+    print(`${summary(place.location + name, { bytes, startedMs, verdict })}\n${copy.lines}`);
+    return { ...manifest, ...planned, name, bytes };
+  });
+  if (stored === null || stored.isLocal || stored.cluster === null) return;
+  const { cluster, name, version, checksum, bytes, isEncrypted: encrypted } = stored;
+  const location = place.location + name;
+  // A backup by hand must not change what the cluster expects of its timers.
+  const every_seconds = everyMs === undefined ? (known.periodS ?? USUAL_PERIOD_S) : everyMs / 1000;
+  await record({ cluster, location, version, checksum, bytes, encrypted, every_seconds }, options);
+  await prune({ ...stored, cluster }, known.now, options);
+}
+
+/** Returns a function that says whether this period has its backup. A key that may only write can't tell, and gets one warning. */
+function periodCheck({ place, everyMs, print, warn, signal }: PlaceOptions) {
+  let canList = true;
+  return async (cluster: string | null, planned: Planned): Promise<boolean> => {
+    if (everyMs === undefined || cluster === null || !canList) return false;
+    try {
+      const equal = findEqual(await listBackups(place, cluster), planned, everyMs);
+      if (equal !== undefined) print(`skipped: this period has the backup ${place.location}${equal.name}`);
+      return equal !== undefined;
+    } catch (error) {
+      if (signal.aborted || !(error instanceof CommandError)) throw error;
+      warn(`--every has no effect: ${reasonOf(error)}`);
+      canList = false;
+      return false;
+    }
+  };
+}
+
+/** A node of release 0.4.0 or earlier tells none of this. */
+interface Known {
+  readonly cluster: string | null;
+  /** The cluster's time. With its own clock, one machine that is ahead would prune the backups of all others. */
+  readonly now?: (() => number) | undefined;
+  readonly periodS?: number | undefined;
+}
+
+async function askCluster({ cluster, signal, warn }: PlaceOptions): Promise<Known> {
+  try {
+    const answer = await cluster.lastBackup({ signal });
+    const known = { cluster: answer.cluster, periodS: answer.last_backup?.every_seconds };
+    if (answer.now === null) return known;
+    const offset = Date.parse(answer.now) - performance.now();
+    const now = (): number => offset + performance.now();
+    const skew = Date.now() - now();
+    if (Math.abs(skew) > MAX_SKEW_MS)
+      warn(
+        `this machine's clock is ${formatSpan(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the cluster's time, which dates the backups`,
+      );
+    return { ...known, now };
+  } catch (error) {
+    if (statusOf(error) === 404) return { cluster: null };
+    throw error;
+  }
+}
+
+/** A backup matters most when the quorum is lost. So it falls back to the state of one node, and says so in its name. */
+async function openDownload({
+  cluster,
+  local,
+  signal,
+  warn,
+}: PlaceOptions): Promise<{ readonly body: Readable; readonly isLocal: boolean }> {
+  try {
+    return { body: await cluster.backup({ local, signal }), isLocal: local };
+  } catch (error) {
+    if (local || signal.aborted || Object(error).kind !== 'unavailable') throw error;
+    const body = await cluster.backup({ local: true, signal });
+    warn(
+      `this is a local backup: it may lack recent writes, is unrecorded, and prunes nothing. The cause: ${reasonOf(error)}`,
+    );
+    return { body, isLocal: true };
+  }
+}
+
+async function record(backup: BackupRecord, { cluster, signal, print, warn }: PlaceOptions): Promise<void> {
+  try {
+    await cluster.recordBackup(backup, { signal });
+    print('recorded it in the cluster');
+  } catch (error) {
+    signal.throwIfAborted();
+    const reason =
+      statusOf(error) === 404 ? 'the node runs an earlier release; upgrade all nodes' : reasonOf(error);
+    const isUnknown = Object(error).kind === 'unknownOutcome';
+    warn(`the backup is stored, but ${isUnknown ? 'may be unrecorded' : 'unrecorded'}: ${reason}`);
+  }
+}
+
+async function prune(
+  stored: Pick<StoredBackup, 'cluster' | 'name' | 'time'>,
+  now: Known['now'],
+  { place, keep, everyMs, signal, print, warn }: PlaceOptions,
+): Promise<void> {
+  if (keep === null) return;
+  if (now === undefined)
+    return warn("the backup is stored, but older ones remain: the node has not told the cluster's time");
+  let removed = 0;
+  try {
+    const backups = await listBackups(place, stored.cluster);
+    for (const { name } of findExpired(backups, { keep, everyMs, stored, now: now() })) {
+      signal.throwIfAborted();
+      await place.remove(name);
+      removed += 1;
+    }
+  } catch (error) {
+    if (signal.aborted || !(error instanceof CommandError)) throw error;
+    warn(`the backup is stored, but older ones remain: ${reasonOf(error)}`);
+  } finally {
+    if (removed > 0) print(`removed ${removed} older ${removed === 1 ? 'backup' : 'backups'}`);
+  }
+}

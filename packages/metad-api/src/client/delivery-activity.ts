@@ -1,0 +1,129 @@
+import type { CallOptions } from './call.ts';
+import type { SilentNode } from './delivery.ts';
+import { type GuestCounts, isGuestCounts } from './delivery-guests.ts';
+import type { FleetStates, RosterOptions, RosterPage } from './delivery-states.ts';
+import { isList, isRecord } from './documents.ts';
+import { nameList, type Query, targetOf } from './exchange.ts';
+import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
+import { isHost } from './managed-hosts.ts';
+import { MetadError } from './metad-error.ts';
+
+export interface FleetCounts {
+  readonly hosts: number;
+  readonly ranges: number;
+  /** Those that have hosts, ranges or settings, by name. A host counts in each of its networks. */
+  readonly networks: readonly { readonly name: string; readonly hosts: number; readonly ranges: number }[];
+  /** Whether there are more than 10,000 networks. */
+  readonly truncated: boolean;
+}
+
+export interface HostActivity {
+  readonly id: string;
+  readonly name: string;
+  /** ISO 8601: its last request that a node remembers. */
+  readonly asked: string | null;
+  /** The status of that request. Null before its first response. */
+  readonly status: number | null;
+  /** Whether it has an open long poll or stream. */
+  readonly waiting: boolean;
+  /** ISO 8601: when its guest reported its boot. */
+  readonly reported: string | null;
+  /** Whether one of its networks allows reports. */
+  readonly mayReport: boolean;
+}
+
+export interface FleetActivity {
+  readonly hosts: readonly HostActivity[];
+  /** False: a member is silent or has lost requests, so a host may have asked later. */
+  readonly complete: boolean;
+  readonly silent: readonly SilentNode[];
+}
+
+/** Longer than a node waits for the other members. */
+const GUESTS_ATTEMPT_MS = 12_000;
+
+/** Many hosts at a glance: `manage.fleet`. A node of release 0.3.0 or older gives `notFound`. */
+export class Fleet {
+  readonly #calls: ManageCalls;
+
+  constructor(calls: ManageCalls) {
+    this.#calls = calls;
+  }
+
+  async counts(options: ManageReadOptions = {}): Promise<FleetCounts> {
+    return expectDocument(await this.#read('fleet', {}, options), isCounts, 'the counts of a fleet');
+  }
+
+  /** Takes the ids of 1 to 100 hosts, and leaves unknown ones out. The node asks all members. */
+  async activity(ids: readonly string[], options: ManageReadOptions = {}): Promise<FleetActivity> {
+    const document = await this.#read('activity', { ids: nameList(ids) }, options);
+    return expectDocument(document, isActivity, 'the activity of hosts');
+  }
+
+  /** Counts the served and the refused guests of each network. The node asks all members. Up to release 0.4.0 it gives `notFound`. */
+  async guests(options: CallOptions = {}): Promise<GuestCounts> {
+    const document = await this.#calls.ask(
+      { method: 'GET', target: '/v1/guests' },
+      { ...options, attemptTimeoutMs: GUESTS_ATTEMPT_MS },
+    );
+    return expectDocument(document, isGuestCounts, 'the counts of guests');
+  }
+
+  /** Counts the hosts of each network by their state. The counts may be some seconds old. Up to release 0.4.0 it gives `notFound`. */
+  async states(options: ManageReadOptions = {}): Promise<FleetStates> {
+    return expectDocument(await this.#read('states', {}, options), isStates, 'the states of a fleet');
+  }
+
+  /** A page of hosts with their standings, filtered and sorted. Up to release 0.4.0 it gives `notFound`. */
+  async roster({
+    search,
+    network,
+    tenant,
+    state,
+    sort,
+    descending,
+    cursor,
+    pageSize,
+    ...options
+  }: RosterOptions = {}): Promise<RosterPage> {
+    const query = {
+      search,
+      network,
+      tenant,
+      state,
+      sort,
+      order: descending ? 'desc' : undefined,
+      cursor,
+      limit: pageSize,
+    };
+    return expectDocument(await this.#read('roster', query, options), isRosterPage, 'a page of the roster');
+  }
+
+  async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {
+    const target = targetOf('/v1', route, { ...query, consistency: options.consistency });
+    const { document, version } = await this.#calls.read(target, options);
+    if (document !== null) return document;
+    throw new MetadError('notFound', `this node has no /v1/${route}; upgrade it`, { status: 404, version });
+  }
+}
+
+function isCounts(found: unknown): found is FleetCounts {
+  return isRecord(found) && typeof found.hosts === 'number' && isList(found.networks, isRecord);
+}
+
+function isActivity(found: unknown): found is FleetActivity {
+  return isRecord(found) && isList(found.hosts, isRecord) && isList(found.silent, isRecord);
+}
+
+function isStates(found: unknown): found is FleetStates {
+  return (
+    isRecord(found) &&
+    isRecord(found.total) &&
+    isList(found.networks, isRecord) &&
+    isList(found.silent, isRecord)
+  );
+}
+
+function isRosterPage(found: unknown): found is RosterPage {
+  return isRecord(found) && isList(found.hosts, isHost) && isList(found.silent, isRecord);
+}

@@ -1,0 +1,162 @@
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { GuestCounts, NetworkGuests, RefusalCause } from '../../client/delivery-guests.ts';
+import { NETWORK_NAME } from '../../http/client-name.ts';
+import { nextTurn, StepMeter, type Steps, stepwise } from '../../steps.ts';
+import type { Clock } from '../../wait/deadlines.ts';
+import { RECENT_MS } from '../request-log/refusal.ts';
+import { askMember, type Members, memberIds } from './cluster-requests.ts';
+import { readGuestPage, type SurveyedGuest, writeGuestQuestion } from './guest-query.ts';
+import { readAnswer } from './request-query.ts';
+
+/** A network is locked out if this many of its guests are refused, and they are this share of all or `MANY`. */
+const FEW = 3;
+const SHARE = 0.1;
+const MANY = 100;
+
+/** These bound what a lying learner can make this node do and hold. */
+const MAX_PAGES = 250;
+const MAX_GUESTS = 500_000;
+const MAX_COUNTED_NETWORKS = 20_000;
+const PATIENCE_MS = 10_000;
+const MAX_LISTED_NETWORKS = 1000;
+
+/** What all members know of one address. Times are those of this node's clock. */
+export interface Guest {
+  servedAt: number;
+  refusedAt: number;
+  cause: RefusalCause | null;
+  /** Whether some member has a failure as its last claim for a path. Another may have a later claim. */
+  mayHaveFailed: boolean;
+}
+
+export interface Guests extends Pick<GuestCounts, 'silent'> {
+  readonly guests: ReadonlyMap<string, Readonly<Guest>>;
+}
+
+/** The ages in an answer count from some moment between these. */
+interface Interval {
+  readonly askedAt: number;
+  readonly answeredAt: number;
+}
+
+/**
+ * Counts the served and the refused guests of the cluster. The members are compared address by address: a guest that one node
+ * refuses may be served by the next, and the node that refuses it may never have served it.
+ */
+export class Census {
+  readonly #members: Members;
+  readonly #clock: Clock;
+  #running: Promise<Guests> | null = null;
+
+  constructor(members: Members, clock: Clock) {
+    this.#members = members;
+    this.#clock = clock;
+  }
+
+  async count(): Promise<GuestCounts> {
+    const { guests, silent } = await this.take();
+    const networks = await stepwise(countByNetwork(guests, this.#clock.now()));
+    return {
+      networks: networks.slice(0, MAX_LISTED_NETWORKS),
+      truncated: networks.length > MAX_LISTED_NETWORKS,
+      silent,
+    };
+  }
+
+  /** Calls that overlap share one survey. */
+  take(): Promise<Guests> {
+    this.#running ??= this.#take().finally(() => {
+      this.#running = null;
+    });
+    return this.#running;
+  }
+
+  async #take(): Promise<Guests> {
+    const guests = new Map<string, Guest>();
+    const ids = memberIds(this.#members);
+    const reasons = await Promise.all(ids.map((node) => this.#askPages(node, guests)));
+    return { guests, silent: ids.flatMap((node, at) => (reasons[at] ? { node, reason: reasons[at] } : [])) };
+  }
+
+  /** Returns why the node has not answered, or null. */
+  async #askPages(node: number, guests: Map<string, Guest>): Promise<string | null> {
+    const deadline = performance.now() + PATIENCE_MS;
+    for (let from = 0, pages = 0; pages < MAX_PAGES && performance.now() < deadline; pages += 1) {
+      const askedAt = this.#clock.now();
+      const outcome = await askMember(this.#members, node, writeGuestQuestion(from));
+      const interval = { askedAt, answeredAt: this.#clock.now() };
+      if (outcome.type === 'silent') return outcome.reason;
+      const page = readGuestPage(outcome.text);
+      if (page === null)
+        return readAnswer(outcome.text) ? 'its release does not count guests' : 'its answer is malformed';
+      if (guests.size >= MAX_GUESTS) break;
+      for (const guest of page.guests) merge(guests, guest, interval);
+      if (page.next === null) return null;
+      from = page.next;
+      await nextTurn();
+    }
+    return 'its answer is too long';
+  }
+}
+
+/** In doubt a guest was served after its refusal: it may go to the next node within a millisecond. */
+function merge(
+  guests: Map<string, Guest>,
+  [client, servedAge, refusal, hasFailed]: SurveyedGuest,
+  at: Interval,
+): void {
+  const guest = guests.get(client) ?? {
+    servedAt: -Infinity,
+    refusedAt: -Infinity,
+    cause: null,
+    mayHaveFailed: false,
+  };
+  guests.set(client, guest);
+  if (hasFailed) guest.mayHaveFailed = true;
+  // Ages are rounded.
+  const refusedAt = refusal === null ? Infinity : at.askedAt - refusal[1] - 1;
+  // On one node the order is certain.
+  if (servedAge !== null)
+    guest.servedAt = Math.max(guest.servedAt, Math.min(at.answeredAt - servedAge + 1, refusedAt - 1));
+  if (refusal === null || refusedAt < guest.refusedAt) return;
+  guest.refusedAt = refusedAt;
+  guest.cause = refusal[0];
+}
+
+function* countByNetwork(guests: ReadonlyMap<string, Guest>, now: number): Steps<NetworkGuests[]> {
+  const meter = new StepMeter();
+  const tallies = new Map<string, Map<RefusalCause | 'served', number>>();
+  for (const [client, { servedAt, refusedAt, cause }] of guests) {
+    if (meter.isFullWith(0.25, 0)) yield;
+    const isRefused = refusedAt > servedAt && servedAt > -Infinity;
+    const state = isRefused ? cause : now - servedAt < RECENT_MS ? 'served' : null;
+    if (state === null) continue;
+    const network = networkNameOf(client);
+    if (!tallies.has(network) && tallies.size < MAX_COUNTED_NETWORKS && NETWORK_NAME.test(network))
+      tallies.set(network, new Map());
+    const tally = tallies.get(network);
+    tally?.set(state, (tally.get(state) ?? 0) + 1);
+  }
+  const networks: NetworkGuests[] = [];
+  for (const [network, tally] of tallies) {
+    if (meter.isFullWith(1, 0)) yield;
+    networks.push(describe(network, tally));
+  }
+  return networks.sort(
+    (a, b) =>
+      Number(b.lockedOut) - Number(a.lockedOut) ||
+      b.refused - a.refused ||
+      b.served - a.served ||
+      (a.network < b.network ? -1 : 1),
+  );
+}
+
+function describe(network: string, tally: ReadonlyMap<RefusalCause | 'served', number>): NetworkGuests {
+  const causes = [...tally]
+    .flatMap(([cause, count]) => (cause === 'served' ? [] : { cause, count }))
+    .sort((a, b) => b.count - a.count || (a.cause < b.cause ? -1 : 1));
+  const served = tally.get('served') ?? 0;
+  const refused = causes.reduce((sum, { count }) => sum + count, 0);
+  const lockedOut = refused >= FEW && refused >= Math.min(MANY, SHARE * (served + refused));
+  return { network, served, refused, causes, lockedOut };
+}

@@ -1,0 +1,108 @@
+import { ROOT } from '@metad/kv-store';
+import type { AccessChange, Grant, HostAccess, Preview } from '@metad/kv-store/internal';
+import { NO_GRANT } from '@metad/kv-store/internal/host-model';
+import type { AccessEffect, ValueList } from '../../client/dry-runs.ts';
+import type { Steps } from '../../steps.ts';
+import { Access } from '../../view/access.ts';
+import { LeafReader } from '../../view/leaf-reader.ts';
+import { profileOfGrant } from '../readers/candidates.ts';
+import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
+import type { Sides } from './access-state.ts';
+import { differ } from './reached.ts';
+
+/** The number of changed grants that are compared. */
+const MAX_COMPARED = 20;
+const MAX_LISTED_PATHS = 50;
+/** The search for the gains of one grant ends after this many values, and so does that for its losses. */
+const MAX_CHECKED_VALUES = 10_000;
+
+const NO_ACCESS = Access.ofRules([]);
+
+interface Comparison extends Pick<AccessEffect, 'host' | 'address' | 'range'> {
+  readonly before: Grant;
+  readonly after: Grant;
+}
+
+export interface Effects {
+  readonly effects: readonly AccessEffect[];
+  /** Whether more grants change than were compared. */
+  readonly effectsTruncated: boolean;
+}
+
+/** The present values that each changed host, address and range could newly read, or read no more. */
+export function* findEffects(scan: Scan, sides: Sides, { access }: Preview): Steps<Effects> {
+  const effects: AccessEffect[] = [];
+  let compared = 0;
+  // A range serves most guests, so it must not be left out.
+  for (const isRange of [true, false]) {
+    for (const change of access) {
+      if ((change.type === 'range') !== isRange) continue;
+      for (const { before, after, ...who } of comparisonsOf(change, sides)) {
+        if (!differ(before, after)) continue;
+        if (++compared > MAX_COMPARED) return { effects, effectsTruncated: true };
+        const [old, next] = [accessOf(before), accessOf(after)];
+        const [gains, losses] = [yield* findOnly(scan, next, old), yield* findOnly(scan, old, next)];
+        if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
+          effects.push({ ...who, gains, losses });
+      }
+      if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+    }
+  }
+  return { effects, effectsTruncated: false };
+}
+
+function comparisonsOf(change: AccessChange, { before, after }: Sides): Comparison[] {
+  // A removed host loses everything, which needs no list.
+  if (change.type === 'host') return change.after === null ? [] : comparisonsOfHost(change);
+  if (change.type !== 'range' && change.type !== 'client') return [];
+  const { name } = change;
+  const isRange = change.type === 'range';
+  // The former address of a host is compared with that host.
+  if (!isRange && before.hostOf(name) !== null && after.hostOf(name) === null) return [];
+  const [old = NO_GRANT, next = NO_GRANT] = [before, after].map(
+    (side) => (isRange ? side.sourceOfRange(name) : side.sourceOf(name))?.grant,
+  );
+  const who = isRange
+    ? { host: null, address: null, range: name }
+    : { host: after.hostOf(name), address: name, range: null };
+  return [{ ...who, before: old, after: next }];
+}
+
+/** Addresses that change alike are one comparison. A new address is compared with what the host had. */
+function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type: 'host' }>): Comparison[] {
+  const firstOf = (host: HostAccess | null): Grant => host?.addresses[0]?.[1] ?? host?.parked ?? NO_GRANT;
+  const old = new Map(before?.addresses);
+  const who = { host: name, address: null, range: null };
+  const all = (after?.addresses ?? []).map(([address, grant]) => ({
+    ...who,
+    address,
+    before: old.get(address) ?? firstOf(before),
+    after: grant,
+  }));
+  const [first = { before: firstOf(before), after: firstOf(after) }] = all;
+  const isAlike = all.every((one) => !differ(one.before, first.before) && !differ(one.after, first.after));
+  return isAlike ? [{ ...first, ...who }] : all;
+}
+
+function accessOf(grant: Grant): Access {
+  return profileOfGrant(grant).access ?? NO_ACCESS;
+}
+
+/** The values that `one` allows and `other` does not. */
+function* findOnly({ view }: Scan, one: Access, other: Access): Steps<ValueList> {
+  const reader = new LeafReader(view, { maxLeaves: 0, maxBytes: 0 });
+  const paths: string[] = [];
+  let [count, checked] = [0, 0];
+  const until = (leaf: string): boolean => {
+    if (++checked > MAX_CHECKED_VALUES) return true;
+    if (one.allows(leaf) && !other.allows(leaf) && ++count <= MAX_LISTED_PATHS) paths.push(leaf);
+    return false;
+  };
+  for (const path of one.searchPaths(ROOT)) {
+    const rules = one.describeBelow(path);
+    if (other.allowsAllBelow(path) === true || (rules !== null && rules === other.describeBelow(path)))
+      continue;
+    yield* reader.read({ tree: 'data', path, as: null, takes: null, until });
+  }
+  return { count, paths: paths.sort(), exact: checked <= MAX_CHECKED_VALUES };
+}

@@ -1,0 +1,78 @@
+import { isUndo, type Operations, parentOf, ROOT } from '@metad/kv-store';
+import type { Preview } from '@metad/kv-store/internal';
+import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { LeafReader } from '../../view/leaf-reader.ts';
+import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
+import type { Scan } from '../scan/scans.ts';
+
+/**
+ * The paths at which guests would find another value. A value is hidden while there are values below it. So a write can hide or
+ * uncover a value above its paths, and a change of a hidden value shows nowhere.
+ */
+export function* findShownChanges(scan: Scan, preview: Preview, operations: Operations): Steps<string[]> {
+  const { view, meter } = scan;
+  const written = new Map(
+    preview.changes.flatMap(({ kind, path, after }) => (kind === 'data' ? [[path, after]] : [])),
+  );
+  const named = preview.isTruncated ? yield* namedLeaves(scan, operations) : [];
+  const above = yield* branchesAbove(scan, [...written.keys(), ...named]);
+  if (preview.isTruncated) {
+    const paths = [...written.keys(), ...named];
+    for (const branch of above) {
+      if (view.value('data', branch) !== undefined) paths.push(branch);
+      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+    }
+    return paths;
+  }
+  const filled = yield* branchesAbove(
+    scan,
+    [...written.keys()].filter((path) => written.get(path) !== null),
+  );
+  const paths: string[] = [];
+  for (const path of new Set([...written.keys(), ...above])) {
+    const before = view.value('data', path) ?? null;
+    const after = written.has(path) ? (written.get(path) ?? null) : before;
+    const wasShown = before !== null && !(yield* hasRowBelow(scan, path, () => true));
+    const isShown =
+      after !== null && !filled.has(path) && !(yield* hasRowBelow(scan, path, (row) => !written.has(row)));
+    if ((wasShown ? before : null) !== (isShown ? after : null)) paths.push(path);
+    if (meter.isFullWith(LOOK_LEAVES, before?.length ?? 0)) yield;
+  }
+  return paths;
+}
+
+function* branchesAbove({ meter }: Scan, paths: Iterable<string>): Steps<Set<string>> {
+  const branches = new Set<string>();
+  for (const path of paths) {
+    for (let up = parentOf(path); up !== null && up !== ROOT && !branches.has(up); up = parentOf(up))
+      branches.add(up);
+    if (meter.isFullWith(1, 0)) yield;
+  }
+  return branches;
+}
+
+/** Hidden values count, too. */
+function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string) => boolean): Steps<boolean> {
+  for (let after = `${path}/`; ; ) {
+    const [row = '', value = ''] = view.values('data', { after, limit: 1 })[0] ?? [];
+    if (meter.isFullWith(LOOK_LEAVES, value.length)) yield;
+    if (!row.startsWith(`${path}/`)) return false;
+    if (counts(row)) return true;
+    after = row;
+  }
+}
+
+/** For a write with more changes than a preview lists: the values that it sets, and those in the branches that it clears. */
+function* namedLeaves({ view }: Scan, operations: Operations): Steps<string[]> {
+  const paths: string[] = [];
+  const until = (path: string): boolean => paths.push(path) >= MAX_CHANGED_NAMES;
+  const reader = new LeafReader(view, { maxLeaves: 0, maxBytes: 0 });
+  for (const operation of isUndo(operations) ? [] : operations) {
+    if (!('tree' in operation) || operation.tree !== 'data') continue;
+    if ('leaves' in operation) for (const [path] of operation.leaves) paths.push(path);
+    const cleared =
+      operation.type === 'delete' ? operation.paths : 'path' in operation ? [operation.path] : [];
+    for (const path of cleared) yield* reader.read({ tree: 'data', path, as: null, takes: null, until });
+  }
+  return paths;
+}

@@ -1,0 +1,160 @@
+import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
+import type { RegistryView } from '@metad/kv-store/internal';
+import type { Reader } from '../../client/delivery.ts';
+import { bootPathOf } from '../../manage/hosts/host-permissions.ts';
+import { LOOK_LEAVES, MAX_STEP_LEAVES, type Steps } from '../../steps.ts';
+import { bootOf } from '../../view/boot-files.ts';
+import { type ClientProfile, NO_PROFILE } from '../../view/client-profiles.ts';
+import { Layers } from '../../view/layers.ts';
+import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
+import { type MappedKey, relativeTo, SELF } from '../../view/mapping.ts';
+import { readableLeaves } from '../../view/readable-leaves.ts';
+import { PROFILE_LEAVES, type Scan } from '../scan/scans.ts';
+import { Candidates, overlaps, soughtAt } from './candidates.ts';
+
+/** The order of a list of readers. */
+export const READER_KINDS = ['address', 'unbound', 'unnamed', 'range'] as const;
+
+export interface ReaderCursor {
+  readonly kind: (typeof READER_KINDS)[number];
+  readonly name: string;
+}
+
+interface ReaderPage {
+  readonly readers: readonly Reader[];
+  /** The last reader of a full page. */
+  readonly last: ReaderCursor | null;
+}
+
+/** A layer with more readable leaves than this counts as shown, even if later layers shadow the first ones. */
+const LAYER_LIMITS = { ...METADATA_LIMITS, maxLeaves: 1000 };
+/** A reader lists this many of its keys. */
+const MAX_KEYS = 16;
+
+/** The clients and ranges that can see a value at or below a path of the data, or a boot file that counts as one. */
+export function* findReaders(
+  scan: Scan,
+  {
+    path,
+    after,
+    limit,
+  }: { readonly path: string; readonly after: ReaderCursor | null; readonly limit: number },
+): Steps<ReaderPage> {
+  const registry = scan.view.registry();
+  const candidates = new Candidates(scan, soughtAt(path));
+  const mayHaveFiles = fileFilter(scan, path);
+  const readers: Reader[] = [];
+  let last: ReaderCursor | null = null;
+  function* add(at: ReaderCursor, profiles: readonly ClientProfile[]): Steps<boolean> {
+    let sight: Sight | null = null;
+    for (const profile of profiles) sight ??= yield* findSight(scan, profile, path);
+    if (sight !== null && readers.push({ ...whoIs(at, registry), ...sight }) === limit) last = at;
+    return last === null;
+  }
+  for (const kind of READER_KINDS.slice(after === null ? 0 : READER_KINDS.indexOf(after.kind))) {
+    const from = kind === after?.kind ? after.name : '';
+    if (kind === 'range')
+      yield* candidates.eachRange(from, (name, profile) => add({ kind, name }, [profile]));
+    else if (kind === 'unbound')
+      yield* candidates.eachUnbound(from, (name, profiles) =>
+        add({ kind, name }, withFiles(profiles, { registry, name, path })),
+      );
+    else
+      yield* candidates.eachClient(kind, from, (name, isCandidate) =>
+        isCandidate || mayHaveFiles(name) ? add({ kind, name }, [scan.profileOf(name)]) : true,
+      );
+    if (last !== null) break;
+  }
+  return { readers, last };
+}
+
+function whoIs({ kind, name }: ReaderCursor, registry: RegistryView): Omit<Reader, keyof Sight> {
+  if (kind === 'range') return { host: null, address: null, range: name };
+  if (kind === 'unbound') return { host: name, address: null, range: null };
+  return { host: registry.binding(name)?.host ?? null, address: name, range: null };
+}
+
+/** Adds the boot files of a host without any address, if they may be at or below the path. */
+function withFiles(
+  profiles: readonly ClientProfile[],
+  { registry, name, path }: { readonly registry: RegistryView; readonly name: string; readonly path: string },
+): readonly ClientProfile[] {
+  const mayShow = overlaps(path, bootPathOf(name)) && registry.host(name)?.addresses.length === 0;
+  const boot = mayShow ? bootOf(registry, name, '') : null;
+  return boot === null ? profiles : [...profiles, NO_PROFILE].map((profile) => ({ ...profile, boot }));
+}
+
+/** Whether a client may have boot files at or below a path. No rule applies to those. */
+function fileFilter({ view }: Scan, path: string): (client: string) => boolean {
+  const [, name] = segmentsOf(path);
+  if (!overlaps(path, bootPathOf(name ?? 'any'))) return () => false;
+  if (name === undefined) return () => true;
+  const addresses = new Set(view.registry().host(name)?.addresses);
+  return (client) => addresses.has(client);
+}
+
+type Sight = Omit<Reader, 'host' | 'address' | 'range'>;
+
+/** How a client sees the path; null if it sees nothing there. */
+function* findSight(scan: Scan, profile: ClientProfile, path: string): Steps<Sight | null> {
+  const { access, mapping, boot, hasRules } = profile;
+  if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+  const files = (boot?.files ?? []).map(({ name }) => name);
+  const bootFiles = files.filter((name) => isAtOrBelow(`${bootPathOf(boot?.host ?? '')}/${name}`, path));
+  // Every client can read the root. Only its own mapping hides data there.
+  let value = yield* firstLeaf(scan, profile, { path, ...(mapping !== null && { except: SELF }) });
+  const keys: string[] = [];
+  for (const key of mapping ?? []) {
+    const shown = keys.length < MAX_KEYS ? yield* firstShownBy(scan, profile, key, path) : null;
+    if (shown !== null) keys.push(key.key);
+    value ??= shown;
+  }
+  if (value === null && bootFiles.length === 0) return null;
+  const ruling = value !== null && hasRules ? access?.ruling(value) : null;
+  return { value, keys, rule: ruling?.path ?? null, bootFiles };
+}
+
+function* firstLeaf(
+  { view, meter }: Scan,
+  { access }: ClientProfile,
+  source: { readonly path: string; readonly except?: string },
+): Steps<string | null> {
+  let found: string | null = null;
+  const until = (leaf: string): boolean => {
+    found ??= leaf;
+    return true;
+  };
+  const reader = new LeafReader(view, METADATA_LIMITS);
+  yield* readableLeaves(reader, access, { ...source, as: '', until });
+  if (meter.isFullWith(LOOK_LEAVES + reader.steps * MAX_STEP_LEAVES, 0)) yield;
+  return found;
+}
+
+/** A leaf at or below `path` that the client sees below this key of its mapping. */
+function* firstShownBy(
+  scan: Scan,
+  profile: ClientProfile,
+  { targets }: MappedKey,
+  path: string,
+): Steps<string | null> {
+  for (const [layer, target] of [...targets.entries()].reverse()) {
+    if (!overlaps(target, path)) continue;
+    const branch = isAtOrBelow(path, target) ? path : target;
+    if (layer === targets.length - 1) {
+      const leaf = yield* firstLeaf(scan, profile, { path: branch });
+      if (leaf !== null) return leaf;
+      continue;
+    }
+    const reader = new LeafReader(scan.view, LAYER_LIMITS);
+    const leaves = yield* readableLeaves(reader, profile.access, {
+      path: branch,
+      as: branch === ROOT ? '' : branch,
+    });
+    const layers = new Layers(new LeafReader(scan.view, METADATA_LIMITS), profile.access, targets);
+    for (const [leaf] of leaves) {
+      if (scan.meter.isFullWith(2 * PROFILE_LEAVES, 0)) yield;
+      if (reader.isOver || !(yield* layers.shadows({ layer, path: relativeTo(leaf, target) }))) return leaf;
+    }
+  }
+  return null;
+}

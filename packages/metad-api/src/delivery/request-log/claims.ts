@@ -1,0 +1,63 @@
+import { VERSION_STEP } from '@metad/kv-store/internal';
+import { CLAIM_STEPS, type Claim, claimedVersion } from '../../client/claim.ts';
+import { badOption, type Checked, ok, refuse } from '../../http/problem.ts';
+import { readVersion } from '../../http/query-options.ts';
+import { type Answers, MAX_EARLIER_VERSIONS, NO_ANSWERS, type PathEntry } from './client-record.ts';
+
+const NO_CLAIM = ok(null);
+
+/** Reads `applied=N`, or `failed=N&step=WORD`. An empty parameter is absent, so a script needs no case for its first request. */
+export function readClaim(query: URLSearchParams | null): Checked<Claim | null> {
+  const [applied, failed] = [query?.get('applied'), query?.get('failed')];
+  if (!applied && !failed) return NO_CLAIM;
+  if (applied && failed) return refuse(badOption('failed', 'pass either applied or failed, not both'));
+  const text = applied || failed || '';
+  const version = text === '0' ? 0 : readVersion(text);
+  if (version === null) {
+    const cause = `${JSON.stringify(text)} is not a version; pass the version of an earlier answer`;
+    return refuse(badOption(applied ? 'applied' : 'failed', cause));
+  }
+  const word = query?.get('step') ?? '';
+  if (applied) return word ? refuse(badOption('step', 'pass it only with failed')) : ok({ applied: version });
+  const step = CLAIM_STEPS.find((one) => one === word);
+  if (step !== undefined) return ok({ failed: version, step });
+  return refuse(badOption('step', `expected one of ${CLAIM_STEPS.join(', ')}, not ${JSON.stringify(word)}`));
+}
+
+/**
+ * Notes the claim of a request that was served at `version`. Call it before the entry learns of the response.
+ *
+ * A claim for a version that this node lacks is dropped, not lowered: the guest may never have seen the lower one. So is one from
+ * before a restore, whose version may belong to the history that was lost.
+ */
+export function noteClaim(
+  entry: PathEntry,
+  latest: Claim,
+  { version, time }: { readonly version: number; readonly time: number },
+): void {
+  const claimed = claimedVersion(latest);
+  if (claimed === 0 || claimed > version || claimed < version - (version % VERSION_STEP)) return;
+  let { sentVersion, sameSince, earlierVersions } = appliedAfter(entry.claims ?? NO_ANSWERS, latest);
+  if ('applied' in latest && claimed > sentVersion) {
+    // Each time-out of a long poll moves the claim up. That must not push the earlier answers out.
+    const isSame = sentVersion > 0 && sentVersion >= entry.sameSince && claimed <= entry.sentVersion;
+    if (!isSame) {
+      if (sentVersion > 0)
+        earlierVersions = earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(sameSince);
+      sameSince = claimed;
+    }
+    sentVersion = claimed;
+  }
+  entry.claims = { latest, time, sentVersion, sameSince, earlierVersions };
+}
+
+/** The applied answers that a later claim leaves standing. A guest may go back to an older answer, or fail with one after all. */
+export function appliedAfter(applied: Answers, claim: Claim): Answers {
+  const last = 'applied' in claim ? claim.applied : claim.failed - 1;
+  const { sentVersion, sameSince, earlierVersions } = applied;
+  if (sentVersion <= last) return applied;
+  if ('applied' in claim && sameSince <= last) return { sentVersion: last, sameSince, earlierVersions };
+  const kept = earlierVersions.filter((version) => version <= last);
+  const newest = kept.pop() ?? 0;
+  return { sentVersion: newest, sameSince: newest, earlierVersions: kept };
+}

@@ -1,0 +1,200 @@
+import { ROOT } from '@metad/kv-store';
+import type { RefusalCause } from '../../client/delivery-guests.ts';
+import type { Caller } from '../../hosts/callers.ts';
+import type { ApiRequest } from '../../http/api-request.ts';
+import { STATUS_OF } from '../../http/problem.ts';
+import { hasToken } from '../../sessions/sessions.ts';
+import { type ClientProfiles, profileAt } from '../../view/client-profiles.ts';
+import { isSourcePath } from '../../view/cloud-init.ts';
+import { SELF } from '../../view/mapping.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
+import type { ClientRecord, Denial, PathEntry } from './client-record.ts';
+import { KnownProxies } from './known-proxies.ts';
+import { findDenial } from './reasons.ts';
+import { NEVER, Refusal, type Standing } from './refusal.ts';
+import type { RequestLog } from './request-log.ts';
+
+/** An address that has lost its mapping and rules is a stranger after this time. */
+const UNREGISTERED_MS = 3_600_000;
+const MAX_UNREGISTERED = 100_000;
+/** A guest that has lost a path is not refused while it has read another one within this time. */
+const OTHER_PATH_MS = 60_000;
+
+/** The status of a wait or a stream that has just opened. */
+export const HELD = 0;
+
+interface Read {
+  readonly request: ApiRequest;
+  readonly caller: Caller | null;
+}
+
+interface Outcome {
+  readonly record: ClientRecord | null;
+  readonly entry: PathEntry | null;
+  readonly status: number;
+}
+
+/** An address without a host that has lost its mapping and rules. */
+export interface Unregistered extends Standing {
+  readonly client: string;
+  readonly serial: number;
+  readonly until: number;
+}
+
+/** Judges each read of a registered guest: was the guest served, or refused? Some reads say neither. */
+export class Standings {
+  readonly #log: RequestLog;
+  readonly #feed: ChangeFeed;
+  readonly #profiles: ClientProfiles;
+  readonly #proxies: KnownProxies;
+  /** The oldest first. */
+  readonly #unregistered = new Map<string, Unregistered>();
+  readonly #held = new Map<Read, Refusal>();
+  #serial = 0;
+
+  constructor(parts: {
+    readonly log: RequestLog;
+    readonly feed: ChangeFeed;
+    readonly profiles: ClientProfiles;
+  }) {
+    this.#log = parts.log;
+    this.#feed = parts.feed;
+    this.#profiles = parts.profiles;
+    this.#proxies = new KnownProxies(parts.feed);
+    parts.log.onUnregistered = (record) => this.#keep(record);
+  }
+
+  note(read: Read, outcome: Outcome): void {
+    const { request, caller } = read;
+    const { record, status } = outcome;
+    if (caller === null || (request.method !== 'GET' && request.method !== 'HEAD')) return;
+    const claim = this.#proxies.findClaim(request, caller);
+    if (claim !== null) {
+      const claimed = this.#log.recordFor(claim.client);
+      if (claimed?.place.type === 'registered')
+        this.#refuseRecord(claimed, claim.cause, status === HELD && read);
+    } else if (record?.place.type === 'registered') {
+      const verdict = this.#judge(request, record, outcome);
+      if (verdict === 'served') this.#serve(read, record, outcome.entry);
+      else if (verdict !== null) this.#refuseRecord(record, verdict, status === HELD && read);
+    } else if (caller.client !== null) this.#noteUnregistered(read, caller.client, outcome);
+  }
+
+  /** For a repeated read that has come through another proxy. */
+  noteProxy({ request, caller }: Read): void {
+    if (caller !== null) this.#proxies.noteServed(request, caller);
+  }
+
+  /** Called before each event of a stream, which stays open when its client loses or regains access. */
+  review(read: Read, entry: PathEntry): void {
+    const client = read.caller?.client;
+    if (!client || (this.#log.peek(client)?.epoch !== -1 && !this.#held.has(read))) return;
+    this.release(read);
+    this.note(read, { record: this.#log.recordFor(client), entry, status: HELD });
+  }
+
+  /** Must be called at the end of each request that was noted as `HELD`. */
+  release(read: Read): void {
+    const refusal = this.#held.size === 0 ? undefined : this.#held.get(read);
+    if (refusal === undefined) return;
+    this.#held.delete(read);
+    refusal.open -= 1;
+    refusal.repeat(this.#log.now());
+  }
+
+  /** In the order of their serials. */
+  unregistered(): Iterable<Unregistered> {
+    return this.#unregistered.values();
+  }
+
+  #judge(
+    request: ApiRequest,
+    record: ClientRecord,
+    { entry, status }: Outcome,
+  ): RefusalCause | 'served' | null {
+    // These two paths have an empty answer instead of a 404.
+    const mayBeEmpty = status < STATUS_OF.badRequest && (entry?.path === ROOT || entry?.path === SELF);
+    if (status === STATUS_OF.notFound || status === HELD || mayBeEmpty)
+      return entry && this.#judgeAccess(record, entry);
+    if (status < STATUS_OF.badRequest) return 'served';
+    if (status === STATUS_OF.unauthorized) return hasToken(request) ? 'tokenInvalid' : 'tokenMissing';
+    if (status === STATUS_OF.tooManyRequests) return 'overloaded';
+    return status >= STATUS_OF.internal ? 'unavailable' : null;
+  }
+
+  /** Missing data are an answer like any other. Guests also probe for paths that they were never allowed to read. */
+  #judgeAccess(record: ClientRecord, entry: PathEntry): 'noAccess' | 'served' | null {
+    if (entry.judgedAt !== record.placings) entry.denial = this.#findDenial(record, entry);
+    entry.judgedAt = record.placings;
+    if (entry.denial === null) return 'served';
+    if (entry.denial === 'everything') return 'noAccess';
+    if (!entry.wasServed) return null;
+    const since = this.#log.now() - OTHER_PATH_MS;
+    const isStillRead = (other: PathEntry): boolean =>
+      other !== entry &&
+      other.wasServed &&
+      (other.time >= since || other.open !== null) &&
+      this.#findDenial(record, other) === null;
+    return record.entries().some(isStillRead) ? null : 'noAccess';
+  }
+
+  #findDenial({ client }: ClientRecord, { path }: PathEntry): Denial {
+    const [feed, profiles] = [this.#feed, this.#profiles];
+    const at = { version: feed.version, changesKnownTo: feed.deliveredVersion };
+    // The read has usually left its profile in one of these caches.
+    const known = isSourcePath(path) ? profiles.known(client, at) : profiles.knownForSelf(client, at);
+    return findDenial(
+      known ?? feed.read((view, version) => profileAt(profiles, client, { ...at, view, version })),
+      path,
+    );
+  }
+
+  #serve(read: Read, record: ClientRecord, entry: PathEntry | null): void {
+    record.servedAt = this.#log.now();
+    record.refusal = null;
+    this.noteProxy(read);
+    if (entry === null) return;
+    entry.wasServed = true;
+    entry.denial = null;
+  }
+
+  #refuseRecord(record: ClientRecord, cause: RefusalCause, held: Read | false): void {
+    // A repeated read would not end the refusal.
+    if (record.refusal === null) record.endRepeats();
+    this.#refuse(record, cause, held);
+  }
+
+  #refuse(standing: Standing, cause: RefusalCause, held: Read | false): void {
+    const now = this.#log.now();
+    standing.refusal ??= new Refusal(cause, now);
+    const { refusal } = standing;
+    refusal.cause = cause;
+    refusal.repeat(now);
+    if (!held) return;
+    refusal.open += 1;
+    this.#held.set(held, refusal);
+  }
+
+  #keep(record: ClientRecord): void {
+    const { client } = record;
+    const now = this.#log.now();
+    this.#unregistered.delete(client);
+    for (const { client: oldest, until } of this.#unregistered.values()) {
+      if (until > now) break;
+      this.#unregistered.delete(oldest);
+    }
+    const servedAt = record.lastServed(now);
+    if (servedAt === NEVER || this.#unregistered.size >= MAX_UNREGISTERED) return;
+    this.#serial += 1;
+    const until = now + UNREGISTERED_MS;
+    this.#unregistered.set(client, { client, serial: this.#serial, until, servedAt, refusal: null });
+  }
+
+  #noteUnregistered(read: Read, client: string, { record, status }: Outcome): void {
+    const standing = this.#unregistered.size === 0 ? undefined : this.#unregistered.get(client);
+    if (standing === undefined) return;
+    const isInRange = record?.place.type === 'range';
+    if (isInRange && status < STATUS_OF.badRequest) this.#unregistered.delete(client);
+    else this.#refuse(standing, 'unregistered', status === HELD && read);
+  }
+}

@@ -1,0 +1,72 @@
+import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
+import type { Caller } from '../../hosts/callers.ts';
+import { INSTANCE_HEADER } from '../../hosts/neutron.ts';
+import type { Feed } from '../../hosts/record-cache.ts';
+import type { Sender } from '../../http/api-request.ts';
+import { addressOf, inNetwork } from '../../http/client-name.ts';
+import { readAddress } from '../../http/ip-address.ts';
+
+/** Pairs of a proxy and a network. Beyond this number, the list starts again. */
+const MAX_PAIRS = 100_000;
+
+/** The guest for which a proxy has asked in vain. */
+export interface Claim {
+  readonly client: string;
+  readonly cause: 'proxy' | 'neutron';
+}
+
+/**
+ * The proxies through which this node has served registered guests. A request through one that is no longer accepted names no
+ * client, but its headers still say who is refused. Those of any other sender may be forged.
+ */
+export class KnownProxies {
+  readonly #feed: Feed;
+  /** The networks of each, by its peer address. */
+  readonly #networks = { proxy: new Map<string, Set<string>>(), neutron: new Map<string, Set<string>>() };
+  #pairs = 0;
+
+  constructor(feed: Feed) {
+    this.#feed = feed;
+  }
+
+  noteServed({ peerAddress }: Sender, { client, via }: Caller): void {
+    if ((via !== 'proxy' && via !== 'neutron') || client === null || peerAddress === undefined) return;
+    const network = networkNameOf(client);
+    if (this.#networks[via].get(peerAddress)?.has(network)) return;
+    if (this.#pairs === MAX_PAIRS) {
+      for (const known of Object.values(this.#networks)) known.clear();
+      this.#pairs = 0;
+    }
+    this.#pairs += 1;
+    this.#networks[via].set(
+      peerAddress,
+      (this.#networks[via].get(peerAddress) ?? new Set<string>()).add(network),
+    );
+  }
+
+  /** Null unless the request came through a known proxy, and was not taken for that of its guest. */
+  findClaim(request: Sender, { client, via }: Caller): Claim | null {
+    // A former proxy of the default network is taken for a client itself.
+    if (this.#pairs === 0 || request.network !== undefined || (client !== null && via !== 'connection'))
+      return null;
+    const cause = via === 'neutron' ? via : 'proxy';
+    const networks = this.#networks[cause].get(request.peerAddress ?? '');
+    if (networks === undefined) return null;
+    const forwardedFor = request.header('x-forwarded-for') ?? '';
+    const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
+    const network = request.header('x-metad-network') ?? DEFAULT_NETWORK;
+    const named =
+      cause === 'neutron' ? this.#addressesOfInstance(request) : address ? [inNetwork(address, network)] : [];
+    const served = named.filter((one) => networks.has(networkNameOf(one)));
+    const claimed = served.find((one) => addressOf(one) === address) ?? served[0];
+    return claimed === undefined ? null : { client: claimed, cause };
+  }
+
+  #addressesOfInstance(request: Sender): readonly string[] {
+    return this.#feed.read((view) => {
+      const registry = view.registry();
+      const [name] = registry.hostsBy('instance', request.header(INSTANCE_HEADER) ?? '', { limit: 1 });
+      return (name === undefined ? undefined : registry.host(name))?.addresses ?? [];
+    });
+  }
+}

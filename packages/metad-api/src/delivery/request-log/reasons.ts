@@ -1,0 +1,70 @@
+import { joinPath } from '@metad/kv-store';
+import type { Caller } from '../../hosts/callers.ts';
+import type { Answer } from '../../http/answer.ts';
+import type { Sender } from '../../http/api-request.ts';
+import { STATUS_OF } from '../../http/problem.ts';
+import { hasToken } from '../../sessions/sessions.ts';
+import type { ClientProfile } from '../../view/client-profiles.ts';
+import { bootAt, seedPath } from '../../view/cloud-init.ts';
+import { sourcesOf } from '../../view/scope.ts';
+import type { Denial } from './client-record.ts';
+
+// The reasons for refusals, as operators get them. None has any part of a query or a token.
+
+export const HANDOVER = 'the address or the name of the sender changed during the request';
+
+/** For an address without a host, a mapping, rules or a range. */
+export function explainStranger(request: Sender, { via }: Caller): string {
+  const isIgnored = via === 'connection' && request.header('x-forwarded-for') !== undefined;
+  return isIgnored
+    ? 'no host has this address, and its X-Forwarded-For is ignored because it is not a trusted proxy'
+    : 'no host has this address, and no range contains it';
+}
+
+/** Why a client got 404. It reads no data, so its duration shows nothing of them. */
+export function explainMissing(profile: ClientProfile, path: string): string {
+  const { access, hasRules } = profile;
+  if (bootAt(profile, path) !== null) return 'the boot files of the host have nothing at this path';
+  if (access === null) return 'the host has neither a mapping nor rules';
+  const seed = seedPath(profile, path);
+  const sources = sourcesOf(profile, seed).flatMap(({ targets, below }) =>
+    targets.map((target) => joinPath(target, below)),
+  );
+  const open = sources.filter((source) => access.searchPaths(source).length > 0);
+  const [first] = sources;
+  if (first === undefined) return 'the mapping has no such key';
+  const [hiding] = sources.flatMap((source) => {
+    const rule = open.includes(source) ? null : access.ruling(source);
+    return rule === null ? [] : `the rule "forbid ${rule.path}" hides ${source}`;
+  });
+  if (open.length === 0)
+    return hiding ?? (hasRules ? `no rule allows ${first}` : `no target of the mapping contains ${first}`);
+  if (seed !== path) return `the seed in ${open.join(', ')} has nothing for this path`;
+  const isAllOpen = open.every((source) => access.allowsAllBelow(source) === true);
+  const absence = `there is ${isAllOpen ? 'nothing' : 'nothing that the rules allow'} at ${open.join(', ')}`;
+  const closed = sources.find((source) => !open.includes(source));
+  return closed === undefined ? absence : `${hiding ?? `no rule allows ${closed}`}, and ${absence}`;
+}
+
+/** What keeps a client from reading a path. Null: nothing, so a 404 means that the data are missing. */
+export function findDenial(profile: ClientProfile, path: string): Denial {
+  const { access } = profile;
+  if (bootAt(profile, path) !== null) return null;
+  if (!access?.allowsAnything) return 'everything';
+  const isOpen = sourcesOf(profile, path).some(({ targets, below }) =>
+    targets.some((target) => access.searchPaths(joinPath(target, below)).length > 0),
+  );
+  return isOpen ? null : 'path';
+}
+
+/** For any error but a 404. */
+export function explainError(request: Sender, { status, body, summary }: Answer): string {
+  if (status === STATUS_OF.unauthorized)
+    return hasToken(request)
+      ? 'the session token has expired, or is not for this client'
+      : 'a session token is required, and the request has none';
+  if (summary !== undefined) return summary;
+  // These messages may quote the request.
+  if (status === STATUS_OF.badRequest) return 'invalid request';
+  return (typeof body === 'string' && body.trimEnd()) || 'this node was not serving';
+}

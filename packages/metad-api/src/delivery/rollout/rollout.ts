@@ -1,0 +1,271 @@
+import { ROOT } from '@metad/kv-store';
+import { type Binding, networkNameOf } from '@metad/kv-store/internal';
+import type { AppliedState, RolloutHost } from '../../client/delivery.ts';
+import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { findRange } from '../../view/ranges.ts';
+import type { Gathering, SeenClient } from '../peer-queries/cluster-requests.ts';
+import { MAX_SURVEYED_CLIENTS } from '../peer-queries/request-query.ts';
+import { Candidates, soughtAt } from '../readers/candidates.ts';
+import { ChangedLeaves } from '../readers/changed-leaves.ts';
+import { UNIDENTIFIED } from '../request-log/client-record.ts';
+import { isRegistered } from '../request-log/request-log.ts';
+import { awaited, PROFILE_LEAVES, type Scan, type Work } from '../scan/scans.ts';
+import { type Application, ApplicationCheck } from './applied-check.ts';
+import { DeliveryCheck } from './delivery-check.ts';
+import { Evidence } from './evidence.ts';
+import { Lockouts } from './lockouts.ts';
+import type { Machine } from './machine.ts';
+import type { VersionChange } from './version-change.ts';
+
+export interface RolloutOptions {
+  /** The states whose hosts are listed. */
+  readonly states: readonly AppliedState[];
+  /** Whether the hosts must say that they have applied the version. */
+  readonly byClaims: boolean;
+  readonly limit: number;
+  /** See `Evidence`. */
+  readonly activeSince: number;
+}
+
+/** A host, or an address without one, and those of its addresses by which it was found. */
+interface Subject {
+  readonly name: string | null;
+  readonly clients: Map<string, Binding | undefined>;
+}
+
+interface Batch {
+  readonly machines: readonly Machine[];
+  readonly answers: Promise<ReadonlyMap<string, SeenClient>>;
+}
+
+type Who = Pick<RolloutHost, 'host' | 'address' | 'range'>;
+
+/** Of two findings about one machine, the higher one counts. */
+const RANKS = { none: 0, sent: 1, applied: 2, unapplied: 3, unknown: 4, behind: 5, superseded: 6, failed: 7 };
+const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
+
+/** Sorts the hosts that a version concerns by what all nodes have sent them, or by what they say they have applied. */
+export class Rollout {
+  readonly counts: Record<AppliedState, number> = {
+    applied: 0,
+    failed: 0,
+    delivered: 0,
+    behind: 0,
+    idle: 0,
+    unknown: 0,
+  };
+  readonly hosts: RolloutHost<AppliedState>[] = [];
+  /** A later version because of which some host can't get this one any more. */
+  supersededBy: number | null = null;
+  readonly #scan: Scan;
+  readonly #change: VersionChange;
+  readonly #lockouts: Lockouts;
+  readonly #gathering: Gathering;
+  readonly #options: RolloutOptions;
+
+  constructor(change: VersionChange, gathering: Gathering, options: RolloutOptions) {
+    this.#scan = change.past.scan;
+    this.#change = change;
+    this.#lockouts = new Lockouts(change.past);
+    this.#gathering = gathering;
+    this.#options = options;
+  }
+
+  *run(): Work<void> {
+    const { past } = this.#change;
+    const leaves = yield* ChangedLeaves.of(past.data.own, this.#scan.meter);
+    const candidates = new Candidates(this.#scan, past.timeline.isOpaque ? soughtAt(ROOT) : leaves);
+    const found = yield* this.#findSubjects(candidates);
+    const subjects = [...found.values()];
+    const evidence = new Evidence(past, this.#gathering, this.#options.activeSince);
+    // At least once, so that a node that does not answer is always named.
+    let batch: Batch | null = yield* this.#ask(subjects.slice(0, MAX_SURVEYED_CLIENTS), evidence);
+    for (let at = MAX_SURVEYED_CLIENTS; batch !== null; at += MAX_SURVEYED_CLIENTS) {
+      const { machines, answers } = batch;
+      const seen = yield* awaited(answers);
+      // The members work on the next ones meanwhile.
+      batch =
+        at < subjects.length
+          ? yield* this.#ask(subjects.slice(at, at + MAX_SURVEYED_CLIENTS), evidence)
+          : null;
+      for (const machine of machines) yield* this.#judge(machine, { evidence, seen, range: null });
+    }
+    yield* this.#judgeRanges(candidates, evidence, found);
+  }
+
+  *#ask(subjects: readonly Subject[], evidence: Evidence): Steps<Batch> {
+    const machines: Machine[] = [];
+    for (const subject of subjects) {
+      machines.push(this.#machineOf(subject));
+      if (this.#scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    }
+    const answers = evidence.gather(machines);
+    // The scan may be given up before it waits for them.
+    void Promise.allSettled([answers]);
+    return { machines, answers };
+  }
+
+  /** Whether the version may have changed data. */
+  get #hasData(): boolean {
+    const { data, timeline } = this.#change.past;
+    return timeline.isOpaque || data.own.length > 0;
+  }
+
+  /** Those that can read a changed value, and those that may have been able to. */
+  *#findSubjects(candidates: Candidates): Steps<Map<string, Subject>> {
+    const { view, meter } = this.#scan;
+    const { profiles, timeline } = this.#change.past;
+    // No name of a host is an address.
+    const subjects = new Map<string, Subject>();
+    const addHost = (name: string): Subject => {
+      const subject = subjects.get(name) ?? { name, clients: new Map() };
+      subjects.set(name, subject);
+      return subject;
+    };
+    function* addClient(client: string): Steps<boolean> {
+      const binding = view.registry().binding(client);
+      if (binding !== undefined) addHost(binding.host).clients.set(client, binding);
+      else subjects.set(client, { name: null, clients: new Map([[client, undefined]]) });
+      if (meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+      return true;
+    }
+    const hasRanges = [...timeline.rows('range').values()].some((changes) => timeline.isOwn(changes));
+    for (const [client, isOwn] of profiles.clients) {
+      // An address that has lost its own mapping and rules may follow a range now.
+      const isServed = (): boolean =>
+        isRegistered(view, client) || findRange(view.registry(), client) !== null;
+      if ((isOwn || this.#hasData || hasRanges) && isServed()) yield* addClient(client);
+      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+    }
+    // A host that has changed since may have had an address whose mapping or rules the version has changed.
+    const mayHaveLost = this.#hasData || [...profiles.clients.values()].includes(true);
+    for (const [name, isOwn] of profiles.hosts) {
+      if ((isOwn || mayHaveLost) && view.registry().row('host', name) !== undefined) addHost(name);
+      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+    }
+    const lockouts = this.#lockouts;
+    for (const name of lockouts.hosts) if (view.registry().row('host', name) !== undefined) addHost(name);
+    if (!this.#hasData && !lockouts.isWide) return subjects;
+    const visit = (client: string, isCandidate: boolean) =>
+      !(isCandidate || timeline.isOpaque || lockouts.mayConcern(client)) || addClient(client);
+    for (const kind of ['address', 'unnamed'] as const) yield* candidates.eachClient(kind, '', visit);
+    yield* candidates.eachUnbound('', (name, found) => {
+      if (found.length > 0 || timeline.isOpaque || lockouts.isWide) addHost(name);
+      return true;
+    });
+    return subjects;
+  }
+
+  #machineOf({ name, clients }: Subject): Machine {
+    const registry = this.#scan.view.registry();
+    const host = name === null ? null : (registry.host(name) ?? null);
+    for (const client of host?.addresses ?? [])
+      if (!clients.has(client)) clients.set(client, registry.binding(client));
+    return { name, host, clients };
+  }
+
+  /** The addresses in a range are known only by their requests. So after a loss, the range itself is unknown. */
+  *#judgeRanges(
+    candidates: Candidates,
+    evidence: Evidence,
+    judged: ReadonlyMap<string, Subject>,
+  ): Work<void> {
+    const { view, meter } = this.#scan;
+    const { timeline, profiles } = this.#change.past;
+    const ranges = new Set<string>();
+    for (const [range, changes] of timeline.rows('range'))
+      if (this.#hasData || timeline.isOwn(changes)) ranges.add(range);
+    if (this.#hasData) yield* candidates.eachRange('', (range) => ranges.add(range).size > 0);
+    const lockouts = this.#lockouts;
+    const addIfLocked = (range: string): boolean =>
+      lockouts.effectOnGuest({ client: range, host: null }) === null || ranges.add(range).size > 0;
+    if (lockouts.isWide) yield* new Candidates(this.#scan, soughtAt(ROOT)).eachRange('', addIfLocked);
+    if (ranges.size === 0) return;
+    const networks = new Set([...ranges].map(networkNameOf));
+    const seen = yield* awaited(this.#gathering.ofUnregistered());
+    for (const client of seen.keys()) {
+      if (meter.isFullWith(LOOK_LEAVES, 0)) yield;
+      if (client.startsWith(UNIDENTIFIED) || !networks.has(networkNameOf(client))) continue;
+      if (isRegistered(view, client) || judged.has(client)) continue;
+      const machine = { name: null, host: null, clients: new Map([[client, undefined]]) };
+      const { present, before } = this.#change.moments;
+      const range = [present, before, this.#change.atFirst.after]
+        .map((moment) => profiles.profileAt(machine, client, moment).range)
+        .find((name) => name !== undefined);
+      if (meter.isFullWith(4 * PROFILE_LEAVES, 0)) yield;
+      if (range !== undefined) yield* this.#judge(machine, { evidence, seen, range });
+    }
+    for (const range of ranges) {
+      const full = this.#gathering.findOverflow(range, this.#options.activeSince);
+      const gap =
+        evidence.findLoss(0) ?? (full ? `node ${full.id} has no room for more of its addresses` : null);
+      if (gap !== null)
+        yield* this.#add({ host: null, address: null, range }, 'unknown', { type: 'none' }, gap);
+    }
+  }
+
+  *#judge(
+    machine: Machine,
+    context: { evidence: Evidence; seen: ReadonlyMap<string, SeenClient>; range: string | null },
+  ): Steps<void> {
+    const { evidence, seen, range } = context;
+    const [address = null] = machine.clients.keys();
+    const who = { host: machine.name, address, range };
+    const known = evidence.of(machine, seen);
+    const { byClaims } = this.#options;
+    const check = new (byClaims ? ApplicationCheck : DeliveryCheck)(this.#change, machine, known.reads);
+    const effect = this.#lockouts.effectOn(machine);
+    const admission = effect && this.#lockouts.judge(machine, known.reads.filter(evidence.isActive));
+    const ofData = yield* check.judge(evidence.isActive);
+    const delivery = admission && RANKS[admission.type] > RANKS[ofData.type] ? admission : ofData;
+    const { type } = delivery;
+    if (type === 'unknown') return yield* this.#add(who, type, delivery, delivery.reason);
+    if (type === 'failed')
+      return yield* this.#add(who, type, delivery, `it has failed at the step ${delivery.step}`);
+    if (type === 'unapplied') return yield* this.#add(who, 'delivered', delivery, delivery.reason);
+    const gap = type === 'behind' ? null : yield* evidence.findGap(machine, known);
+    // The lost requests may include the response that it has missed, or one that is now refused.
+    const isInDoubt = type === 'superseded' || effect === 'stricter' || admission?.type === 'none';
+    if (gap !== null && (isInDoubt || !(yield* check.hasAll())))
+      return yield* this.#add(who, 'unknown', delivery, gap);
+    if (type === 'applied') yield* this.#add(who, type, delivery, null);
+    // By claims, this is a setting that the host has met. It has nothing to apply.
+    else if (type === 'sent') yield* this.#add(who, byClaims ? 'idle' : 'delivered', delivery, null);
+    else if (type !== 'none') {
+      const reason = type === 'behind' ? (delivery.reason ?? delivery.read.reason) : null;
+      yield* this.#add(who, 'behind', delivery, address === null ? 'it has no address' : reason);
+    } else if (effect !== null || (yield* check.isConcerned())) yield* this.#add(who, 'idle', delivery, null);
+  }
+
+  *#add(who: Who, state: AppliedState, delivery: Application, why: string | null): Steps<void> {
+    this.counts[state] += 1;
+    const { states, limit, byClaims } = this.#options;
+    // Failed hosts come first, so that a full list names them too.
+    const place = state === 'failed' ? this.counts.failed - 1 : this.hosts.length;
+    const isListed = states.includes(state) && place < limit;
+    const isSought = isListed || (state === 'behind' && this.supersededBy === null);
+    const later = isSought && 'findLater' in delivery ? yield* delivery.findLater() : null;
+    if (state === 'behind') this.supersededBy ??= later;
+    if (!isListed) return;
+    const read = delivery.type === 'none' ? null : delivery.read;
+    const request = read && {
+      address: read.client,
+      node: read.node,
+      path: read.path,
+      version: read.sentVersion || null,
+      time: new Date(read.time).toISOString(),
+      waiting: read.open > 0,
+    };
+    const reason = later !== null && state === 'behind' ? `version ${later} has replaced the change` : why;
+    const claim = byClaims ? { claim: read?.claims?.latest ?? null } : {};
+    this.hosts.splice(place, 0, {
+      state,
+      ...who,
+      ...(request ?? NO_REQUEST),
+      reason,
+      supersededBy: later,
+      ...claim,
+    });
+    this.hosts.splice(limit);
+  }
+}

@@ -1,0 +1,217 @@
+import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
+import { BoundedCache } from '../../bounded-cache.ts';
+import { type Found, sameFound } from '../../render/read-result.ts';
+import { LOOK_LEAVES, type Steps } from '../../steps.ts';
+import { type MappedSource, relativeTo, SELF } from '../../view/mapping.ts';
+import { onlySourceOf, scopeOf, sourcesOf } from '../../view/scope.ts';
+import { type DataChanges, ProfileComparison } from '../../wait/profile-comparison.ts';
+import { ChangedLeaves } from '../readers/changed-leaves.ts';
+import { PROFILE_LEAVES } from '../scan/scans.ts';
+import { keysOf, type Look, split } from './parts.ts';
+import { isDocument, type Past, type Sight } from './past.ts';
+import type { Moment } from './timeline.ts';
+
+/** A difference between the old and the new answer to a request. */
+export type Difference =
+  | {
+      readonly type: 'value';
+      /** The request that would show only this value. */
+      readonly path: string;
+      /** Null: the value has gone. */
+      readonly value: string | null;
+      /** Where it is in the data, or was, if that is certain. */
+      readonly leaf: string | null;
+    }
+  /** All values are the same, but an empty branch has come or gone. */
+  | { readonly type: 'frame'; readonly path: string }
+  /** The answers are too large to compare, or the old one is not known. */
+  | { readonly type: 'unknown'; readonly path: string };
+
+/** Returns whether the search ends here. */
+type Visit = (difference: Difference) => Steps<boolean>;
+
+const MAX_KNOWN_DIFFERENCES = 50_000;
+
+/** What a version does to the data, as the step from one moment to another. */
+export class Transition implements DataChanges {
+  readonly isAhead = false;
+  readonly before: Moment;
+  readonly after: Moment;
+  readonly leaves: ChangedLeaves;
+  /** Those of the leaves that a later version may have changed again. */
+  readonly overwritten: ChangedLeaves;
+  readonly #past: Past;
+  readonly #appeared: ReadonlySet<string>;
+  readonly #known = new BoundedCache<readonly Difference[]>({ maxWeight: MAX_KNOWN_DIFFERENCES });
+  #comparison: ProfileComparison;
+
+  private constructor(
+    past: Past,
+    parts: Pick<Transition, 'before' | 'after' | 'leaves' | 'overwritten'> & { appeared: Set<string> },
+  ) {
+    this.#past = past;
+    this.before = parts.before;
+    this.after = parts.after;
+    this.leaves = parts.leaves;
+    this.overwritten = parts.overwritten;
+    this.#appeared = parts.appeared;
+    this.#comparison = this.#newComparison();
+  }
+
+  static *between(past: Past, before: Moment, after: Moment): Steps<Transition> {
+    const { data, scan } = past;
+    const [paths, again, appeared]: [string[], string[], Set<string>] = [[], [], new Set()];
+    for (const path of data.own) {
+      const change = data.compare(path, before, after);
+      if (change !== null) paths.push(path);
+      if (change !== null && data.later.has(path)) again.push(path);
+      if (change?.existed === false) appeared.add(path);
+      if (scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    }
+    const leaves = yield* ChangedLeaves.of(paths, scan.meter);
+    const overwritten = yield* ChangedLeaves.of(again, scan.meter);
+    return new Transition(past, { before, after, leaves, overwritten, appeared });
+  }
+
+  someLeaf(
+    interests: readonly string[],
+    _since: number,
+    isSeen: Parameters<DataChanges['someLeaf']>[2],
+  ): boolean {
+    for (const branch of interests)
+      for (const leaf of this.leaves.within(branch)) if (isSeen(leaf, this.#appeared.has(leaf))) return true;
+    return false;
+  }
+
+  /** Whether a long poll would end. It may do so without a difference, but never goes on with one. */
+  *wakes({ path, before, after }: Look): Steps<boolean> {
+    const { timeline } = this.#past;
+    if (timeline.isOpaque) return true;
+    const verdict = this.#comparison.judge({ path, before, after, since: timeline.version });
+    this.#comparison.count(2 * LOOK_LEAVES);
+    if (this.#comparison.isStepFull) {
+      this.#comparison = this.#newComparison();
+      yield;
+    }
+    return verdict !== 'same';
+  }
+
+  /** The parts of a request that would end a long poll. */
+  *partsOf(look: Look): Steps<readonly Look[]> {
+    const parts: Look[] = [];
+    for (const part of this.#past.timeline.isOpaque ? [look] : split(look))
+      if (yield* this.wakes(part)) parts.push(part);
+    return parts;
+  }
+
+  /**
+   * Visits the differences of one of `partsOf`. Returns whether a visit has ended the search. If the client was sent that
+   * whole part at the moment `sentAt`, those that no later version has touched may be left out.
+   */
+  *someDifference(part: Look, sentAt: Moment | undefined, visit: Visit): Steps<boolean> {
+    const { path, before, after } = part;
+    const { data, timeline, scan } = this.#past;
+    if (timeline.isOpaque) return yield* visit({ type: 'unknown', path });
+    const source = before === after ? onlySourceOf(after, path) : null;
+    const [target, layer] = before === after && path === ROOT ? [ROOT] : (source?.targets ?? []);
+    if (target === undefined || layer !== undefined) {
+      const contested = source && sentAt && (yield* this.#findContested(part, source, sentAt));
+      for (const look of contested ?? [part])
+        for (const difference of yield* this.#compare(look)) if (yield* visit(difference)) return true;
+      return false;
+    }
+    // Without layers each changed leaf is a difference, so the size of the answer does not matter.
+    for (const branch of after.access?.searchPaths(target) ?? []) {
+      for (const leaf of (sentAt ? this.overwritten : this.leaves).within(branch)) {
+        if (scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+        if (!after.access?.allows(leaf) || (path === ROOT && after.mapping && isAtOrBelow(leaf, SELF)))
+          continue;
+        const [shownAt, value] = [joinPath(path, relativeTo(leaf, target)), data.valueAt(leaf, this.after)];
+        if (yield* visit({ type: 'value', path: shownAt, value, leaf })) return true;
+      }
+    }
+    return false;
+  }
+
+  /** The children of a request for layers that both this version and a later one have touched. Null: any may differ. */
+  *#findContested(part: Look, { targets, below }: MappedSource, sentAt: Moment): Steps<Look[] | null> {
+    const { data, scan } = this.#past;
+    const branches = targets.map((target) => joinPath(target, below));
+    if (branches.some((branch) => this.leaves.has(branch) || data.later.has(branch))) return null;
+    // While the layers combine alike down to the request, its children don't depend on each other.
+    const overlays = new Set<string>();
+    for (const moment of [this.before, this.after, sentAt]) {
+      const found = yield* this.#past.layersAt(moment, part.after, targets).overlaysTo(below);
+      overlays.add(found.map(({ first }) => first).join());
+      if (scan.meter.isFullWith(PROFILE_LEAVES, 0)) yield;
+    }
+    if (overlays.size > 1) return null;
+    const names = new Set<string>();
+    for (const branch of branches) {
+      for (const name of this.leaves.namesIn(branch)) {
+        if (branches.some((other) => data.later.mayBeIn(joinPath(other, name)))) names.add(name);
+        if (scan.meter.isFullWith(1, 0)) yield;
+      }
+    }
+    return [...names].map((name) => ({ ...part, path: part.path + name }));
+  }
+
+  /** Whether no later version has touched what this one has done to an answer, as far as the data are concerned. */
+  stands({ path, after }: Look): boolean {
+    const { data, timeline } = this.#past;
+    if (data.later.isEmpty) return true;
+    const { interests, layered } = scopeOf(after, path);
+    const isPlain = layered.length === 0 && !timeline.isOpaque && !isDocument(after, path);
+    return !interests.some((branch) => (isPlain ? this.overwritten : data.later).mayBeIn(branch));
+  }
+
+  #newComparison(): ProfileComparison {
+    return new ProfileComparison(this.#past.data.pagesAt(this.after), this);
+  }
+
+  /** Reads the old and the new answer. */
+  *#compare(look: Look): Steps<readonly Difference[]> {
+    const key = keysOf(look).join() + look.path;
+    const differences = this.#known.get(key) ?? (yield* this.#findDifferences(look));
+    this.#known.set(key, differences, 1 + differences.length + (key.length >> 6));
+    return differences;
+  }
+
+  *#findDifferences({ path, before, after }: Look): Steps<readonly Difference[]> {
+    const past = this.#past;
+    const sights = [
+      { path, profile: before, moment: this.before },
+      { path, profile: after, moment: this.after },
+    ] as const;
+    if (isDocument(before, path) || isDocument(after, path)) {
+      const [was, value] = [yield* past.readWhole(sights[0]), yield* past.readWhole(sights[1])];
+      return was === value ? [] : [{ type: 'value', path, value, leaf: null }];
+    }
+    const [was, is] = [yield* past.read(sights[0]), yield* past.read(sights[1])];
+    if (was === null || is === null) return [{ type: 'unknown', path }];
+    const [old, present] = [valuesOf(was), valuesOf(is)];
+    const differences: Difference[] = [];
+    for (const below of new Set([...present.keys(), ...old.keys()])) {
+      const [shownAt, value = null] = [joinPath(path, below), present.get(below)];
+      if (value === (old.get(below) ?? null)) continue;
+      const leaf = this.#findLeaf(
+        { ...sights[value === null ? 0 : 1], path: shownAt },
+        value ?? old.get(below),
+      );
+      differences.push({ type: 'value', path: shownAt, value, leaf });
+      if (past.scan.meter.isFullWith(2 * LOOK_LEAVES, 0)) yield;
+    }
+    return differences.length > 0 || sameFound(was, is) ? differences : [{ type: 'frame', path }];
+  }
+
+  #findLeaf({ path, profile, moment }: Sight, value: string | undefined): string | null {
+    const [{ targets = [], below = ROOT } = {}] = sourcesOf(profile, path);
+    const has = (leaf: string): boolean =>
+      profile.access?.allows(leaf) === true && this.#past.data.valueAt(leaf, moment) === value;
+    return targets.map((target) => joinPath(target, below)).findLast(has) ?? null;
+  }
+}
+
+function valuesOf(found: Found): ReadonlyMap<string, string> {
+  return new Map(found.type === 'tree' ? found.leaves : found.type === 'leaf' ? [[ROOT, found.value]] : []);
+}

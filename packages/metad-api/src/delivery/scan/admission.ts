@@ -1,0 +1,55 @@
+import { networkNameOf, SESSION_MODES } from '@metad/kv-store/internal';
+import { isProxyOf, type Network, parseNetwork } from '../../hosts/networks.ts';
+import { findMode, type Mode, type RecordModes, type SessionPolicy } from '../../sessions/policy.ts';
+import { type Manner, NEUTRON } from '../request-log/client-record.ts';
+
+/** The settings of one state, which need not be the present one. */
+export interface AdmissionState {
+  /** The stored text of a network's settings, or of a host's session mode; null if there is none. */
+  record(kind: 'network' | 'session', name: string): string | null;
+  readonly policy: SessionPolicy;
+}
+
+export interface Guest {
+  readonly client: string;
+  readonly host: string | null;
+}
+
+/** Judges requests as the metadata port would under some settings. It does not look at mappings and rules. */
+export class Admission {
+  readonly #state: AdmissionState;
+  readonly #networks = new Map<string, Network>();
+  readonly #modes: RecordModes<string | null> = {
+    ofHost: (host) => {
+      const text = host === null ? null : this.#state.record('session', host);
+      return SESSION_MODES.find((mode) => mode === text);
+    },
+    ofNetwork: (name) => this.network(name).session,
+  };
+
+  constructor(state: AdmissionState) {
+    this.#state = state;
+  }
+
+  /** The reason why such a read is refused, or null. A token counts as valid. */
+  refusal(guest: Guest, { hasToken, proxy }: Manner): string | null {
+    const name = networkNameOf(guest.client);
+    if (proxy === NEUTRON) {
+      if (!this.network(name).neutron) return `the network ${name} does not accept Neutron's proxy`;
+    } else if (proxy !== null && !isProxyOf(this.network(name), proxy))
+      return `${proxy} is not in the "proxies" of the network ${name}`;
+    return hasToken || this.modeOf(guest) !== 'required'
+      ? null
+      : 'a session token is required, and the request has none';
+  }
+
+  modeOf({ client, host }: Guest): Mode {
+    return findMode(this.#state.policy, this.#modes, client, host);
+  }
+
+  network(name: string): Network {
+    const network = this.#networks.get(name) ?? parseNetwork(this.#state.record('network', name));
+    this.#networks.set(name, network);
+    return network;
+  }
+}

@@ -1,0 +1,49 @@
+import type { HostStanding, RosterHost, RosterOptions, RosterSort } from '../../client/delivery-states.ts';
+import { compareUtf8 } from '../../sort.ts';
+
+// The order of `/v1/roster`. The console sorts an export in the same way.
+
+export { ROSTER_SORTS, STATE_FILTERS } from '../../client/delivery-states.ts';
+
+export type Place = readonly [key: string, name: string];
+
+type Sorted = Pick<RosterHost, 'name' | 'addresses' | 'tenant' | 'standing'>;
+
+/** Each makes a text that compares in the wanted order. */
+const KEYS: Readonly<Record<RosterSort, (host: Sorted) => string>> = {
+  name: () => '',
+  state: ({ standing }) => String(urgencyOf(standing)),
+  asked: ({ standing }) => standing?.asked ?? '',
+  address: ({ addresses: [first = ''] }) => addressKey(first),
+  tenant: ({ tenant = '' }) => tenant,
+};
+
+function urgencyOf(standing: HostStanding | null): number {
+  if (standing?.state === 'refused') return 0;
+  if (standing?.failure) return 1;
+  return standing?.state === 'served' ? 3 : 2;
+}
+
+/** By number, and IPv4 first. */
+function addressKey(client: string): string {
+  const [address = ''] = client.split('@', 1);
+  // Each byte is one character, and a dot sorts before a colon.
+  if (!address.includes(':')) return address && `.${String.fromCharCode(...address.split('.').map(Number))}`;
+  const [head = [], tail = []] = address.split('::').map((half) => half.split(':'));
+  const groups = [...head, ...Array<string>(Math.max(0, 8 - head.length - tail.length)).fill(''), ...tail];
+  return `:${groups.map((group) => group.padStart(4, '0')).join('')}`;
+}
+
+export function placeOf(host: Sorted, sort: RosterSort = 'name'): Place {
+  return [KEYS[sort](host), host.name];
+}
+
+/** Places with equal keys are in the order of their names, also in a descending list. */
+export function orderOf({
+  sort = 'name',
+  descending,
+}: Pick<RosterOptions, 'sort' | 'descending'>): (a: Place, b: Place) => number {
+  const sign = descending ? -1 : 1;
+  if (sort === 'name') return (a, b) => sign * compareUtf8(a[1], b[1]);
+  return (a, b) => sign * compareUtf8(a[0], b[0]) || compareUtf8(a[1], b[1]);
+}

@@ -1,0 +1,51 @@
+import type { Version } from '@metad/kv-store';
+import { z } from 'zod';
+import { CLAIM_STEPS, type Claim } from '../../client/claim.ts';
+import type { SilentNode } from '../../client/delivery.ts';
+import type { Gathering } from '../../delivery/peer-queries/cluster-requests.ts';
+import type { Checked } from '../../http/problem.ts';
+import { documentOf } from '../../render/document.ts';
+import type { PortContext } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import type { SchemaOf, ShapeOf } from '../../routing/schemas.ts';
+import { documentAnswer } from './common.ts';
+
+// What the answers about readers, requests and rollouts share.
+
+export const SILENT = z
+  .array(
+    z.object({
+      node: z.int(),
+      reason: z.string(),
+      awaySince: z.iso.datetime().optional(),
+    } satisfies ShapeOf<SilentNode>),
+  )
+  .describe('The members that have not answered');
+
+export const CLAIM = z.union([
+  z.object({ applied: z.int() }),
+  z.object({ failed: z.int(), step: z.enum(CLAIM_STEPS) }),
+]) satisfies SchemaOf<Claim>;
+
+export function silentNodes({ nodes }: Gathering): SilentNode[] {
+  return nodes.flatMap(({ id, silence, awaySince }) => {
+    const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
+    return silence === null ? [] : { node: id, reason: silence, ...away };
+  });
+}
+
+/** A document, and the version of the state from which it was made. */
+export interface Made {
+  readonly body: object;
+  readonly version: Version;
+}
+
+export function respondWith(c: PortContext, made: Checked<Made>): Response {
+  if (made.type === 'problem') return respond(c, made.problem);
+  const { body, version } = made.value;
+  const headers = { 'Cache-Control': 'no-store' };
+  return respond(
+    c,
+    c.var.findWithdrawal() ?? documentAnswer(documentOf(body), c.var.form, { version, headers }),
+  );
+}

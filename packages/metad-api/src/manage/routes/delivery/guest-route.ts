@@ -1,0 +1,45 @@
+import { createRoute } from '@hono/zod-openapi';
+import { z } from 'zod';
+import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
+import { ok } from '../../../http/problem.ts';
+import { addRoute } from '../../../routing/add-route.ts';
+import type { PortApp } from '../../../routing/context.ts';
+import { needs, queryOf, response } from '../../../routing/schemas.ts';
+import { documentContent, FORMAT_QUERY, type ManageParts } from '../../base/common.ts';
+import { respondWith, SILENT } from '../../base/delivery-answer.ts';
+
+const GUESTS = z
+  .object({
+    networks: z.array(
+      z.object({
+        network: z.string(),
+        served: z.int().describe('Registered addresses that were served in the last 10 minutes'),
+        refused: z.int().describe('Those that were served earlier, and are refused now'),
+        causes: z
+          .array(z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() }))
+          .describe('The commonest first'),
+        lockedOut: z.boolean().describe('Whether so many are refused that `metadctl check health` warns'),
+      }),
+    ),
+    truncated: z.boolean().describe('Whether there are more than 1000 networks'),
+    silent: SILENT,
+  })
+  .meta({ id: 'GuestCounts' });
+
+/** `/v1/guests`. It needs no quorum, and shows no more than `/metrics` does. */
+export function guestRoute(app: PortApp, { feed, observations }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/guests',
+    operationId: 'countGuests',
+    tags: ['clients'],
+    summary: 'Count the served and the refused guests of each network, on all nodes',
+    ...needs(['read', 'rules', 'metrics']),
+    request: { query: queryOf(z.object(FORMAT_QUERY)) },
+    responses: { 200: response('The networks with the most refused guests first', documentContent(GUESTS)) },
+  });
+  addRoute(app, route, async (c) => {
+    const body = await observations.countGuests();
+    return respondWith(c, ok({ body, version: feed.version }));
+  });
+}

@@ -1,0 +1,180 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { z } from 'zod';
+import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
+import type { Gathering, SeenClient, SeenRequest } from '../../../delivery/peer-queries/cluster-requests.ts';
+import { MAX_LATEST } from '../../../delivery/peer-queries/request-query.ts';
+import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
+import { isRegistered } from '../../../delivery/request-log/request-log.ts';
+import { canonicalClient } from '../../../http/client-name.ts';
+import { badRequest, type Checked, ok, refuse } from '../../../http/problem.ts';
+import { addRoute } from '../../../routing/add-route.ts';
+import type { PortApp } from '../../../routing/context.ts';
+import { respond } from '../../../routing/respond.ts';
+import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../routing/schemas.ts';
+import { sorted } from '../../../sort.ts';
+import { inTurns, StepMeter, type Steps } from '../../../steps.ts';
+import { findRange } from '../../../view/ranges.ts';
+import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../../base/common.ts';
+import { CLAIM, respondWith, SILENT, silentNodes } from '../../base/delivery-answer.ts';
+
+const STANDARD_LIMIT = 100;
+
+const QUERY = z.object({
+  host: z
+    .string()
+    .max(253, 'expected the name of a host')
+    .optional()
+    .describe('Only the addresses of this host'),
+  address: z
+    .string()
+    .refine((text) => canonicalClient(text) !== null, 'expected an address such as 10.0.0.5 or 10.0.0.5@red')
+    .optional(),
+  unknown: SWITCH.describe('The last request of each address that has no host, mapping, rules or range'),
+  limit: LIMIT.optional(),
+  ...READ_QUERY,
+});
+type Query = z.output<typeof QUERY>;
+
+const REQUEST = z
+  .object({
+    time: z.iso.datetime().describe('Of the last response, or of the start of an open request'),
+    node: z.int(),
+    address: z.string(),
+    identified: z
+      .boolean()
+      .describe('False: the request names no client, and `address` is that of its proxy'),
+    host: z.string().nullable().describe('The host that has the address, if it had it then'),
+    method: z.string(),
+    path: z.string().describe('Any text that the guest chose, without the query'),
+    kind: z.enum(REQUEST_KINDS),
+    status: z.int().nullable().describe('Null before the first response'),
+    version: z.int(),
+    waiting: z.boolean(),
+    count: z.int(),
+    reason: z.string().nullable().describe('Why it was refused'),
+    claim: CLAIM.optional().describe('The last one that the guest has made for this path'),
+  } satisfies ShapeOf<GuestRequest>)
+  .meta({ id: 'GuestRequest' });
+const REQUESTS = z
+  .object({
+    requests: z.array(REQUEST),
+    truncated: z.boolean(),
+    silent: SILENT,
+    gaps: z
+      .array(
+        z.object({ node: z.int(), cause: z.enum(['restart', 'removal', 'limit']), time: z.iso.datetime() }),
+      )
+      .describe('Requests before these times may be missing'),
+  } satisfies ShapeOf<GuestRequests>)
+  .meta({ id: 'GuestRequests' });
+
+/** `/v1/requests`: who has asked the metadata ports of all members. */
+export function requestRoute(app: PortApp, parts: ManageParts): void {
+  const { feed, freshness, observations } = parts;
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/requests',
+    operationId: 'listRequests',
+    tags: ['clients'],
+    summary: 'List the latest request of each address for each path, on all nodes',
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(QUERY) },
+    responses: { 200: response('The newest first', documentContent(REQUESTS)) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, search } = c.var;
+    const query = c.req.valid('query');
+    // Local by default: it is needed most when the cluster has no quorum.
+    const problem = await freshness.ensure(http, search, 'local');
+    if (problem !== null) return respond(c, problem);
+    const clients = feed.read((view) => clientsOf(view, query));
+    if (clients.type === 'problem') return respond(c, clients.problem);
+    const options = {
+      limit: Math.min(query.limit ?? STANDARD_LIMIT, MAX_LATEST),
+      ofNobody: query.unknown === 'true',
+    };
+    const gathering = observations.gathering();
+    const seen = await (clients.value ? gathering.ofClients(clients.value) : gathering.latest(options));
+    const { requests, hasMore } = await inTurns(listRequests(seen, options, feed));
+    const truncated = hasMore || gathering.hasMore;
+    const body = { requests, truncated, silent: silentNodes(gathering), gaps: gapsOf(gathering) };
+    return respondWith(c, ok({ body, version: feed.version }));
+  });
+}
+
+/** The work of looking up the owner or the range of an address, in leaves. */
+const LOOKUP_LEAVES = 32;
+
+function* listRequests(
+  seen: ReadonlyMap<string, SeenClient>,
+  { limit, ofNobody }: { readonly limit: number; readonly ofNobody: boolean },
+  feed: ManageParts['feed'],
+): Steps<{ readonly requests: readonly GuestRequest[]; readonly hasMore: boolean }> {
+  const all = [...seen.values()].flatMap(({ requests }) =>
+    requests.sort(newestFirst).slice(0, ofNobody ? 1 : undefined),
+  );
+  const meter = new StepMeter();
+  const requests: GuestRequest[] = [];
+  for (const request of yield* sorted(all, newestFirst)) {
+    if (meter.isFullWith(LOOKUP_LEAVES, 0)) yield;
+    // A node that lags may not know the owner yet.
+    if (ofNobody && feed.read((view) => hasOwner(view, request.client))) continue;
+    if (requests.length === limit) return { requests, hasMore: true };
+    requests.push(feed.read((view) => requestOf(view, request)));
+  }
+  return { requests, hasMore: false };
+}
+
+/** Null stands for all. */
+function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<readonly string[] | null> {
+  if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
+    return refuse(badRequest('pass only one of host, address and unknown'));
+  const client = address === undefined ? null : canonicalClient(address);
+  if (client !== null) return ok([client, UNIDENTIFIED + client]);
+  if (host === undefined) return ok(null);
+  const addresses = view.registry().host(host)?.addresses;
+  return addresses
+    ? ok(addresses)
+    : refuse({ reason: 'notFound', message: `there is no host ${JSON.stringify(host)}` });
+}
+
+function newestFirst(a: SeenRequest, b: SeenRequest): number {
+  return b.time - a.time;
+}
+
+function hasOwner(view: StateView, client: string): boolean {
+  if (client.startsWith(UNIDENTIFIED)) return false;
+  return isRegistered(view, client) || findRange(view.registry(), client) !== null;
+}
+
+function requestOf(view: StateView, request: SeenRequest): GuestRequest {
+  const { node, client, method, path, kind, status, version, open, count, reason } = request;
+  const identified = !client.startsWith(UNIDENTIFIED);
+  const binding = view.registry().binding(client);
+  return {
+    time: new Date(request.time).toISOString(),
+    node,
+    address: identified ? client : client.slice(UNIDENTIFIED.length),
+    identified,
+    host: binding !== undefined && version >= binding.since ? binding.host : null,
+    method,
+    path,
+    kind,
+    status: status || null,
+    version,
+    waiting: open > 0,
+    count,
+    reason,
+    ...(request.claims && { claim: request.claims.latest }),
+  };
+}
+
+function gapsOf({ nodes }: Gathering): object[] {
+  return nodes.flatMap(({ id, loss, overflows }) =>
+    [
+      ...(loss === null ? [] : [loss]),
+      ...(overflows.size === 0 ? [] : [{ cause: 'limit', time: Math.max(...overflows.values()) }]),
+    ].map(({ cause, time }) => ({ node: id, cause, time: new Date(time).toISOString() })),
+  );
+}

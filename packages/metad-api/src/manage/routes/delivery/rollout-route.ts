@@ -1,0 +1,164 @@
+import { createRoute } from '@hono/zod-openapi';
+import { type Version, version as versionOf } from '@metad/kv-store';
+import { z } from 'zod';
+import type { AppliedState, RolloutHost, Rollout as ShownRollout } from '../../../client/delivery.ts';
+import { Rollout } from '../../../delivery/rollout/rollout.ts';
+import { readVersionChange } from '../../../delivery/rollout/version-change.ts';
+import type { Scan } from '../../../delivery/scan/scans.ts';
+import { badOption, ok, type Problem, refuse } from '../../../http/problem.ts';
+import { addRoute } from '../../../routing/add-route.ts';
+import type { PortApp } from '../../../routing/context.ts';
+import { respond } from '../../../routing/respond.ts';
+import { needs, queryOf, response, type ShapeOf, SWITCH, wholeNumber } from '../../../routing/schemas.ts';
+import {
+  documentContent,
+  ensureReadable,
+  LIMIT,
+  type ManageParts,
+  pageSize,
+  READ_QUERY,
+  VERSION,
+} from '../../base/common.ts';
+import { CLAIM, respondWith, SILENT, silentNodes } from '../../base/delivery-answer.ts';
+
+const MAX_ACTIVE_SECONDS = 365 * 86_400;
+
+const STATE = z.enum(
+  ['delivered', 'behind', 'idle', 'unknown', 'applied', 'failed'],
+  'expected "delivered", "behind", "idle" or "unknown"; with applied=true also "applied" or "failed"',
+);
+
+/** The states that hold a rollout back. */
+const LACKING: Readonly<Record<'bySends' | 'byClaims', readonly AppliedState[]>> = {
+  bySends: ['behind', 'unknown'],
+  byClaims: ['failed', 'delivered', 'behind', 'unknown'],
+};
+
+const QUERY = z.object({
+  state: z
+    .preprocess((text) => (typeof text === 'string' ? text.split(',') : text), z.array(STATE))
+    .meta({ param: { style: 'form', explode: false } })
+    .optional()
+    .describe(
+      'The states whose hosts are listed. Default: behind,unknown; with `applied` also failed,delivered',
+    ),
+  applied: SWITCH.describe(
+    'The hosts must say that they have applied the version. Release 0.4.0 ignores this, and its answer lacks `counts.applied`',
+  ),
+  active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
+    .optional()
+    .describe(
+      'Only open requests and those of this many last seconds count. So an earlier restart, or a member that has been away for longer, leaves nothing unknown',
+    ),
+  limit: LIMIT.optional(),
+  ...READ_QUERY,
+});
+
+const HOST = z
+  .object({
+    state: STATE,
+    host: z.string().nullable(),
+    address: z
+      .string()
+      .nullable()
+      .describe('Null for a whole range, and for a host that has none and has not asked'),
+    range: z.string().nullable(),
+    node: z.int().nullable().describe('This and the next four describe the request that decides'),
+    path: z.string().nullable(),
+    version: z.int().nullable().describe('The last one that was sent for this path'),
+    time: z.iso.datetime().nullable(),
+    waiting: z.boolean(),
+    reason: z.string().nullable().describe('Why it is unknown, or why its last request was refused'),
+    supersededBy: z.int().nullable().describe('The later version that has replaced a change that it lacks'),
+    claim: CLAIM.nullable().optional().describe('Only with `applied`: the last one for this path'),
+  } satisfies ShapeOf<RolloutHost<AppliedState>>)
+  .meta({ id: 'RolloutHost' });
+const ROLLOUT = z
+  .object({
+    version: z.int(),
+    complete: z
+      .boolean()
+      .describe('Whether no host is behind or unknown; with `applied`, nor failed or only delivered'),
+    exact: z.boolean().describe('False: the changes of the version, or of a later one, are not known'),
+    unkept: z.int().nullable().describe('That version'),
+    supersededBy: z
+      .int()
+      .nullable()
+      .describe("A later version that has replaced a change before a host got it. Then waiting can't help"),
+    counts: z.object({
+      delivered: z.int(),
+      behind: z.int(),
+      idle: z.int(),
+      unknown: z.int(),
+      applied: z.int().optional().describe('This and the next one only with `applied`'),
+      failed: z.int().optional(),
+    }),
+    hosts: z.array(HOST),
+    truncated: z.boolean(),
+    silent: SILENT,
+  } satisfies ShapeOf<ShownRollout<AppliedState>>)
+  .meta({ id: 'Rollout' });
+
+/** `/v1/rollout/:version`: who has been sent a change, or has applied it. */
+export function rolloutRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/rollout/:version',
+    operationId: 'getRollout',
+    tags: ['clients'],
+    summary:
+      'Sort the hosts that a version concerns by whether they were sent its changes, or have applied them',
+    ...needs(['read', 'rules']),
+    request: { params: z.object({ version: VERSION }), query: queryOf(QUERY) },
+    responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },
+  });
+  addRoute(app, route, async (c) => {
+    const version = versionOf(c.req.valid('param').version);
+    const byClaims = c.req.valid('query').applied === 'true';
+    const lacking = byClaims ? LACKING.byClaims : LACKING.bySends;
+    const { state: states = lacking, active, limit } = c.req.valid('query');
+    const ofClaims = states.find((state) => state === 'applied' || state === 'failed');
+    if (ofClaims && !byClaims) return respond(c, badOption('state', `"${ofClaims}" needs applied=true`));
+    const problem = await ensureReadable(c.var, parts);
+    if (problem !== null) return respond(c, problem);
+    const activeSince = active === undefined ? 0 : Date.now() - active * 1000;
+    const options = { states, byClaims, activeSince, limit: pageSize(limit) };
+    const gathering = parts.observations.gathering();
+    const made = await parts.scans.run(c.var.http, function* (scan) {
+      const missing = findMissing(scan, version);
+      if (missing !== null) return refuse(missing);
+      const change = yield* readVersionChange(scan, version);
+      const rollout = new Rollout(change, gathering, options);
+      yield* rollout.run();
+      const { counts, hosts, supersededBy } = rollout;
+      const complete = lacking.every((state) => counts[state] === 0);
+      const { applied: _, failed: __, ...ofSends } = counts;
+      const truncated = [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length;
+      const silent = silentNodes(gathering);
+      const { unkept } = change.past.timeline;
+      const body = {
+        version,
+        complete,
+        exact: unkept === null,
+        unkept,
+        supersededBy,
+        counts: byClaims ? counts : ofSends,
+        hosts,
+        truncated,
+        silent,
+      };
+      return ok({ body, version: scan.version });
+    });
+    return respondWith(c, made);
+  });
+}
+
+function findMissing({ view, version: newest }: Scan, version: Version): Problem | null {
+  if (version > newest)
+    return { reason: 'noLongerKept', message: `there is no version ${version} yet: the newest is ${newest}` };
+  if (view.effects().author(version) !== undefined) return null;
+  return {
+    reason: 'noLongerKept',
+    message: `the history has no version ${version}, so its changes are not known`,
+  };
+}

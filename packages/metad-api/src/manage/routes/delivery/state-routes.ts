@@ -1,0 +1,166 @@
+import { createRoute } from '@hono/zod-openapi';
+import { z } from 'zod';
+import { CLAIM_STEPS } from '../../../client/claim.ts';
+import { REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
+import { HOST_STATES, ROSTER_SORTS, STATE_FILTERS } from '../../../client/delivery-states.ts';
+import { parsed } from '../../../delivery/peer-queries/parsed.ts';
+import { GuestStates } from '../../../delivery/states/guest-states.ts';
+import { needsStates, type RosterQuery, readRosterPage } from '../../../delivery/states/host-page.ts';
+import { Recent } from '../../../delivery/states/recent.ts';
+import { countStates, MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
+import { MAX_NETWORKS } from '../../../hosts/networks.ts';
+import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
+import { ok } from '../../../http/problem.ts';
+import { addRoute } from '../../../routing/add-route.ts';
+import type { PortApp } from '../../../routing/context.ts';
+import { respond } from '../../../routing/respond.ts';
+import { needs, queryOf, response } from '../../../routing/schemas.ts';
+import { stepwise } from '../../../steps.ts';
+import {
+  documentAnswer,
+  documentContent,
+  ensureReadable,
+  LIMIT,
+  type ManageParts,
+  nameIn,
+  pageSize,
+  READ_QUERY,
+} from '../../base/common.ts';
+import { respondWith, SILENT } from '../../base/delivery-answer.ts';
+import { HOST } from '../../hosts/host-documents.ts';
+import { MAX_SEARCH_CHARACTERS } from '../host-read-routes.ts';
+
+const SURVEYED = z.iso.datetime().describe('When the members were asked');
+const COUNTS = z.object({
+  hosts: z.int(),
+  served: z.int(),
+  refused: z.int(),
+  silent: z.int(),
+  failed: z.int().describe('Those, in any state, that say that they could not apply a change'),
+  causes: z
+    .array(z.object({ cause: z.enum(REFUSAL_CAUSES), count: z.int() }))
+    .describe('The commonest first'),
+});
+
+const STATES = createRoute({
+  method: 'get',
+  path: '/v1/states',
+  operationId: 'countStates',
+  tags: ['hosts'],
+  summary: 'Count the served, refused, silent and failed hosts of each network, on all nodes',
+  ...needs(['read', 'rules']),
+  request: { query: queryOf(z.object(READ_QUERY)) },
+  responses: {
+    200: response(
+      'The counts, as of `surveyed`',
+      documentContent(
+        z
+          .object({
+            total: COUNTS,
+            networks: z.array(COUNTS.extend({ name: z.string() })),
+            withoutHost: z
+              .array(z.object({ network: z.string(), refused: z.int() }))
+              .describe('Addresses without a host that were served and are now refused, the most first'),
+            tenants: z.array(z.string()).describe(`Up to ${MAX_TENANTS}`),
+            truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
+            surveyed: SURVEYED,
+            silent: SILENT,
+          })
+          .meta({ id: 'FleetStates' }),
+      ),
+    ),
+  },
+});
+
+const STANDING = z.object({
+  state: z.enum(HOST_STATES),
+  cause: z.enum(REFUSAL_CAUSES).nullable().describe('Why it is refused'),
+  asked: z.iso.datetime().nullable().describe('When it was last served or refused'),
+  failure: z.object({ version: z.int(), step: z.enum(CLAIM_STEPS), path: z.string() }).nullable(),
+});
+const PLACE = z.tuple([z.string(), z.string()]);
+const TEXT = z.string().max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`);
+const oneOf = <const Words extends readonly string[]>(words: Words) =>
+  z.enum(words, `expected one of ${words.join(', ')}`).optional();
+
+const ROSTER = createRoute({
+  ...STATES,
+  path: '/v1/roster',
+  operationId: 'listRoster',
+  summary: 'List hosts with the state of their guests, filtered and sorted',
+  request: {
+    query: queryOf(
+      z.object({
+        search: TEXT.optional().describe(
+          'Any part of the name, of an address or of the instance id, in any case',
+        ),
+        network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
+        tenant: TEXT.optional(),
+        state: oneOf(STATE_FILTERS),
+        sort: oneOf(ROSTER_SORTS),
+        order: oneOf(['asc', 'desc']),
+        limit: LIMIT.optional(),
+        cursor: z
+          .string()
+          .refine((cursor) => parsed(PLACE, nameIn(cursor)) !== null, 'expected the cursor of a page')
+          .optional(),
+        ...READ_QUERY,
+      }),
+    ),
+  },
+  responses: {
+    200: response(
+      'A page of hosts',
+      documentContent(
+        z
+          .object({
+            hosts: z.array(
+              HOST.extend({
+                standing: STANDING.nullable().describe('Null until the first survey has ended'),
+              }),
+            ),
+            cursor: z.string().nullable(),
+            surveyed: SURVEYED.nullable(),
+            silent: SILENT,
+          })
+          .meta({ id: 'RosterPage' }),
+      ),
+    ),
+  },
+});
+
+/** `/v1/states` and `/v1/roster`: the present hosts, joined with a recent survey of their guests. */
+export function rosterRoutes(app: PortApp, parts: ManageParts): void {
+  const { feed, observations, scans, clock } = parts;
+  const survey = new Recent(() => GuestStates.survey(observations, clock), clock);
+  const counts = new Recent(async () => stepwise(countStates(feed, await survey.fresh())), clock);
+  addRoute(app, STATES, async (c) => {
+    const problem = await ensureReadable(c.var, parts);
+    if (problem !== null) return respond(c, problem);
+    return respondWith(c, ok({ body: await counts.any(), version: feed.version }));
+  });
+  addRoute(app, ROSTER, async (c) => {
+    const problem = await ensureReadable(c.var, parts);
+    if (problem !== null) return respond(c, problem);
+    const { search, network, tenant, state, sort, order, limit, cursor } = c.req.valid('query');
+    const after = cursor === undefined ? null : parsed(PLACE, nameIn(cursor));
+    const query: RosterQuery = {
+      search,
+      network,
+      tenant,
+      state,
+      sort,
+      descending: order === 'desc',
+      after,
+      limit: pageSize(limit),
+    };
+    const states = await (needsStates(query) ? survey.any() : survey.atOnce());
+    const page = await scans.run(c.var.http, function* ({ view, version }) {
+      const document = yield* readRosterPage(view, query, states);
+      if (document.type === 'problem') return document;
+      const headers = { 'Cache-Control': 'no-store' };
+      return ok(documentAnswer(document.value, c.var.form, { version, headers }));
+    });
+    return respond(c, c.var.findWithdrawal() ?? (page.type === 'ok' ? page.value : page.problem));
+  });
+}
