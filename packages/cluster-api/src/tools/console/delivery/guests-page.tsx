@@ -2,7 +2,7 @@ import { type FleetCounts, type FleetStates, MetadError, type StateFilter } from
 import { STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useState } from 'preact/hooks';
 import { Upkeep } from '../cluster/upkeep.tsx';
-import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
+import { NoHosts } from '../host-list/host-table.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
 import { Failure, Loaded, Notice, Silence } from '../parts/notice.tsx';
 import { Ago, count } from '../parts/text.tsx';
@@ -10,7 +10,7 @@ import { LINKS } from '../state/route.ts';
 import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { NoHosts } from './host-table.tsx';
+import { REQUESTS_REFRESH_MS } from './requests.tsx';
 import { REASONS, STATES } from './states.ts';
 import { Strangers } from './unknown-clients.tsx';
 

@@ -1,6 +1,5 @@
 import type { GuestRequest } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
-import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
 import { Card, Table } from '../parts/layout.tsx';
 import { Silence } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
@@ -8,6 +7,7 @@ import { LINKS } from '../state/route.ts';
 import { has } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { REQUESTS_REFRESH_MS } from './requests.tsx';
 
 const MAX_STRANGERS = 50;
 const FIRST_STRANGERS = 3;

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { Rollout } from '../changes/rollout.tsx';
+import { Rollout } from '../delivery/rollout.tsx';
 import { Select, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { allowedOutsideSelf } from '../../shared/explanation.ts';
 import { grantOf } from '../../shared/grant.ts';
+import { Requests } from '../delivery/requests.tsx';
 import { HistoryList } from '../history/history-list.tsx';
 import { Select } from '../parts/controls.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
@@ -15,7 +16,6 @@ import { BootFiles } from './boot-files.tsx';
 import { FileEditor, useFileDraft } from './edit-boot-file.tsx';
 import { draftOf, HostEditor, RemoveHost, useHostDraft } from './edit-host.tsx';
 import { Details, Mapping, Report, ReportBadge } from './host-facts.tsx';
-import { Requests } from './requests.tsx';
 import { LeftRules, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
 import { Sees } from './sees.tsx';
 

@@ -7,14 +7,14 @@ import type {
   RosterSort,
 } from '@metad/metad-api/client';
 import { grantOf } from '../../shared/grant.ts';
-import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
+import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
+import { explainStanding, STATES } from '../delivery/states.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
 import { Empty } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
-import { explainStanding, STATES } from './states.ts';
 
 const MAX_LISTED = 3;
 

@@ -1,6 +1,7 @@
 import type { Batch, BatchOperation, BatchPatch, Reader } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import type { Difference } from '../../shared/differences.ts';
+import { Size } from '../changes/size.tsx';
 import { Pages } from '../parts/controls.tsx';
 import { Table } from '../parts/layout.tsx';
 import { Empty, Loaded, messageOf, Warnings } from '../parts/notice.tsx';
@@ -9,7 +10,6 @@ import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ONCE, useRead } from '../state/use-read.ts';
 import { warningsIn } from '../state/wording.ts';
-import { Size } from './size.tsx';
 
 const PAGE_READERS = 50;
 const MAX_NAMED = 8;

@@ -1,10 +1,10 @@
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
 import { orderOf, placeOf } from '@metad/metad-api/internal/host-order';
 import { csvLine } from '../../shared/formulas.ts';
+import { explainStanding } from '../delivery/states.ts';
 import type { HostFilter } from '../state/route.ts';
 import { pause } from '../state/session.ts';
 import { rosterOptions } from './host-search.ts';
-import { explainStanding } from './states.ts';
 
 const PAGE_HOSTS = 500;
 const RETRY_MS = 500;

@@ -1,5 +1,6 @@
+import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
+import { NETWORK_CAUSES } from '../delivery/states.ts';
 import { HistoryList } from '../history/history-list.tsx';
-import { REQUESTS_REFRESH_MS } from '../hosts/requests.tsx';
 import { Pages } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Card, PageHead, Table } from '../parts/layout.tsx';
@@ -13,7 +14,6 @@ import { useRead } from '../state/use-read.ts';
 import { HostFilters } from './host-filters.tsx';
 import { type Found, findHosts, PAGE_HOSTS } from './host-search.ts';
 import { HostTable, Keys, NoHosts } from './host-table.tsx';
-import { NETWORK_CAUSES } from './states.ts';
 
 /** The node's limit. */
 const MAX_QUERY_CHARACTERS = 1024;
