@@ -19,14 +19,16 @@ export const SHORT_PASS = {
     'test/conformance/one-node.test.ts',
     'test/e2e/agent/upgrade.test.ts',
     'test/e2e/membership/replace-under-load.test.ts',
-    'test/e2e/operation/{earlier-releases,metadctl-page,operators-week}.test.ts',
+    'test/e2e/metadctl/page.test.ts',
+    'test/e2e/operation/operators-week.test.ts',
+    'test/e2e/upgrades/earlier-releases.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',
     'test/faults/{identity,kill-loop,waits}.test.ts',
   ],
   /** They assert that no election happens, so each gets the machine for itself. */
   alone: ['test/e2e/api/undo.test.ts', 'test/e2e/failures/read-flood.test.ts'],
   /** Not run, because `earlier-releases` is of the same kind. */
-  represented: ['test/e2e/operation/earlier-hosts.test.ts', 'test/e2e/operation/table-layout.test.ts'],
+  represented: ['test/e2e/upgrades/earlier-hosts.test.ts', 'test/e2e/upgrades/table-layout.test.ts'],
 };
 
 /** The number of faults in the kill loop, the wait checker and the leader kills. `npm run faults` sets it. */

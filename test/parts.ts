@@ -24,7 +24,9 @@ const FOR_EACH_CHANGE: Patterns = {
     'test/e2e/identity/tokens',
     'test/e2e/learners/metadctl',
     'test/e2e/membership/join',
-    'test/e2e/operation/{backup,metadctl-host,tours}',
+    'test/e2e/backups/backup',
+    'test/e2e/metadctl/host',
+    'test/e2e/examples/tours',
     'test/e2e/security/credentials',
   ],
   api: ['test/{conformance,garbage}/**/*', 'test/e2e/{api,identity,proxies}/*'],
@@ -37,8 +39,8 @@ const FOR_EACH_CHANGE: Patterns = {
 
 /** Each takes at most 20 minutes on two cores. */
 const LONG: Patterns = {
-  rollouts: ['packages/metad-api/test/rollout-model'],
-  models: ['packages/metad-api/test/**/*-model'],
+  rollouts: ['packages/metad-api/test/**/rollout.model'],
+  models: ['packages/metad-api/test/**/*.model'],
   packages: ['packages/*/test/**/*'],
   simulation: ['test/simulation/**/*'],
   operators: ['test/operators/*'],
@@ -46,7 +48,7 @@ const LONG: Patterns = {
   faults: ['test/faults/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*'],
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],
-  upgrades: ['test/e2e/operation/{earlier-*,table-layout,upgrade}', 'test/e2e/agent/*'],
+  upgrades: ['test/e2e/{agent,upgrades}/*'],
   operation: ['**/*'],
 };
 

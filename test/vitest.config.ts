@@ -22,18 +22,19 @@ function dataFolder(): string {
 
 /** Tests that replace a module with `vi.mock`, or check all open handles of their process. */
 const OWN_PROCESS = [
-  'packages/cluster-api/test/feature-levels.test.ts',
-  'packages/cluster-api/test/tcp-transport-stop.test.ts',
-  'packages/kv-store/test/failed-sync.test.ts',
-  'packages/kv-store/test/feature-level.test.ts',
+  'packages/cluster-api/test/server/node/calls/feature-levels.test.ts',
+  'packages/cluster-api/test/server/peers/tcp-transport.stop.test.ts',
+  'packages/kv-store/test/log/log-store.failed-sync.test.ts',
+  'packages/kv-store/test/commands/feature-level.test.ts',
 ];
 
 /** Tests of packages that start processes or take seconds. `npm run test:quick` skips them. */
 const SLOW = [
-  'packages/cluster-api/test/{backups,exit,logger,node,node-ports,snapshots,write-costs}.test.ts',
-  'packages/kv-store/test/{backup,checkpoint,crash,crash-points,durability,kill,snapshot}.test.ts',
-  'packages/metad-api/test/{body,large-reads,manage-history,manage-long-answers}.test.ts',
-  'packages/raft-core/test/{cost,linearizability}.test.ts',
+  'packages/cluster-api/test/**/{backups,daemon.write-costs,exit,logger,node,node-ports,snapshots}.test.ts',
+  'packages/kv-store/test/**/{log-store.crash,restore,snapshot-store,state-checkpoints}.test.ts',
+  'packages/kv-store/test/store.{crash-points,durability,kill}.test.ts',
+  'packages/metad-api/test/**/{history-routes,long-answers,manage-app.long-answers,read-body}.test.ts',
+  'packages/raft-core/test/**/{linearizability,raft.cost}.test.ts',
 ];
 
 /** The settings of most test files. */

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { CHROMIUM } from '../console/chromium.ts';
-import { whyNoReleases } from '../e2e/operation/earlier-releases.ts';
+import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { isShortPass } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { LONG_ONLY } from '../skips.ts';

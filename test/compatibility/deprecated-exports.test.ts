@@ -7,7 +7,7 @@ import * as store from '@metad/kv-store';
 import * as api from '@metad/metad-api';
 import { bootstrapLog, nodeId } from '@metad/raft-core';
 import { assert, expect, onTestFinished, test } from 'vitest';
-import { InProcessReplica } from '../../packages/metad-api/test/in-process-replica.ts';
+import { InProcessReplica } from '../../packages/metad-api/test/support/in-process-replica.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { send } from '../harness/http.ts';
 

@@ -10,7 +10,7 @@ import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';
 import { compilePreload } from './causes/preload.ts';
 
-// What check health says of real nodes. packages/cluster-api/test/health.test.ts has the table of all cases.
+// What check health says of real nodes. packages/cluster-api/test/tools/shared/health.test.ts has the table of all cases.
 
 /** A node is stale after five election timeouts. */
 const QUICK = ['--election_timeout', '600ms'];

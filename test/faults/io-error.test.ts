@@ -29,7 +29,7 @@ beforeAll(async () => {
   await cluster.form(3);
 });
 
-/** packages/kv-store/test/durability.test.ts covers failures of the state, too. */
+/** packages/kv-store/test/store.durability.test.ts covers failures of the state, too. */
 const FAILURES = [
   ['sync', 'log.db'],
   ...(isLong

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ManagePort } from '../../packages/metad-api/test/manage-port.ts';
+import { ManagePort } from '../../packages/metad-api/test/support/manage-port.ts';
 import { Site, warningsIn } from './site.ts';
 
 const [RED, RED_2, BLUE] = ['10.0.0.5@red', '10.0.0.6@red', '10.0.0.5@blue'];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ManagePort } from '../../packages/metad-api/test/manage-port.ts';
+import { ManagePort } from '../../packages/metad-api/test/support/manage-port.ts';
 import { Site, warningsIn } from './site.ts';
 
 const RED = '10.0.0.5@red';

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/command/changes.ts';
 import { type Difference, differencesIn } from '../../packages/cluster-api/src/tools/shared/differences.ts';
-import { listening } from '../../packages/metad-api/test/listening.ts';
+import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { isLong, seeds } from '../effort.ts';
 import { waitFor } from '../wait-for.ts';
 import { expectMoved, GUARDED_VALUE, look, Restrictions, Secrets, type Sight } from './oracles.ts';

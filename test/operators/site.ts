@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { expect, onTestFinished } from 'vitest';
-import { listening } from '../../packages/metad-api/test/listening.ts';
-import { settle, TestNode } from '../../packages/metad-api/test/test-node.ts';
+import { listening } from '../../packages/metad-api/test/support/listening.ts';
+import { settle, TestNode } from '../../packages/metad-api/test/support/test-node.ts';
 import { metadctl, type Ran } from '../harness/metadctl.ts';
 
 /** One node with a real store in this process, with `metadctl` for its operators, and guests in the networks red and blue. */

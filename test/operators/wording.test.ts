@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { listening } from '../../packages/metad-api/test/listening.ts';
+import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { metadctl, type Ran } from '../harness/metadctl.ts';
 import { Site, warningsIn } from './site.ts';
 

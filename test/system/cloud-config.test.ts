@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { findUserDataFault } from '../../packages/metad-api/src/boot/files/user-data.ts';
 import { jsonOf } from '../../packages/metad-api/src/boot/files/value.ts';
 import { readYaml } from '../../packages/metad-api/src/boot/files/yaml-file.ts';
-import { CLOUD_CONFIGS } from '../../packages/metad-api/test/cloud-configs.ts';
+import { CLOUD_CONFIGS } from '../../packages/metad-api/test/support/cloud-configs.ts';
 import { sh } from './shell.ts';
 
 // PyYAML, the parser of cloud-init, judges the same user-data as we do.

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { buildRelease, RELEASES, whyNoReleases } from '../e2e/operation/earlier-releases.ts';
+import { buildRelease, RELEASES, whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { type Cluster, useCluster } from '../harness/cluster.ts';
 import { json, versionOf } from '../harness/http.ts';
 import { metadctlOk } from '../harness/metadctl.ts';

@@ -13,7 +13,7 @@ import {
   entry,
   membershipOf,
   temporaryDirectory,
-} from './fixtures.ts';
+} from './support/fixtures.ts';
 
 const identity: NodeIdentity = { node: nodeId(1), instance: 'instance', cluster: 'cluster' };
 const advice =

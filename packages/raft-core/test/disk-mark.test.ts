@@ -9,7 +9,7 @@ import {
 } from '../src/disk-mark.ts';
 import { logIndex, nodeId, term } from '../src/ids.ts';
 import type { Message } from '../src/message.ts';
-import { logIdAt } from './solo.ts';
+import { logIdAt } from './support/solo.ts';
 
 function mark(inTerm: number, matched: number, committed: number): DiskMark {
   return { term: term(inTerm), matched: logIndex(matched), committed: logIndex(committed) };

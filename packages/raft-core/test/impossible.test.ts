@@ -3,8 +3,8 @@ import { test } from 'vitest';
 import { LostCommitError } from '../src/follower.ts';
 import { logIndex, nodeId } from '../src/ids.ts';
 import type { Message } from '../src/message.ts';
-import { membershipOf } from './cluster.ts';
-import { commandAt, logIdAt, Solo } from './solo.ts';
+import { membershipOf } from './support/cluster.ts';
+import { commandAt, logIdAt, Solo } from './support/solo.ts';
 
 /*
  * A peer that has proved itself may still be wrong or hostile. This test sends what such a peer could send. The codec of

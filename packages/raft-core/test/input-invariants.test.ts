@@ -3,7 +3,7 @@ import { logIndex, nodeId, term } from '../src/ids.ts';
 import { checkStep, checkTick } from '../src/input-invariants.ts';
 import type { Message } from '../src/message.ts';
 import type { RaftStatus, Timers } from '../src/status.ts';
-import { append, logIdAt, Solo } from './solo.ts';
+import { append, logIdAt, Solo } from './support/solo.ts';
 
 /*
  * Tests of the checks for single inputs. `Solo` and `Cluster` run these checks on the real core.

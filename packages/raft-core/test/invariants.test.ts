@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId, term } from '../src/ids.ts';
 import { checkInvariants, checkTransition } from '../src/invariants.ts';
 import type { PeerStatus, RaftStatus, Timers } from '../src/status.ts';
-import { membershipOf } from './cluster.ts';
-import { bytes, logIdAt, Solo } from './solo.ts';
+import { membershipOf } from './support/cluster.ts';
+import { bytes, logIdAt, Solo } from './support/solo.ts';
 
 /*
  * Tests of the checks: each test changes one value, which only one check refuses.

@@ -6,8 +6,8 @@ import { type LogIndex, logIndex, term, ZERO_LOG_ID } from '../src/ids.ts';
 import { RaftLog } from '../src/log.ts';
 import { LogTail } from '../src/log-tail.ts';
 import { INITIAL_HARD_STATE } from '../src/ready.ts';
-import { membershipOf } from './cluster.ts';
-import { commandAt, logIdAt } from './solo.ts';
+import { membershipOf } from './support/cluster.ts';
+import { commandAt, logIdAt } from './support/solo.ts';
 
 const ENTRY_BYTES = entryBytes(commandAt(1, 1));
 

@@ -3,8 +3,8 @@ import { bootstrapLog } from '../src/bootstrap.ts';
 import { logIndex, type NodeId, nodeId } from '../src/ids.ts';
 import { EMPTY_MEMBERSHIP, isSoleVoter, members, voters } from '../src/membership.ts';
 import { changeMembership, leaveJoint } from '../src/membership-change.ts';
-import { Cluster, membershipOf } from './cluster.ts';
-import { append, bytes, commandAt, logIdAt, only, Solo } from './solo.ts';
+import { Cluster, membershipOf } from './support/cluster.ts';
+import { append, bytes, commandAt, logIdAt, only, Solo } from './support/solo.ts';
 
 const ids = (...list: number[]): NodeId[] => list.map(nodeId);
 const learner = (node: number, addr = `10.0.0.${node}:21001`) => ({

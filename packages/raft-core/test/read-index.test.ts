@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId } from '../src/ids.ts';
-import { Cluster } from './cluster.ts';
-import { append, bytes, one, only, Solo } from './solo.ts';
+import { Cluster } from './support/cluster.ts';
+import { append, bytes, one, only, Solo } from './support/solo.ts';
 
 const read = (solo: Solo, id: number) => solo.act((raft) => raft.readIndex(id));
 

@@ -3,7 +3,7 @@ import { logIndex, nodeId, term } from '../src/ids.ts';
 import type { Message } from '../src/message.ts';
 import type { Ready } from '../src/ready.ts';
 import { checkReady } from '../src/ready-invariants.ts';
-import { append, commandAt, logIdAt, Solo } from './solo.ts';
+import { append, commandAt, logIdAt, Solo } from './support/solo.ts';
 
 /*
  * Tests of the checks for a Ready. `Solo` and `Cluster` run these checks on the real core.

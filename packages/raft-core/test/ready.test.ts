@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId } from '../src/ids.ts';
 import { onDiskBefore } from '../src/ready.ts';
-import { membershipOf } from './cluster.ts';
-import { append, Solo } from './solo.ts';
+import { membershipOf } from './support/cluster.ts';
+import { append, Solo } from './support/solo.ts';
 
 /*
  * The contract between the core and its driver.

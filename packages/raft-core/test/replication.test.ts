@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId } from '../src/ids.ts';
-import { append, bytes, logIdAt, one, only, Solo } from './solo.ts';
+import { append, bytes, logIdAt, one, only, Solo } from './support/solo.ts';
 
 const propose = (solo: Solo, text = 'x') => solo.act((raft) => raft.propose(bytes(text)));
 const to2 = (messages: Parameters<typeof only>[0]) =>

@@ -1,4 +1,4 @@
-import { whyNoReleases } from '../../e2e/operation/earlier-releases.ts';
+import { whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
 import { median } from '../cells.mjs';
 import { ask, type SuiteOptions, type Work, warmUp, whileGrowing } from '../fleet/comparison.ts';
 import { FleetNode, residentMib, SELF_AS_JSON } from '../fleet/servers.ts';

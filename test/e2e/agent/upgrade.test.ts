@@ -6,7 +6,7 @@ import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildRelease, whyNoReleases } from '../operation/earlier-releases.ts';
+import { buildRelease, whyNoReleases } from '../upgrades/earlier-releases.ts';
 import { Guest } from './guest.ts';
 
 const NODES = [1, 2, 3];

@@ -7,8 +7,8 @@ import { unsigned } from '../../../packages/cluster-api/src/server/peers/wire/to
 import type { IdentityState } from '../../../packages/metad-api/src/client/index.ts';
 import type { AuditEntry } from '../../../packages/metad-api/src/http/observer.ts';
 import type { Replica, ReplicaStatus } from '../../../packages/metad-api/src/replica.ts';
-import { ADDRESS, NEUTRON_SECRET, TenantNode } from '../../../packages/metad-api/test/tenant-node.ts';
-import { JSON_TYPE, type Sent } from '../../../packages/metad-api/test/test-node.ts';
+import { ADDRESS, NEUTRON_SECRET, TenantNode } from '../../../packages/metad-api/test/support/tenant-node.ts';
+import { JSON_TYPE, type Sent } from '../../../packages/metad-api/test/support/test-node.ts';
 import { verified } from './verifier.ts';
 
 export const ISSUER = 'https://id.example.com/metad';

@@ -10,8 +10,8 @@ import {
   TenantNode,
   viaNeutron,
   viaProxy,
-} from '../../../packages/metad-api/test/tenant-node.ts';
-import { settle } from '../../../packages/metad-api/test/test-node.ts';
+} from '../../../packages/metad-api/test/support/tenant-node.ts';
+import { settle } from '../../../packages/metad-api/test/support/test-node.ts';
 import { GUEST, ISSUER, LocalIssuer } from './local-issuer.ts';
 
 // Who gets a token, and what it says. The nodes run in this process.

@@ -8,7 +8,7 @@ import { metadctl } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildRelease, whyNoReleases } from '../operation/earlier-releases.ts';
+import { buildRelease, whyNoReleases } from '../upgrades/earlier-releases.ts';
 
 // What real learners serve and say when they are copied, removed, and restarted without a quorum. The tests build on each other.
 

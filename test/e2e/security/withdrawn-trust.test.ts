@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
-import { authority, leaf } from '../../../packages/cluster-api/test/own-authority.ts';
+import { authority, leaf } from '../../../packages/cluster-api/test/support/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';

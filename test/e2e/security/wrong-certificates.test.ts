@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, test } from 'vitest';
-import { authority, leaf } from '../../../packages/cluster-api/test/own-authority.ts';
+import { authority, leaf } from '../../../packages/cluster-api/test/support/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { SecretFiles } from './secret-files.ts';
 
-// The causes are in packages/cluster-api/test/tls-faults.test.ts.
+// The causes are in packages/cluster-api/test/server/config/tls-faults.test.ts.
 
 const cluster = useCluster();
 const files = new SecretFiles(cluster);

@@ -1,7 +1,7 @@
 import { logIndex, term } from '../../src/ids.ts';
 import type { MembershipChange } from '../../src/membership-change.ts';
 import type { Message } from '../../src/message.ts';
-import { commandAt, logIdAt } from '../solo.ts';
+import { commandAt, logIdAt } from '../support/solo.ts';
 import { type CommandWords, parseTermAndIndex } from './command-words.ts';
 
 /** Parses `addLearner n4`, `removeLearner n4` or `setVoters n1 n2`. */

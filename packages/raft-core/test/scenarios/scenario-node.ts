@@ -8,7 +8,7 @@ import type { LogIndex, NodeId } from '../../src/ids.ts';
 import type { Raft } from '../../src/raft.ts';
 import type { Ready } from '../../src/ready.ts';
 import type { RaftStatus } from '../../src/status.ts';
-import { decodeText } from '../text-command.ts';
+import { decodeText } from '../support/text-command.ts';
 
 /** The steps of a driver for each Ready, in order. */
 export const PARTS = ['early', 'persist', 'send', 'apply', 'advance'] as const;

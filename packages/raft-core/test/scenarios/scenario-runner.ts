@@ -1,7 +1,7 @@
 import { DEFAULT_RAFT_LIMITS, type RaftConfig } from '../../src/config.ts';
 import { logIndex, type NodeId, term } from '../../src/ids.ts';
-import { membershipOf } from '../cluster.ts';
-import { bytes, commandAt } from '../solo.ts';
+import { membershipOf } from '../support/cluster.ts';
+import { bytes, commandAt } from '../support/solo.ts';
 import { CommandWords } from './command-words.ts';
 import { parseChange, parseMessage } from './parse-input.ts';
 import { type InFlight, ScenarioCluster } from './scenario-cluster.ts';

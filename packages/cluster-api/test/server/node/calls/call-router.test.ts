@@ -1,0 +1,234 @@
+import { version } from '@metad/kv-store';
+import { EMPTY_MEMBERSHIP, logIndex, type NodeId, nodeId, term } from '@metad/raft-core';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { CallRouter } from '../../../../src/server/node/calls/call-router.ts';
+import type { NodeState } from '../../../../src/server/node/consensus/node-state.ts';
+import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
+import type { Call, CallError, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
+
+const call: Call = { type: 'propose', command: new Uint8Array() };
+const logId = { term: term(1), leader: nodeId(1), index: logIndex(5) };
+const result = { type: 'applied', version: version(3) } as const;
+const done: CallOutcome = { type: 'done', logId, result, membership: EMPTY_MEMBERSHIP };
+const unknown: CallOutcome = { type: 'unknown', message: 'the link broke' };
+
+function refused(error: CallError): CallOutcome {
+  return { type: 'refused', error };
+}
+
+/** For each attempt: the leader that this node knows, and that leader's answer. */
+interface Attempt {
+  readonly leader: NodeId | null;
+  readonly outcome?: CallOutcome;
+}
+
+let sent: NodeId[];
+let appliedHere: number[];
+/** Tells the router that `leader` has become leader. */
+let announce: (leader: NodeId) => void;
+/** The leader does not answer. */
+let hangs: boolean;
+
+beforeEach(() => {
+  sent = [];
+  appliedHere = [];
+  hangs = false;
+});
+
+/** Node 1. Each wait of the router starts the next attempt. */
+function router(
+  attempts: readonly Attempt[],
+  leaderWaitMs = 10_000,
+  stopsAfter = Infinity,
+  catchesUp = true,
+): CallRouter {
+  let now = 0;
+  const attempt = () => attempts[Math.min(now, attempts.length - 1)] ?? { leader: null };
+  const answer = (leader: NodeId) => {
+    sent.push(leader);
+    if (hangs) return new Promise<CallOutcome>(() => undefined);
+    return Promise.resolve(attempt().outcome ?? refused({ type: 'forwardToLeader', leader: null }));
+  };
+  const node = {
+    id: nodeId(1),
+    get isStopped() {
+      return now >= stopsAfter;
+    },
+    get state() {
+      return {
+        role: 'follower',
+        term: 1,
+        leader: attempt().leader,
+        caughtUp: true,
+        isRemoved: false,
+        refusal: null,
+        waitsFor: null,
+        lackOfRoom: null,
+        showsLastState: false,
+        quarantine: null,
+      } as const;
+    },
+    onState: (listener: (state: NodeState, last: NodeState) => void) => {
+      announce = (leader) => listener({ ...node.state, term: 2, leader }, node.state);
+    },
+    watchForwarded: () => null,
+    until: () => {
+      now += 1;
+      return Promise.resolve(false);
+    },
+    appliedHere: (index: number) => {
+      appliedHere.push(index);
+      return Promise.resolve(catchesUp);
+    },
+  };
+  return new CallRouter({
+    node,
+    leaderCalls: { execute: () => answer(nodeId(1)) },
+    transport: { call: (to) => answer(to) },
+    metrics: new ConsensusMetrics('test'),
+    tickMs: 1,
+    maxOpenCalls: 100,
+    maxOpenBytes: 100,
+    leaderWaitMs,
+    proposeTimeoutMs: 10_000,
+    membershipTimeoutMs: 10_000,
+  });
+}
+
+describe('a call', () => {
+  test('is carried out on this node if it is the leader', async () => {
+    expect(await router([{ leader: nodeId(1), outcome: done }]).execute(call)).toBe(done);
+    expect([sent, appliedHere]).toEqual([[1], []]);
+  });
+
+  test('that another node carries out is answered once this node has applied it too', async () => {
+    expect(await router([{ leader: nodeId(2), outcome: done }]).execute(call)).toBe(done);
+    expect([sent, appliedHere]).toEqual([[2], [5]]);
+  });
+
+  test('waits for a leader, and follows a new one', async () => {
+    const attempts = [
+      { leader: null },
+      { leader: nodeId(2), outcome: refused({ type: 'noLink', message: 'no connection' }) },
+      { leader: nodeId(2), outcome: refused({ type: 'forwardToLeader', leader: nodeId(3) }) },
+      { leader: nodeId(3), outcome: done },
+    ];
+    expect(await router(attempts).execute(call)).toBe(done);
+    expect(sent).toEqual([2, 2, 3]);
+  });
+
+  test('without a ticket that the leader may have accepted is never repeated', async () => {
+    const attempts = [
+      { leader: nodeId(2), outcome: unknown },
+      { leader: nodeId(3), outcome: done },
+    ];
+    expect(await router(attempts).execute(call)).toBe(unknown);
+    expect(sent).toEqual([2]);
+  });
+
+  test.each<CallError>([
+    { type: 'overloaded' },
+    { type: 'emptyMembership' },
+    { type: 'inProgress', change: logId },
+    { type: 'unreachable', message: 'node 4 does not answer' },
+  ])('that the leader refuses as %j is not repeated', async (error) => {
+    expect(await router([{ leader: nodeId(2), outcome: refused(error) }]).execute(call)).toEqual(
+      refused(error),
+    );
+    expect(sent).toEqual([2]);
+  });
+
+  test('without a ticket to a leader that hangs is unknown once another node leads', async () => {
+    hangs = true;
+    const outcome = router([{ leader: nodeId(2) }]).execute(call);
+    announce(nodeId(2));
+    announce(nodeId(3));
+    expect(await outcome).toEqual({
+      type: 'unknown',
+      message: 'node 2 lost the leadership before it answered',
+    });
+  });
+
+  test('that this node has not applied yet is not answered as done', async () => {
+    const lagging = router([{ leader: nodeId(2), outcome: done }], 10_000, Infinity, false);
+    expect(await lagging.execute(call)).toMatchObject({
+      type: 'unknown',
+      message: expect.stringContaining('committed'),
+    });
+  });
+
+  test('that arrives after the router was closed is refused, and an open one goes on', async () => {
+    const closing = router([{ leader: null }, { leader: nodeId(2), outcome: done }]);
+    const open = closing.execute(call);
+    closing.close();
+    expect(await closing.execute(call)).toEqual(refused({ type: 'stopping' }));
+    expect(await open).toBe(done);
+  });
+
+  test('ends at once when this node stops', async () => {
+    const outcome = await router([{ leader: null }], 10_000, 3).execute(call);
+    expect(outcome).toEqual(refused({ type: 'stopping' }));
+  });
+
+  test('without a leader is refused after the time limit', async () => {
+    const outcome = await router([{ leader: null }], 0).execute(call);
+    expect(outcome).toEqual(refused({ type: 'forwardToLeader', leader: null }));
+  });
+});
+
+test('calls are counted when they end, and a failed call is not open any more', async () => {
+  const metrics = new ConsensusMetrics('test');
+  const outcomes = [Promise.resolve(done), Promise.resolve(done), Promise.reject(new Error('broken'))];
+  const calls = new CallRouter({
+    node: {
+      id: nodeId(1),
+      isStopped: false,
+      state: {
+        role: 'leader',
+        term: 1,
+        leader: nodeId(1),
+        caughtUp: true,
+        isRemoved: false,
+        refusal: null,
+        waitsFor: null,
+        lackOfRoom: null,
+        showsLastState: false,
+        quarantine: null,
+      },
+      onState: () => undefined,
+      watchForwarded: () => null,
+      until: () => Promise.resolve(false),
+      appliedHere: () => Promise.resolve(true),
+    },
+    leaderCalls: { execute: () => outcomes.shift() ?? Promise.resolve(unknown) },
+    transport: { call: () => Promise.resolve(unknown) },
+    metrics,
+    tickMs: 1,
+    maxOpenCalls: 1,
+    maxOpenBytes: 100,
+    leaderWaitMs: 1,
+    proposeTimeoutMs: 1_000,
+    membershipTimeoutMs: 1_000,
+  });
+  const first = calls.execute(call);
+  expect(calls.openCalls).toBe(1);
+  expect(await calls.execute(call)).toEqual(refused({ type: 'overloaded' }));
+  expect([await first, await calls.execute(call)]).toEqual([done, done]);
+  await expect(calls.execute(call)).rejects.toThrow('broken');
+  expect(calls.openCalls).toBe(0);
+  expect(await calls.execute(call)).toBe(unknown);
+  const lines = (await metrics.metrics()).split('\n');
+  expect(lines).toContain('metad_calls_total{type="propose",outcome="done"} 2');
+  expect(lines).toContain('metad_calls_total{type="propose",outcome="unknown"} 1');
+});
+
+test('the total size of open writes is limited, but a single write may be larger', async () => {
+  const calls = router([{ leader: null }, { leader: nodeId(1), outcome: done }]);
+  const write = (bytes: number) => calls.execute({ type: 'propose', command: new Uint8Array(bytes) });
+  const large = write(1000);
+  expect(await write(1)).toEqual(refused({ type: 'overloaded' }));
+  expect(await large).toBe(done);
+  const both = [write(60), write(40)];
+  expect(await write(1)).toEqual(refused({ type: 'overloaded' }));
+  expect(await Promise.all(both)).toEqual([done, done]);
+});

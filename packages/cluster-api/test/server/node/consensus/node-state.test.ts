@@ -1,0 +1,75 @@
+import {
+  EMPTY_MEMBERSHIP,
+  type LogId,
+  logIndex,
+  nodeId,
+  type RaftPlace,
+  term,
+  ZERO_LOG_ID,
+} from '@metad/raft-core';
+import { pino } from 'pino';
+import { expect, test } from 'vitest';
+import { Removal, StateTracker } from '../../../../src/server/node/consensus/node-state.ts';
+
+const at = (index: number): LogId => ({ term: term(1), leader: nodeId(1), index: logIndex(index) });
+const place = (committed: LogId, leader: number | null = null) => ({
+  leader: leader === null ? null : nodeId(leader),
+  committedMembership: { logId: committed, membership: EMPTY_MEMBERSHIP },
+});
+
+test('a node without any connection, as behind a partition, was not removed', () => {
+  expect(new Removal().isIn(place(at(5)))).toBe(false);
+  expect(new Removal().isIn(place(ZERO_LOG_ID))).toBe(false);
+});
+
+test('a node was removed if a member refuses it by a membership that is not older than its own', () => {
+  for (const without of [at(5), at(6)]) {
+    const removal = new Removal();
+    removal.learn(without);
+    expect(removal.isIn(place(at(5)))).toBe(true);
+  }
+});
+
+test('a refusal by an older membership proves nothing, even if it is the last one', () => {
+  const removal = new Removal();
+  removal.learn(at(4));
+  expect(removal.isIn(place(at(5)))).toBe(false);
+  removal.learn(at(6));
+  removal.learn(at(4));
+  expect(removal.isIn(place(at(5)))).toBe(true);
+});
+
+test('a node that was added again is a member', () => {
+  const removal = new Removal();
+  removal.learn(at(6));
+  expect(removal.isIn(place(at(5), 2)), 'it has a leader').toBe(false);
+  expect(removal.isIn(place(at(7))), 'it knows a later membership').toBe(false);
+});
+
+test('only a read barrier that began after it ends a refusal, not a leader that may be stale', async () => {
+  const barriers: (() => void)[] = [];
+  const tracker = new StateTracker({
+    initial: { role: 'learner', term: term(1), leader: null },
+    readBarrier: () => new Promise((resolve) => barriers.push(() => resolve({ type: 'ready' }))),
+    lastStateTicks: 1,
+    hasState: () => true,
+    logger: pino({ level: 'silent' }),
+  });
+  const follow = (leader: number | null) =>
+    tracker.update({ ...place(at(5), leader), role: 'learner', term: term(1) } as RaftPlace, null);
+  const passBarrier = async () => barriers.shift()?.();
+  tracker.start();
+  tracker.tick();
+  expect(tracker.current.showsLastState).toBe(true);
+  tracker.learnRefusal('removed');
+  follow(1);
+  await passBarrier();
+  tracker.tick();
+  follow(null);
+  tracker.tick();
+  expect(tracker.current).toMatchObject({ refusal: 'removed', caughtUp: false, showsLastState: false });
+  follow(1);
+  await passBarrier();
+  follow(null);
+  expect(tracker.current).toMatchObject({ refusal: null, isRemoved: false, caughtUp: true });
+});

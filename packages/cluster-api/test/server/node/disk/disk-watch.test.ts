@@ -1,0 +1,128 @@
+import { nodeId } from '@metad/raft-core';
+import { pino } from 'pino';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { type DiskRoom, type FoundRoom, judge } from '../../../../src/server/node/disk/disk-reserve.ts';
+import { DiskReports, DiskWatch } from '../../../../src/server/node/disk/disk-watch.ts';
+
+const MIB = 1024 ** 2;
+const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
+
+let room: DiskRoom;
+let reports: DiskReports;
+let sent: number[];
+let successors: number[];
+let lines: string[];
+let watch: DiskWatch;
+
+/** A disk with `mebibytes` MiB free and a reserve of 64 MiB. */
+function free(mebibytes: number, more: Partial<Record<'log' | 'state', Partial<FoundRoom['log']>>> = {}) {
+  const none = { reusableBytes: 0, owedBytes: 0 };
+  const [log, state] = [
+    { ...none, ...more.log },
+    { ...none, ...more.state },
+  ];
+  return judge({ freeBytes: mebibytes * MIB, reserveBytes: 64 * MIB, log, state });
+}
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  room = free(1000);
+  sent = [];
+  successors = [];
+  lines = [];
+  reports = new DiskReports({
+    self: one,
+    membership: () => ({ configs: [[one, two, three]], nodes: new Map() }),
+    isLinked: () => true,
+  });
+  watch = new DiskWatch({
+    self: one,
+    reserve: {
+      get room() {
+        return room;
+      },
+      expect: () => true,
+      tend: () => room,
+      spendOn: (action) => action(),
+      spendOnLater: (action) => action(),
+    },
+    reports,
+    send: (writableBytes) => sent.push(writableBytes),
+    handOver: async (to) => successors.push(to),
+    onFault: (error) => {
+      throw error;
+    },
+    logger: pino({}, { write: (line) => lines.push(JSON.parse(line).msg) }),
+  });
+  watch.start();
+});
+
+afterEach(() => {
+  watch.stop();
+  vi.useRealTimers();
+});
+
+test('the free room is reported at the start, regularly, and with each write that finds little room', () => {
+  expect(sent).toEqual([226 * MIB]);
+  expect(watch.admits(100)).toBe(true);
+  expect(sent).toHaveLength(1);
+  room = free(70);
+  expect(watch.admits(100)).toBe(true);
+  expect(sent).toEqual([226 * MIB, 0]);
+  room = free(1000);
+  vi.advanceTimersByTime(10_000);
+  expect(sent.length).toBeGreaterThan(5);
+});
+
+test('a node whose reserve is used up takes no entries while the cluster can do without it', () => {
+  room = free(10);
+  expect(watch.admits(100)).toBe(false);
+  reports.note(two, 0);
+  expect(watch.admits(100), 'the leader sends only deletions now').toBe(true);
+});
+
+test('a leader with a full disk transfers the leadership to the voter with the most room', async () => {
+  reports.note(two, 40 * MIB);
+  reports.note(three, 50 * MIB);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(successors).toEqual([]);
+  room = free(70);
+  await vi.advanceTimersByTimeAsync(250);
+  expect(successors).toEqual([3]);
+  reports.note(two, 0);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(successors, 'with two full disks of three there is no better leader').toEqual([3]);
+});
+
+test('with equal disks the leadership stays', async () => {
+  room = free(104);
+  expect(room.isShort).toBe(true);
+  for (const node of [two, three]) reports.note(node, room.writableBytes + 1);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(successors).toEqual([]);
+});
+
+test('a full disk is logged once, and again when it has room', () => {
+  for (const mebibytes of [70, 100, 70, 100, 500, 500]) {
+    room = free(mebibytes);
+    vi.advanceTimersByTime(250);
+  }
+  expect(lines).toEqual([
+    'the disk of this node is nearly full: make room on it',
+    'the disk of this node has enough room again',
+  ]);
+});
+
+test('a write needs room in both files and both write-ahead logs, besides the reserve', () => {
+  expect(free(96).writableBytes).toBe(0);
+  expect(free(100).writableBytes).toBe(MIB);
+  expect(free(60).writableBytes).toBe(0);
+});
+
+test('room that deletions have freed inside the files counts, and so does data that will be moved into them', () => {
+  const reusable = { reusableBytes: 100 * MIB };
+  expect(free(82, { log: reusable, state: reusable }).writableBytes).toBe(MIB);
+  expect(free(82, { log: reusable }).writableBytes).toBe(0);
+  expect(free(64, { log: reusable, state: reusable }).writableBytes).toBe(0);
+  expect(free(110, { state: { owedBytes: 10 * MIB } }).writableBytes).toBe(free(100).writableBytes);
+});

@@ -1,0 +1,228 @@
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PASS_SETTING, USES_SETTING } from '@metad/kv-store/internal';
+import { type NodeRecord, nodeId } from '@metad/raft-core';
+import { afterAll, describe, expect, test } from 'vitest';
+import { loadConfig } from '../../../../src/server/config/load-config.ts';
+import { formatInvitation, parseInvitation } from '../../../../src/server/invitations/invitation-text.ts';
+import {
+  invitationIdOf,
+  KeyPair,
+  learnerIdOf,
+  newSecret,
+} from '../../../../src/server/invitations/key-pair.ts';
+import { followRosters, type Roster, signRoster } from '../../../../src/server/invitations/voter-list.ts';
+import {
+  judgeClaim,
+  MAX_INVITED_LEARNERS,
+  type StoredInvitation,
+  settingOfInvitation,
+} from '../../../../src/server/node/learners/invitations.ts';
+import { describeNode } from '../../../../src/server/node/membership/describe-node.ts';
+import {
+  firstRoster,
+  SavedRoster,
+  withLearnerId,
+} from '../../../../src/server/node/membership/own-invitation.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'metad-invitations-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const newKey = () => new KeyPair(newSecret());
+const [ONE, TWO, THREE] = [newKey(), newKey(), newKey()];
+const rosterOf = (serial: number, ...keys: KeyPair[]): Roster => ({
+  cluster: 'ours',
+  serial,
+  voters: keys.map(({ publicKey: key }, at) => ({ id: nodeId(at + 1), addr: `voter-${at + 1}:21001`, key })),
+});
+const INVITATION = { secret: newSecret(), roster: rosterOf(2, ONE) };
+const TEXT = formatInvitation(INVITATION);
+
+describe('the text of an invitation', () => {
+  test('survives line breaks, spaces and a byte order mark', () => {
+    expect(parseInvitation(`\ufeff  ${TEXT.replace(/.{60}/g, '$&\r\n')}\n`)).toEqual(INVITATION);
+  });
+
+  test('is found in each output of member invite', () => {
+    const outputs = [
+      `${TEXT}\n\nThis is the invitation 0123456789ab.\n`,
+      JSON.stringify({ invitation: TEXT, uses: 1 }),
+    ];
+    for (const output of outputs) expect(parseInvitation(output)).toEqual(INVITATION);
+  });
+
+  test.for([
+    [`${TEXT}\n${TEXT}`, 'incomplete or mistyped'],
+    ['', 'contains no invitation'],
+    ['metad_a-token-of-a-credential', 'contains no invitation'],
+    [TEXT.slice(0, -1), 'incomplete or mistyped'],
+    [`${TEXT.slice(0, 40)}${TEXT.slice(41)}`, 'incomplete or mistyped'],
+    [TEXT + TEXT, 'incomplete or mistyped'],
+  ])('is refused with a reason, case %#', ([text = '', reason]) => {
+    expect(parseInvitation(text)).toContain(reason);
+  });
+});
+
+describe('a learner follows rosters', () => {
+  const first = rosterOf(1, ONE);
+  const [both, second, third] = [rosterOf(2, ONE, TWO), rosterOf(3, TWO), rosterOf(4, THREE)];
+  const chain = [signRoster(both, ONE), signRoster(second, TWO), signRoster(third, TWO)];
+
+  test('through the replacement of every voter', () => {
+    expect(followRosters(first, chain)).toEqual(third);
+  });
+
+  test('but not across a gap, back, or from a voter that it knows as removed', () => {
+    expect(followRosters(first, chain.slice(1))).toEqual(first);
+    expect(followRosters(second, [signRoster(both, TWO)])).toEqual(second);
+    expect(followRosters(second, [signRoster(rosterOf(9, ONE), ONE)])).toEqual(second);
+  });
+
+  test('and not to another cluster, or to a changed roster', () => {
+    const signed = signRoster(both, ONE);
+    const changes = [
+      { serial: 9 },
+      { voters: third.voters },
+      { voters: both.voters.map((one) => ({ ...one, addr: 'a:1' })) },
+    ];
+    for (const change of changes) expect(followRosters(first, [{ ...signed, ...change }])).toEqual(first);
+    expect(followRosters(first, [signRoster({ ...both, cluster: 'theirs' }, ONE)])).toEqual(first);
+  });
+});
+
+describe('a claim', () => {
+  const NOW = 1000;
+  const key = newSecret();
+  const invitationKey = newSecret();
+  const [learner, id] = [learnerIdOf(key), invitationIdOf(invitationKey)];
+  const record = { addr: 'name', instance: key, invitation: id };
+
+  interface Case extends Partial<StoredInvitation> {
+    readonly used?: number;
+    /** The key in the pass. */
+    readonly pass?: string;
+    readonly shows?: string;
+    readonly level?: number;
+    readonly members?: readonly (readonly [number, NodeRecord])[];
+  }
+
+  function judge({ used = 0, pass, shows = invitationKey, level = 4, members = [], ...terms }: Case): string {
+    const invitation = {
+      key: invitationKey,
+      author: '',
+      createdAt: 0,
+      expiresAt: NOW + 1,
+      uses: 2,
+      removeAfterMs: null,
+    };
+    const settings = new Map([
+      settingOfInvitation({ ...invitation, reports: false, tokens: false, isRevoked: false, ...terms }),
+      [`${USES_SETTING}${id}`, String(used)],
+    ]);
+    if (pass) settings.set(`${PASS_SETTING}${learner}`, JSON.stringify({ key: pass, invitation: id }));
+    const stored = { setting: (name: string) => settings.get(name), settings: () => [] };
+    const membership = { configs: [], nodes: new Map(members.map(([node, one]) => [nodeId(node), one])) };
+    const claim = { key, invitationKey: shows, label: 'name', level };
+    const judgement = judgeClaim(claim, { stored, membership, now: NOW, level: 4 });
+    return judgement.type === 'refused' ? judgement.reason : judgement.type;
+  }
+
+  const others = (count: number) => Array.from({ length: count }, (_, at) => [at + 1, record] as const);
+
+  test.for<[string, Case]>([
+    ['joins', { used: 1 }],
+    ['is used up', { used: 2 }],
+    ['joins', { used: 9, uses: null, expiresAt: null }],
+    ['has expired', { expiresAt: NOW }],
+    ['was revoked', { isRevoked: true }],
+    ['does not know the invitation', { shows: newSecret() }],
+    ['was removed from its cluster', { shows: '' }],
+    ['joins', { shows: '', pass: key, used: 2 }],
+    ['was removed from its cluster', { shows: '', pass: newSecret() }],
+    ['absent for too long, and its invitation has expired', { shows: '', pass: key, expiresAt: NOW }],
+    ['absent for too long, and its invitation was revoked', { shows: '', pass: key, isRevoked: true }],
+    ['member', { shows: '', isRevoked: true, members: [[learner, record]] }],
+    ['another member has the id', { members: [[learner, { ...record, instance: newSecret() }]] }],
+    ['another member has the id', { members: [[learner, { addr: 'a:1', instance: key }]] }],
+    ['too old', { level: 3, members: [[learner, record]] }],
+    ['joins', { members: others(MAX_INVITED_LEARNERS - 1) }],
+    ['limit of 100 invited learners', { members: others(MAX_INVITED_LEARNERS) }],
+  ])('case %#: %s', ([expected, given]) => {
+    const found = judge(given);
+    expect(expected.includes(' ') ? found.includes(expected) && expected : found).toBe(expected);
+  });
+});
+
+describe('the start of a learner', () => {
+  const file = join(root, 'invitation');
+  writeFileSync(file, `${TEXT}\n`, { mode: 0o600 });
+  const newDirectory = () => join(mkdtempSync(join(root, 'node-')), 'data');
+  const load = (dataDir: string, ...flags: string[]) => loadConfig(['--data_dir', dataDir, ...flags], {});
+  const errorOf = (outcome: ReturnType<typeof load>) => (outcome.type === 'exit' ? outcome.output : '');
+
+  function configOf(dataDir: string, ...flags: string[]) {
+    const outcome = load(dataDir, ...flags);
+    if (outcome.type === 'exit') throw new Error(outcome.output);
+    return outcome.config;
+  }
+
+  test('needs no token for a manage port that others reach, and a check changes nothing', () => {
+    const dataDir = newDirectory();
+    const config = configOf(dataDir, '--invitation_file', file, '--listen_manage', ':9611');
+    expect(describeNode(config, [])).toContain(
+      'joins the cluster ours as an invited learner; it dials voter-1:21001',
+    );
+    expect(statSync(dataDir, { throwIfNoEntry: false })).toBeUndefined();
+  });
+
+  test('keeps its id, and never founds a cluster in its directory', () => {
+    const dataDir = newDirectory();
+    const { id } = withLearnerId(configOf(dataDir, '--invitation_file', file));
+    expect(String(id)).toMatch(/^\d{9}$/);
+    expect(statSync(join(dataDir, 'learner-key')).mode & 0o777).toBe(0o600);
+    for (const flags of [[], ['--invitation_file', join(root, 'gone')]])
+      expect(withLearnerId(configOf(dataDir, ...flags))).toMatchObject({
+        id,
+        start: { type: 'invited', invitation: null },
+      });
+    expect(errorOf(load(dataDir, '--standby'))).toContain(`${dataDir} belongs to one`);
+  });
+
+  test.for([
+    ['--id', '4'],
+    ['--cluster_token', 'secret'],
+    ['--manage_token', 'secret'],
+    ['--initial_cluster', '1=a:1'],
+  ])('refuses %s', (flags) => {
+    expect(errorOf(load(newDirectory(), '--invitation_file', file, ...flags))).toContain(
+      `(${flags[0]}): an invited learner does not take this setting`,
+    );
+  });
+
+  test('refuses a file without an invitation, the data of another node, and leaving without an invitation', () => {
+    const dataDir = newDirectory();
+    expect(errorOf(load(dataDir, '--invitation_file', join(root, 'gone')))).toContain('cannot read the file');
+    expect(errorOf(load(dataDir, '--invitation_file', '/dev/zero'))).toContain(
+      'a file of at most 65536 bytes',
+    );
+    expect(errorOf(load(dataDir, '--leave_on_stop'))).toContain('only an invited learner can leave');
+    mkdirSync(dataDir);
+    writeFileSync(join(dataDir, 'log.db'), '');
+    expect(errorOf(load(dataDir, '--invitation_file', file))).toContain('has the data of another node');
+  });
+
+  test('takes the later roster, and one of another cluster only if it has joined none', () => {
+    const dataDir = mkdtempSync(join(root, 'node-'));
+    expect(() => firstRoster(dataDir, null, null)).toThrow('knows no voters');
+    const saved = new SavedRoster(dataDir, INVITATION.roster, () => undefined);
+    for (const serial of [4, 3]) saved.follow(rosterOf(serial, TWO));
+    saved.save();
+    const given = (roster: Roster) => ({ ...INVITATION, roster });
+    expect(firstRoster(dataDir, INVITATION, 'ours')).toEqual(rosterOf(4, TWO));
+    expect(firstRoster(dataDir, given(rosterOf(5, THREE)), 'ours')).toEqual(rosterOf(5, THREE));
+    const foreign = { ...rosterOf(1, ONE), cluster: 'theirs' };
+    expect(firstRoster(dataDir, given(foreign), null)).toEqual(foreign);
+    expect(() => firstRoster(dataDir, given(foreign), 'ours')).toThrow('is for another cluster');
+  });
+});

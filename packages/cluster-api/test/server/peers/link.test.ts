@@ -1,0 +1,85 @@
+import dns from 'node:dns';
+import { duplexPair } from 'node:stream';
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { KEY_PROOF } from '../../../src/server/peers/invited/dialogue.ts';
+import { DEFAULT_PEER_LIMITS } from '../../../src/server/peers/limits.ts';
+import { type LinkHandlers, PeerLink } from '../../../src/server/peers/link.ts';
+import { silent } from '../../../src/server/peers/wire/peer-query-call.ts';
+import { PEER_PROTOCOL_VERSION } from '../../../src/server/peers/wire/protocol.ts';
+import { DONE, TestPeer, until } from '../../support/peer-harness.ts';
+
+const LONG_MS = 3_600_000;
+const SURVEYED = silent('it is not serving');
+const ignore = (): void => undefined;
+
+/** Both ends of one link. Each answers a question when `gate` resolves. */
+function linkedEnds(gate: () => Promise<void>) {
+  const handlers: LinkHandlers = {
+    receive: () => null,
+    call: async () => DONE,
+    status: () => gate().then(() => 'well'),
+    survey: () => gate().then(() => SURVEYED),
+    snapshot: ignore,
+    digests: ignore,
+    clock: ignore,
+    disk: ignore,
+  };
+  const levels = { known: MAX_FEATURE_LEVEL, allowed: MAX_FEATURE_LEVEL };
+  const sockets = duplexPair();
+  const open = (at: 0 | 1) => {
+    const link = new PeerLink({
+      socket: sockets[at],
+      direction: at === 0 ? 'dialled' : 'accepted',
+      self: nodeId(1 + at),
+      peer: { node: nodeId(2 - at), instance: '', run: '', cluster: '', membership: ZERO_LOG_ID, levels },
+      protocol: PEER_PROTOCOL_VERSION,
+      proof: KEY_PROOF,
+      limits: DEFAULT_PEER_LIMITS,
+      handlers,
+      onEvent: ignore,
+      onClosed: ignore,
+    });
+    link.start(Buffer.alloc(0));
+    onTestFinished(() => link.destroy('the test has ended'));
+    return link;
+  };
+  return { dialled: open(0), accepted: open(1), socket: sockets[0] };
+}
+
+test.for([
+  ['dialled', 'survey'],
+  ['accepted', 'survey'],
+  ['dialled', 'status'],
+  ['accepted', 'status'],
+] as const)('a retired link stays open while its %s end waits for a %s', async ([end, kind]) => {
+  const [asked, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const ends = linkedEnds(() => {
+    asked.resolve();
+    return gate.promise;
+  });
+  const answer = kind === 'survey' ? ends[end].survey('{}', LONG_MS) : ends[end].askStatus(LONG_MS);
+  await asked.promise;
+  ends.dialled.retire();
+  expect(ends.socket.writable).toBe(true);
+  gate.resolve();
+  expect(await answer).toEqual(kind === 'survey' ? SURVEYED : 'well');
+  ends.accepted.tick();
+  await until(() => expect(ends.socket.writable).toBe(false));
+});
+
+test.for([null, 'a'.repeat(32)])('a failed dial gives the reason of each address, case %#', async (token) => {
+  const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+  const [peer, gone] = [await TestPeer.start({ node: 1, token }), await TestPeer.start({ node: 2 })];
+  const { port } = gone;
+  await gone.stop();
+  const lookup = (_host: string, _options: object, found: (error: null, all: object) => void): void =>
+    queueMicrotask(() => found(null, addresses));
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+  onTestFinished(() => spy.mockRestore());
+  expect(await peer.transport.identify(`twice.test:${port}`, LONG_MS)).toEqual({
+    type: 'failed',
+    reason: expect.stringContaining(`ECONNREFUSED 127.0.0.1:${port}, connect ECONNREFUSED 127.0.0.2:${port}`),
+  });
+});

@@ -1,0 +1,15 @@
+import type { NodeId } from '@metad/raft-core';
+import type { MemberCallsOptions } from '../../src/server/node/calls/member-calls.ts';
+import type { Node } from '../../src/server/node/consensus/node.ts';
+
+/** The parts of `LeaderCalls` for invited learners, in a cluster that has none. */
+export function withoutLearners(node: Node): Pick<MemberCallsOptions, 'admissions' | 'rosters'> {
+  return {
+    admissions: {
+      admit: () => Promise.reject(new Error('no learner is invited')),
+      remove: (learner: NodeId) => node.changeMembership({ type: 'removeLearner', node: learner }, 50),
+      holdBack: (change) => change(),
+    },
+    rosters: { announcing: (_added, change) => change() },
+  };
+}

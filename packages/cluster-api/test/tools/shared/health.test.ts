@@ -1,0 +1,377 @@
+import type { ClusterStatus, Silence } from '@metad/metad-api/client';
+import { expect, test } from 'vitest';
+import { viewOf } from '../../../src/tools/shared/cluster-view.ts';
+import { testCluster, warningsOf } from '../../../src/tools/shared/health.ts';
+
+// Each way in which a member can be unwell, and what health says. Node 1 leads, 2 and 3 follow, and 4 is a learner.
+// test/faults/health.test.ts checks that real nodes report these states.
+
+const IDS = [1, 2, 3, 4];
+const NOW = 1e18;
+
+type Report = { readonly [Name in keyof ClusterStatus]?: ClusterStatus[Name] | undefined };
+
+interface Situation {
+  /** Default: node 1. */
+  readonly asked?: number;
+  /** What all nodes report differently, and what single ones do. */
+  readonly all?: Report;
+  readonly reports?: Readonly<Record<number, Report>>;
+  readonly silent?: Readonly<Record<number, Silence>>;
+  /** Nodes without any link, and single links that are down. */
+  readonly unlinked?: readonly number[];
+  readonly cut?: readonly [number, number];
+}
+
+/** By test: the fault, ` => ` and the remedy. The names of warnings begin with `warning `. All other tests pass. */
+type Said = Readonly<Record<string, RegExp>>;
+
+function byId<T>(value: (id: number) => T, ids = IDS): Record<string, T> {
+  return Object.fromEntries(ids.map((id) => [id, value(id)]));
+}
+
+function statusOf(id: number, { all, reports, silent, unlinked = [], cut }: Situation): ClusterStatus {
+  const isLinked = (other: number) =>
+    !unlinked.includes(id) && !unlinked.includes(other) && !(cut?.includes(id) && cut.includes(other));
+  const nodes = byId((member) => ({ addr: `n${member}:1` }));
+  const well: Report = {
+    id,
+    state: ['Leader', 'Follower', 'Follower', 'Learner'][id - 1],
+    current_term: 2,
+    current_leader: 1,
+    last_log_index: 50_000,
+    last_applied: { index: 50_000 },
+    release: '0.4.0',
+    membership_config: { membership: { configs: [[1, 2, 3]], nodes } },
+    links: byId(isLinked, IDS.toSpliced(id - 1, 1)),
+    replication: id === 1 ? byId(() => ({ index: 50_000 })) : null,
+    heartbeat: id === 1 ? byId(() => NOW) : null,
+    fault_tolerance: 1,
+    disk_free_bytes: 1024,
+    stale: false,
+    silent,
+  };
+  return { ...well, ...all, ...reports?.[id] } as ClusterStatus;
+}
+
+function said(situation: Situation): Record<string, string> {
+  const { asked = 1, silent = {} } = situation;
+  const others = IDS.filter((id) => id !== asked && !(id in silent)).map((id) => statusOf(id, situation));
+  const view = viewOf(statusOf(asked, situation), others);
+  const problems = [...testCluster(view).filter(({ passed }) => !passed), ...warningsOf(view)];
+  return Object.fromEntries(
+    problems.map(({ test, warning, fault, remedy }) => [
+      `${warning ? 'warning ' : ''}${test}`,
+      `${fault} => ${remedy}`,
+    ]),
+  );
+}
+
+function expectSaid(situation: Situation, expected: Said): void {
+  const matchers = Object.entries(expected).map(([name, text]) => [name, expect.stringMatching(text)]);
+  expect(said(situation)).toEqual(Object.fromEntries(matchers));
+}
+
+const gone = (id: number, cause: Silence['cause'], detail = ''): Situation => ({
+  silent: { [id]: { cause, detail } },
+  unlinked: [id],
+});
+const reporting = (id: number, report: Report): Situation => ({ reports: { [id]: report } });
+
+const HANGS = { sync_fault: 'an fsync of the log does not return' };
+const LEADERLESS = { state: 'Candidate', current_leader: null, stale: true, fault_tolerance: 0 };
+const QUARANTINED = { state: 'Shutdown', current_leader: null, stale: true };
+const EARLIER = { release: '0.3.0', stale: undefined, silent: undefined };
+const NO_TOKEN: Silence = { cause: 'noToken' };
+
+/** `#` is the member. `costsVote`: if it is a voter, the cluster can lose no other one. */
+const MEMBER_CASES: readonly [
+  string,
+  (id: number) => Situation,
+  Record<string, string>,
+  costsVote: boolean,
+][] = [
+  [
+    'is dead',
+    (id) => gone(id, 'down'),
+    { connections: "can't reach node # => start node #. If a .* lost for good" },
+    true,
+  ],
+  [
+    'is paused',
+    (id) => ({ silent: { [id]: { cause: 'timeout' } } }),
+    { connections: 'no answer from node # => .*Resume or restart' },
+    true,
+  ],
+  [
+    'is cut off both ways',
+    (id) => gone(id, 'timeout'),
+    { connections: 'no answer from node # => .*network passes packets' },
+    true,
+  ],
+  [
+    'has another token',
+    (id) => gone(id, 'failed', 'wrong key'),
+    { connections: 'node #: wrong key => compare the cluster token' },
+    true,
+  ],
+  [
+    'has lost its disk',
+    (id) => gone(id, 'otherDisk'),
+    { connections: 'node # runs on another .* => .*member replace # # n#:1' },
+    true,
+  ],
+  [
+    'has a successor at its address',
+    (id) => gone(id, 'otherNode', '9'),
+    { connections: 'node 9 .* => run metadctl member replace # 9 n#:1' },
+    true,
+  ],
+  [
+    'was restored on its own',
+    (id) => gone(id, 'otherCluster'),
+    { connections: 'another cluster .* node # => decide which cluster stays' },
+    true,
+  ],
+  [
+    'has diverged',
+    (id) => ({ ...reporting(id, QUARANTINED), unlinked: [id] }),
+    { quarantine: 'node # differs .* => .*empty data directory.*member replace # # n#:1' },
+    true,
+  ],
+  [
+    'has a hanging disk while idle',
+    (id) => reporting(id, HANGS),
+    { disks: 'node #: an fsync .* => check the disk of node #' },
+    true,
+  ],
+  [
+    'has a hanging disk under writes',
+    (id) => reporting(id, { ...HANGS, stale: true }),
+    { disks: 'node #: an fsync', current: 'node # is stale.* => check the disk of node #' },
+    true,
+  ],
+  [
+    'has a full disk',
+    (id) => reporting(id, { disk_short: true, stale: true }),
+    { disks: 'nearly full on node #', current: 'node # is stale.* => remove other files' },
+    false,
+  ],
+  [
+    'has a stuck thread',
+    (id) => reporting(id, { stuck_threads: ['http'], stale: true }),
+    { threads: 'node # is stuck', current: 'node # is stale.* => restart node #' },
+    false,
+  ],
+  [
+    'applies late',
+    (id) => reporting(id, { stale: true }),
+    { current: 'node # is stale.* => wait, if node # has just started' },
+    false,
+  ],
+  [
+    'is far behind',
+    (id) => reporting(id, { last_applied: { index: 1 } }),
+    { lag: 'node # is far behind => wait' },
+    false,
+  ],
+  [
+    'has no link with the leader',
+    (id) => ({ ...reporting(id, { stale: true }), cut: [1, id] }),
+    {
+      connections: 'no link with node #.* => repair the network',
+      current: ' => repair the network between node # and the leader, node 1',
+    },
+    false,
+  ],
+  [
+    'runs an earlier release',
+    (id) => reporting(id, EARLIER),
+    { releases: '0.3.0 \\(node #\\) => upgrade' },
+    false,
+  ],
+  [
+    'has a wrong clock',
+    (id) => reporting(id, { clock_skew_ms: -90_000 }),
+    { 'warning clocks': 'node #: its clock is 90 s behind .* => check NTP on node #' },
+    false,
+  ],
+];
+
+for (const [kind, id] of [
+  ['a voter', 3],
+  ['a learner', 4],
+] as const)
+  test.for(MEMBER_CASES)(`${kind} %s`, ([, situationOf, texts, costsVote]) => {
+    const tolerance =
+      costsVote && id === 3 ? { failures: 'stops if another voter fails => (start|repair) node 3' } : {};
+    const patterns = Object.entries({ ...texts, ...tolerance }).map(([name, text]) => [
+      name,
+      new RegExp(text.replaceAll('#', String(id))),
+    ]);
+    expectSaid(situationOf(id), Object.fromEntries(patterns));
+  });
+
+const TWO_DEAD: Situation = { silent: { 2: { cause: 'down' }, 3: { cause: 'down' } }, unlinked: [2, 3] };
+const NO_QUORUM = /no quorum, with only 1 of 3 voters at work => start node 2, node 3/;
+const OUTSIDE = (text: RegExp): Said => ({ leader: text, connections: text });
+
+test.for<[string, Situation, Said]>([
+  ...IDS.map((asked): [string, Situation, Said] => [`all are well, through node ${asked}`, { asked }, {}]),
+  ['all are well under writes', reporting(3, { last_applied: { index: 49_000 } }), {}],
+  ['all are well on an earlier release', { all: EARLIER }, {}],
+  ['a dead learner can be removed', gone(4, 'down'), { connections: /metadctl member remove 4$/ }],
+  [
+    'a learner is replaced as a learner',
+    gone(4, 'otherDisk'),
+    { connections: /replace 4 4 n4:1 --learner$/ },
+  ],
+  [
+    'two voters have just died',
+    TWO_DEAD,
+    { writes: NO_QUORUM, failures: NO_QUORUM, connections: /node 2, node 3 => start/ },
+  ],
+  [
+    'two voters are dead',
+    { ...TWO_DEAD, all: LEADERLESS },
+    {
+      leader: /nothing can be written.* => start node 2, node 3/,
+      writes: NO_QUORUM,
+      failures: NO_QUORUM,
+      connections: /node 2, node 3/,
+      current: /node 1, node 4 are stale.* => .*quorum first/,
+    },
+  ],
+  [
+    'the disks of two voters hang',
+    { reports: { 2: HANGS, 3: HANGS } },
+    {
+      writes: /no quorum.* => repair node 2, node 3[^.]*$/,
+      failures: /no quorum/,
+      disks: /node 2, node 3: an fsync/,
+    },
+  ],
+  [
+    'the disks of two voters are full',
+    { reports: { 1: { disk_short: true }, 2: { disk_short: true } } },
+    { writes: /too few voters have room.*node 1, node 2/, disks: /node 1, node 2/ },
+  ],
+  [
+    'the state is full',
+    reporting(1, { state_bytes: 2048, max_state_bytes: 2048 }),
+    { writes: /state is full.*node 1.* => delete data, or raise max_state_size/ },
+  ],
+  ["only the leader's limit counts", reporting(2, { state_bytes: 2048, max_state_bytes: 2048 }), {}],
+  [
+    'the leader is paused',
+    { asked: 2, silent: { 1: { cause: 'timeout' } } },
+    {
+      leader: /node 1 leads, but .* => .*Resume or restart/,
+      writes: /node 1 leads, but/,
+      connections: /no answer from node 1/,
+      failures: / => repair node 1/,
+    },
+  ],
+  [
+    'the leader has just died',
+    { asked: 2, ...gone(1, 'down') },
+    {
+      leader: /finds none.* => wait/,
+      writes: /finds none/,
+      connections: / => start node 1/,
+      failures: / => start node 1/,
+    },
+  ],
+  [
+    'the leader confirms nothing',
+    reporting(1, { stale: true }),
+    { writes: /node 1 leads, but confirms no writes/, current: /node 1 is stale/ },
+  ],
+  [
+    'the node that is asked is cut off',
+    { asked: 3, all: LEADERLESS, unlinked: [3], silent: byId(() => ({ cause: 'timeout' }), [1, 2, 4]) },
+    {
+      leader: /If they run, node 3 is cut off/,
+      writes: /node 3 is cut off/,
+      failures: /node 3 is cut off/,
+      connections: /node 3 gets no answer/,
+      current: /node 3 is stale/,
+    },
+  ],
+  [
+    'the node that is asked has diverged',
+    { asked: 4, ...reporting(4, QUARANTINED), unlinked: [4] },
+    { quarantine: /node 4/ },
+  ],
+  [
+    'the node that is asked was removed',
+    { asked: 4, ...reporting(4, { removed: true }) },
+    OUTSIDE(/node 4 was removed.* => name a member/),
+  ],
+  [
+    'the node that is asked is left from a restore',
+    { asked: 4, ...reporting(4, { removed: true, left_behind: true }) },
+    OUTSIDE(/earlier cluster.* => start node 4 with --standby.*member add 4/),
+  ],
+  [
+    'a node is left from a restore',
+    reporting(2, { strays: [{ id: 7, host: 'n7' }] }),
+    { strays: /node 7 on n7 .* => stop node 7/ },
+  ],
+  ['two followers have no link', { cut: [2, 3] }, { 'warning links': /node 2: it has no link with node 3/ }],
+  [
+    'a learner of an earlier release does not answer the leader',
+    {
+      all: EARLIER,
+      reports: {
+        1: { heartbeat: byId((id) => ({ text: String(id === 4 ? NOW - 6e9 : NOW) })) },
+        4: { last_applied: { index: 49_999 } },
+      },
+    },
+    { current: /node 4 is stale/ },
+  ],
+  [
+    'a certificate expires',
+    reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_cert', left_ms: 3 * 86_400_000 }] }),
+    { 'warning expiry': /^node 2: the certificate in tls_cert expires in 3d => make a new certificate/ },
+  ],
+  [
+    'the authority of all nodes has expired',
+    { all: { expiries: [{ kind: 'authority', name: '"CN=\u001b"', left_ms: -60_000 }] } },
+    { 'warning expiry': /^node 1, node 2, node 3, node 4: .* "CN=\\u\{1b\}" expired 1m ago.* => rotate/ },
+  ],
+  [
+    'an invitation expires, and the leader has an earlier release',
+    reporting(3, { expiries: [{ kind: 'invitation', name: 'abc', left_ms: 5000 }] }),
+    {
+      'warning expiry':
+        /^the invitation abc expires in 5s.* => .*member invite, then run metadctl member revoke abc$/,
+    },
+  ],
+  [
+    'only a member that lags has a credential that expires',
+    {
+      all: { expiries: [] },
+      ...reporting(3, { expiries: [{ kind: 'credential', name: 'ci', left_ms: 0 }] }),
+    },
+    {},
+  ],
+  [
+    'no cluster token, through the leader',
+    { silent: byId(() => NO_TOKEN, [2, 3, 4]) },
+    { 'warning current': /no cluster token.* => set cluster_token_file/ },
+  ],
+  [
+    'no cluster token, and a learner does not answer the leader',
+    {
+      silent: byId(() => NO_TOKEN, [2, 3, 4]),
+      ...reporting(1, { heartbeat: byId((id) => (id === 4 ? null : NOW)) }),
+    },
+    { current: /node 4 is stale/, 'warning current': /no cluster token/ },
+  ],
+  [
+    'no cluster token, through a follower',
+    { asked: 2, silent: byId(() => NO_TOKEN, [1, 3, 4]) },
+    { leader: /node 1 leads, but .*no cluster token => set cluster_token_file/ },
+  ],
+])('%s', ([, situation, expected]) => expectSaid(situation, expected));

@@ -1,0 +1,55 @@
+import { statSync } from 'node:fs';
+import { expect, test, vi } from 'vitest';
+import { MAX_STATE_WAL_PAGES } from '../../src/state/state-checkpoints.ts';
+import { StateDatabase } from '../../src/state/state-database.ts';
+import type { Store } from '../../src/store.ts';
+import { dump, openStore, put, writeCommands } from '../support/fixtures.ts';
+
+/** Changes pages all over the state. */
+function writeBatch(store: Store): void {
+  const next = store.log.lastLog.index;
+  const value = `${next}`.padEnd(2000, 'x');
+  writeCommands(store, ...Array.from({ length: 20 }, (_, at) => put(`/n/${(next + at * 101) % 500}`, value)));
+}
+
+test('a write that makes the write-ahead log too long moves it', () => {
+  const store = openStore();
+  let longest = 0;
+  for (let batch = 0; batch < 250; batch++) {
+    writeBatch(store);
+    longest = Math.max(longest, statSync(`${store.stateFile}-wal`).size);
+  }
+  const frameBytes = 4096 + 24;
+  // 200 pages for the last batch.
+  expect(longest).toBeLessThan((MAX_STATE_WAL_PAGES + 200) * frameBytes);
+  expect(longest).toBeGreaterThan(MAX_STATE_WAL_PAGES * frameBytes);
+  expect(statSync(store.stateFile).size).toBeGreaterThan(1024 * 1024);
+});
+
+test('an open reader delays a checkpoint, and a later one moves its pages', () => {
+  const store = openStore();
+  writeBatch(store);
+  const database = StateDatabase.open(store.stateFile);
+  const cursor = database.openCursor();
+  for (let batch = 0; batch < 150; batch++) writeBatch(store);
+  const before = statSync(store.stateFile).size;
+  cursor.close();
+  for (let batch = 0; batch < 150; batch++) writeBatch(store);
+  expect(statSync(store.stateFile).size).toBeGreaterThan(before);
+  database.close();
+});
+
+test('a thread moves the write-ahead log of the state during writes', async () => {
+  const store = openStore();
+  store.startCheckpoints();
+  await vi.waitFor(
+    () => {
+      writeBatch(store);
+      expect(statSync(store.stateFile).size).toBeGreaterThan(1024 * 1024);
+    },
+    { timeout: 30_000, interval: 1 },
+  );
+  const before = dump(store.stateFile);
+  store.state.moveLog();
+  expect(dump(store.stateFile)).toEqual(before);
+});

@@ -1,0 +1,258 @@
+import { isDeepStrictEqual } from 'node:util';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { isLong, seeds } from '../../../../../test/effort.ts';
+import { Followers, KINDS } from '../../support/followers.ts';
+import { ManagePort } from '../../support/manage-port.ts';
+import { withNetworks } from '../../support/network-clients.ts';
+
+// Random calls of /v1/hosts, the Metad API, batches and undo, on so few names that they collide all the time.
+
+const BARE = ['10.0.0.1', '10.0.0.2'];
+const RED = ['10.0.0.1@red'];
+const ADDRESSES = [...BARE, ...RED];
+
+interface Grant {
+  readonly mapping: object;
+  readonly rules: unknown;
+}
+
+interface Host extends Grant {
+  readonly name: string;
+  readonly id: string;
+  readonly addresses: readonly string[];
+  readonly differs: Readonly<Record<string, Grant>>;
+}
+
+interface State {
+  readonly hosts: readonly Host[];
+  /** The hosts that a call of `/v1/hosts` has written. */
+  readonly registered: readonly Host[];
+  /** By address, from `/v1/mapping` and `/v1/rule`. */
+  readonly grants: Readonly<Record<string, Grant>>;
+}
+
+interface Call {
+  readonly line: string;
+  readonly body?: unknown;
+  /** It may change only these addresses, and those of `host`. */
+  readonly names: readonly string[];
+  readonly host?: string;
+  /** The addresses that it asks for without a takeover. */
+  readonly claims?: readonly string[];
+}
+
+const NONE: Grant = { mapping: {}, rules: null };
+
+const name = fc.constantFrom('a', 'b');
+const address = fc.constantFrom(...ADDRESSES);
+const mapping = fc.constantFrom<object>(
+  { node: '/nodes/a' },
+  { node: '/nodes/b' },
+  { k: ['/x', '/y'] },
+  { k: { g: '/x' } },
+  { node: { g: '/y' } },
+  {},
+);
+const rules = fc.constantFrom<object>([], [{ path: '/x', mode: 1 }]);
+const hostBody = fc.record(
+  {
+    addresses: fc.shuffledSubarray(ADDRESSES, { maxLength: 2 }),
+    mapping,
+    rules: fc.option(rules),
+    takeOver: fc.boolean(),
+  },
+  { requiredKeys: ['addresses'] },
+);
+
+/** Calls without a query, which a batch takes too. */
+const plainCall = fc
+  .tuple(name, address, hostBody, mapping, rules, fc.nat(11))
+  .map(([host, one, body, keys, list, i]): Call => {
+    const [names, at] = [[one], `/v1/hosts/${host}`];
+    const calls: Call[] = [
+      { line: `PATCH ${at}`, body: { mapping: keys, rules: body.rules }, host, names: [] },
+      { line: `DELETE ${at}`, host, names: [] },
+      { line: `DELETE ${at}/addresses/${one}`, names },
+      { line: `PUT ${at}/addresses/${one}`, body: {}, host, names, claims: names },
+      { line: `PUT /v1/mapping/${one}`, body: keys, names },
+      { line: `POST /v1/mapping/${one}`, body: keys, names },
+      { line: `DELETE /v1/mapping/${one}`, names },
+      { line: 'PUT /v1/rule', body: { [one]: list }, names },
+    ];
+    return (
+      calls[i] ?? {
+        line: `PUT ${at}`,
+        body,
+        host,
+        names: body.addresses,
+        claims: body.takeOver ? [] : body.addresses,
+      }
+    );
+  });
+const otherCall = fc.oneof(
+  address.map((one): Call => ({ line: `DELETE /v1/rule?hosts=${one}`, names: [one] })),
+  fc.tuple(name, address).map(
+    ([host, one]): Call => ({
+      line: `PUT /v1/hosts/${host}/addresses/${one}?take_over=true`,
+      names: [one],
+    }),
+  ),
+  mapping.map((keys): Call => ({ line: 'POST /v1/mapping', body: { '10.0.0.2': keys }, names: BARE })),
+  fc.constant<Call>({ line: 'DELETE /v1/mapping?network=red', names: RED }),
+  fc.array(plainCall, { minLength: 2, maxLength: 3 }).map(batchOf),
+);
+/** Counts back from the newest version. */
+const undo = fc.record({ back: fc.nat(6), overwrite: fc.boolean() });
+/** Each story ends with undos of old versions, whose addresses have had time to change owners. */
+const LATE_UNDOS = [8, 7, 6, 5, 4, 3].map((back) => ({ back, overwrite: true }));
+const steps = fc
+  .array(fc.oneof(plainCall, plainCall, otherCall, undo), { maxLength: 40, size: 'max' })
+  .map((story) => [...story, ...LATE_UNDOS]);
+
+function batchOf(calls: readonly Call[]): Call {
+  const items = calls.map(({ line, body }) => {
+    const [method = '', target] = line.split(' ');
+    return { [method.toLowerCase()]: target, value: body };
+  });
+  const names = calls.flatMap((call) => (call.host === undefined ? call.names : ADDRESSES));
+  return { line: 'POST /v1/batch', body: { do: items }, names };
+}
+
+// These answers depend on the history, or on earlier items. Each status must come with its reason.
+const FORCED_UNDO = /^(?:200 |409 .*(?:never takes an address|got other addresses)|410 .*no longer kept)/;
+const UNDO = new RegExp(`${FORCED_UNDO.source}|^412 .*after this version`);
+const BATCH = /^(?:200 |404 .*no host is called|409 .*take it over)/;
+
+/** The status of a single call. */
+function statusOf({ line, host, claims = [] }: Call, before: State): number {
+  const [, patched, bound] = /^PATCH \/v1\/hosts\/(\w+)|^PUT \/v1\/hosts\/(\w+)\/addresses/.exec(line) ?? [];
+  const needed = patched ?? bound;
+  if (needed !== undefined && !before.hosts.some(({ name }) => name === needed)) return 404;
+  const isTaken = (one: string): boolean => {
+    const owner = ownerOf(before, one);
+    return owner === undefined ? !isDeepStrictEqual(before.grants[one], NONE) : owner.name !== host;
+  };
+  return claims.some(isTaken) ? 409 : 200;
+}
+
+const SEEDS = seeds(isLong ? 10 : 1);
+
+test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
+  const property = fc.asyncProperty(steps, async (all) => {
+    const port = ManagePort.open();
+    let before = await readState(port);
+    /** By version. */
+    const states = [before, before];
+    const followers = await followAll(port);
+    for (const step of all) {
+      const newest = states.length - 1;
+      const undone = 'back' in step ? Math.max(2, newest - step.back) : 0;
+      const { status, version, text } = await ('back' in step
+        ? port.ask('POST /v1/undo', { version: undone, overwrite: step.overwrite })
+        : port.ask(step.line, step.body));
+      const after = await readState(port);
+      if ('back' in step) expect(`${status} ${text}`).toMatch(step.overwrite ? FORCED_UNDO : UNDO);
+      else if (step.line === 'POST /v1/batch') expect(`${status} ${text}`).toMatch(BATCH);
+      else expect(status, text).toBe(statusOf(step, before));
+      if (status !== 200 || version === newest) expect([version, after]).toEqual([newest, before]);
+      else if ('back' in step) checkUndo(states.slice(undone - 1), after, step.overwrite);
+      else checkCall(step, before, after);
+      states[version] = before = after;
+      await followers.check();
+    }
+    await followers.stop();
+  });
+  await fc.assert(property, { seed, numRuns: 20 });
+});
+
+/** Makes version 1, in which an address without a host sees other data than any host. Each kind of client follows each address. */
+async function followAll(port: ManagePort): Promise<Followers> {
+  const ranges = ['10.0.0.0/24', '10.0.0.0/24@red'].map((range) => ({
+    put: `/v1/ranges/${range}`,
+    value: { mapping: { k: '/y' } },
+  }));
+  const data = { put: '/v1/data', value: { nodes: { a: 'a', b: 'b' }, x: 'x', y: 'y' } };
+  await port.must('POST /v1/batch', { do: [data, ...ranges] });
+  const followers = new Followers({ apps: withNetworks(port.node.apps) });
+  for (const client of ADDRESSES) for (const kind of KINDS) followers.add(kind, '/self', { client });
+  await followers.check();
+  return followers;
+}
+
+/** Reads both APIs, and compares them. */
+async function readState(port: ManagePort): Promise<State> {
+  const both = async (path: string) => ({
+    ...(await port.get(path)),
+    ...(await port.get(`${path}?network=red`)),
+  });
+  const [mappings, lists] = [await both('/v1/mapping'), await both('/v1/rule')];
+  const grants = Object.fromEntries(
+    ADDRESSES.map((one) => [one, { mapping: mappings[one] ?? {}, rules: lists[one] ?? null }]),
+  );
+  const { hosts } = await port.get<{ hosts: Host[] }>('/v1/hosts');
+  const { clients } = await port.get<{ clients: (Grant & { address: string })[] }>('/v1/clients');
+  for (const one of ADDRESSES) {
+    const owners = hosts.filter((host) => host.addresses.includes(one));
+    const shown = [
+      ...owners.map((host) => host.differs[one] ?? host),
+      ...clients.filter((client) => client.address === one),
+    ];
+    const [{ mapping, rules } = NONE, ...more] = shown;
+    expect([one, { mapping, rules }, more]).toEqual([one, grants[one], []]);
+    expect((await port.get(`/v1/hosts?address=${one}`)).hosts).toEqual(owners);
+  }
+  const registered = port.node.replica.state.read((view) =>
+    hosts.filter((host) => view.registry().host(host.name)?.isRegistered),
+  );
+  return { hosts, registered, grants };
+}
+
+function ownerOf(state: State | undefined, one: string): Host | undefined {
+  return state?.hosts.find((host) => host.addresses.includes(one));
+}
+
+function checkCall({ names, host, claims = [] }: Call, before: State, after: State): void {
+  for (const one of ADDRESSES) {
+    const owner = ownerOf(before, one);
+    if (owner !== undefined && owner.name === host) continue;
+    if (claims.includes(one))
+      expect([one, owner, before.grants[one], ownerOf(after, one)?.name]).toEqual([
+        one,
+        undefined,
+        NONE,
+        host,
+      ]);
+    if (!names.includes(one))
+      expect([one, ownerOf(after, one)?.id, after.grants[one]]).toEqual([one, owner?.id, before.grants[one]]);
+  }
+}
+
+/** `states` begins right before the undone version, and ends right before the undo. */
+function checkUndo(states: readonly State[], after: State, overwrites: boolean): void {
+  const [original, made, before] = [states[0], states[1], states.at(-1)];
+  for (const one of ADDRESSES) {
+    const owner = ownerOf(before, one);
+    if (made === before) expect([one, after.grants[one]]).toEqual([one, original?.grants[one]]);
+    const isNewOwner =
+      owner !== undefined && ![original, made].some((state) => ownerOf(state, one)?.name === owner.name);
+    // With this flag, a host that the version changed goes back to the addresses that it had then.
+    const [was, became] = [original, made].map((state) => state?.hosts.find(({ id }) => id === owner?.id));
+    const isReverted = overwrites && !isDeepStrictEqual(was, became);
+    if (!isNewOwner || isReverted) continue;
+    // A host that only a mapping made has the undo of the Metad API: key by key, and the flag overwrites `node` too.
+    const isRegistered = before?.registered.includes(owner);
+    if (isRegistered || !overwrites) expect([one, ownerOf(after, one)?.id]).toEqual([one, owner.id]);
+    if (isRegistered) expect([one, after.grants[one]]).toEqual([one, before?.grants[one]]);
+  }
+}
+
+test('an undo spares an earlier life of its host that has come back', async () => {
+  const port = ManagePort.open();
+  await port.must('PUT /v1/hosts/a', { addresses: BARE });
+  const removed = await port.must('DELETE /v1/hosts/a');
+  const second = await port.must('PUT /v1/hosts/a', { addresses: RED });
+  await port.must('DELETE /v1/hosts/a');
+  await port.must('POST /v1/undo', { version: removed.version, overwrite: true });
+  expect(await port.status('POST /v1/undo', { version: second.version, overwrite: true })).toBe(409);
+});

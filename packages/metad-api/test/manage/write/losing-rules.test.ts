@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import { ManagePort } from '../../support/manage-port.ts';
+
+const rulesOf = (...texts: readonly string[]) =>
+  texts.map((text) => ({ path: text.slice(1), mode: text.startsWith('+') ? 1 : 0 }));
+const LOSING = rulesOf('+/roles/web', '-/roles/*/secret');
+
+async function warningsFor(port: ManagePort, line: string, body: unknown): Promise<string[]> {
+  return JSON.parse((await port.must(line, body)).headers.get('x-metad-warning') ?? '[]');
+}
+
+test('each write of rules warns of a forbidding rule that loses', async () => {
+  const port = ManagePort.open();
+  for (const [line, body, owner] of [
+    ['PUT /v1/rule', { '::1': LOSING }, '::1'],
+    ['PUT /v1/hosts/w', { addresses: ['::2'], rules: LOSING }, 'w'],
+    ['PATCH /v1/hosts/w', { rules: LOSING }, 'w'],
+    ['PUT /v1/ranges/::/0', { mapping: {}, rules: LOSING }, '::/0'],
+    ['POST /v1/batch', { do: [{ put: '/v1/rule', value: { '::3': LOSING, '::4': LOSING } }] }, '::3'],
+  ] as const)
+    expect(await warningsFor(port, line, body), line).toEqual([
+      `${owner} can read "/roles/web/secret": forbid "/roles/*/secret" loses to allow "/roles/web", as an exact name beats "*"; add a rule for the first path`,
+    ]);
+});
+
+test.for([
+  [['+/roles/*', '-/*/web/secret'], '"/roles/web/secret"'],
+  [['+/a/*/c', '-/*/b'], '"/a/b/c"'],
+  [['+/a', '-/*/*/secret'], '"/a/*/secret"'],
+  [['+/roles/web', '-/self/role/secret'], 'not paths below /self'],
+] as const)('the rules %j get a warning', async ([rules, text]) => {
+  const warnings = await warningsFor(ManagePort.open(), 'PUT /v1/rule', { '::1': rulesOf(...rules) });
+  expect(warnings).toEqual([expect.stringContaining(text)]);
+});
+
+test('exceptions and rules that work get no warning', async () => {
+  const port = ManagePort.open();
+  // Each list has a client of its own, as replacing one would drop its restrictions.
+  for (const [i, rules] of [
+    ['-/', '+/a'],
+    ['-/nodes/*', '+/nodes/web'],
+    ['+/', '+/roles', '+/roles/*', '+/sites/a', '-/roles/*/secret'],
+    ['+/roles/web', '-/roles/*/secret', '+/roles/web/secret'],
+    ['+/roles/web', '-/roles/*/secret', '-/roles/web/secret'],
+    ['+/roles/web', '-/roles/*/secret', '-/roles/web/*'],
+  ].entries())
+    expect(
+      await warningsFor(port, 'PUT /v1/rule', { [`::${i + 1}`]: rulesOf(...rules) }),
+      `${rules}`,
+    ).toEqual([]);
+});
+
+test('the last client of a large write is checked, too', async () => {
+  const working = rulesOf('+/roles/web', '-/roles/*/secret', '-/roles/web/secret');
+  const others = Object.fromEntries(Array.from({ length: 2000 }, (_, i) => [`1::${i + 1}`, working]));
+  expect(await warningsFor(ManagePort.open(), 'PUT /v1/rule', { ...others, '2::1': LOSING })).toEqual([
+    expect.stringMatching(/^2::1 can read/),
+  ]);
+});

@@ -1,0 +1,69 @@
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { expect, test } from 'vitest';
+import { hostOf, SHARED_PATH, SHARED_VALUES } from '../../../examples/learner-capacity/fleet.ts';
+import { recordStatements } from '../../../test/statements.ts';
+import { TestNode } from './support/test-node.ts';
+
+// What the common requests cost. Raise a count only if the work is worth it: compare `npm run bench` before and after.
+// cluster-api's write-costs.test.ts counts what consensus adds.
+
+async function fleet(settings = {}) {
+  const node = new TestNode(settings);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL }]);
+  await node.write('PUT', `/v1/data${SHARED_PATH}`, SHARED_VALUES);
+  for (const n of [1, 2, 4, 5]) await node.write('PUT', `/v1/hosts/host-${n}`, hostOf(n));
+  for (const n of [1, 4, 5]) await node.json('/self', `10.0.0.${n}`);
+  const executed = recordStatements();
+  const expectCosts = async (request: () => Promise<unknown>, expected: object) => {
+    const { replica } = node;
+    const [barriers, proposals] = [replica.barriers, replica.writes.length];
+    executed.length = 0;
+    await request();
+    // In a node, the reads of a turn share one transaction, and its version.
+    const reads = executed.filter(
+      ({ isReader, sql }) => isReader && !/^BEGIN$|^COMMIT$|FROM state$/.test(sql),
+    );
+    const found = {
+      reads: reads.length,
+      applies: executed.filter(({ isReader }) => !isReader).length,
+      barriers: replica.barriers - barriers,
+      proposals: replica.writes.length - proposals,
+    };
+    expect(
+      found,
+      executed.map(({ sql, isReader }) => `${isReader ? 'read' : 'apply'}: ${sql}`).join('\n'),
+    ).toEqual(expected);
+  };
+  return { node, expectCosts };
+}
+
+const ONE_PROPOSAL = { barriers: 0, proposals: 1 };
+const LOCAL = { applies: 0, barriers: 0, proposals: 0 };
+
+test('a small write', async () => {
+  const { node, expectCosts } = await fleet();
+  const write = (value: string) => () => node.write('PUT', '/v1/data/app/release', value);
+  await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 9 });
+  await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 7 });
+});
+
+test('a registration with 12 values', async () => {
+  const { node, expectCosts } = await fleet();
+  const register = () => node.write('PUT', '/v1/hosts/host-3', hostOf(3));
+  await expectCosts(register, { ...ONE_PROPOSAL, reads: 10, applies: 19 });
+});
+
+test.for([
+  { size: 'small', maxCachedClients: 1000, reads: 5 },
+  { size: 'large', maxCachedClients: 16, reads: 3 },
+])('a first read in a $size fleet', async ({ maxCachedClients, reads }) => {
+  const { node, expectCosts } = await fleet({ maxCachedClients });
+  const read = async () => {
+    expect(node.apps.claimants.ofConnection('10.0.0.2').rank).toBe('client');
+    expect(await node.json('/self', '10.0.0.2')).toMatchObject({ node: hostOf(2).data });
+  };
+  await expectCosts(read, { ...LOCAL, reads });
+  await expectCosts(read, { ...LOCAL, reads: 0 });
+  const readRole = async () => expect(await node.json('/self/node/role', '10.0.0.2')).toBe('web');
+  await expectCosts(readRole, { ...LOCAL, reads: 1 });
+});

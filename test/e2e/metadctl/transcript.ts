@@ -1,0 +1,196 @@
+/** A part of docs/metadctl.md: one group of `metadctl --help`. */
+export interface Chapter {
+  /** The heading of the group in `metadctl --help`. */
+  readonly group: string;
+  readonly about: string;
+  /**
+   * Shell commands, run in this order against three nodes. VERSION stands for the newest version that the output of an earlier
+   * command shows. Nodes 1 to 3 are the cluster, and nodes 4 and 5 wait to be added. Write the address of node 4 as 10.0.0.4:21001.
+   * A command may fail: then the page shows its exit code.
+   */
+  readonly commands: readonly string[];
+}
+
+export const INTRODUCTION = `# metadctl
+
+\`metadctl\` is the tool for operators of a cluster and for their data. Tests make this page from its commands and
+their output.
+
+\`metadctl COMMAND --help\` shows the options of a command. Exit codes: 0 done, 1 failed, 2 invalid arguments, 3 not found, 4 conflict,
+5 unavailable, 6 the cluster differs from the files.
+
+An option can have hyphens or underscores: \`--dry-run\` is \`--dry_run\`.
+
+## Connect
+
+Commands use the manage port of this machine, \`127.0.0.1:9611\`. For another cluster, use these options, their variables, or a
+[context](#setup):`;
+
+/**
+ * The examples in docs/metadctl.md. Every command of the program needs one. To document a command, add lines here, and write the
+ * page anew. `-u` must come last: before the file, it would take the file as its value, and all tests would run.
+ *
+ *     vitest run --config test/vitest.config.ts test/e2e/metadctl/page.test.ts -u
+ */
+export const CHAPTERS: readonly Chapter[] = [
+  {
+    group: 'Data',
+    about: 'Read and change values. A path is a value, or a branch with everything below it.',
+    commands: [
+      'metadctl get /nodes/web-1',
+      'metadctl get /nodes -o yaml',
+      'metadctl get /nodes/web-1/zone -o value',
+      'metadctl get /nodes/web-9',
+      'metadctl put /nodes/web-3/zone a',
+      "metadctl put '/nodes/*/ntp' 10.0.0.8 --where zone=a --yes",
+      "echo '{ port: 8080 }' | metadctl put /roles/web -f -",
+      "EDITOR='sed -i s/8080/8081/' metadctl edit /roles/web --yes",
+      'metadctl list /nodes',
+      'metadctl find 10.0.0.8',
+      'timeout 2 metadctl watch /nodes/web-3/zone',
+      'metadctl delete /nodes/web-3',
+    ],
+  },
+  {
+    group: 'History',
+    about: 'See who changed what, and undo it.',
+    commands: [
+      'metadctl history /nodes --limit 2',
+      'metadctl undo VERSION --yes',
+      'metadctl diff /nodes --from VERSION',
+      'metadctl erase /nodes/web-2/zone --dry-run',
+    ],
+  },
+  {
+    group: 'Hosts',
+    about: 'Give machines their part of the data, and find out what each of them sees.',
+    commands: [
+      'metadctl host add web-1 10.0.0.11',
+      'metadctl host edit web-1 --path role=/roles/web --forbid /roles/web/password',
+      'metadctl host add web-1 fd00::11',
+      'metadctl host add shop-1 --network red',
+      'metadctl host bind shop-1 10.0.0.11@red',
+      'metadctl host list',
+      'metadctl host show web-1',
+      'metadctl explain 10.0.0.11',
+      'metadctl get /self --as 10.0.0.11',
+      'metadctl network set default --reports true',
+      'metadctl host wait web-1',
+      'metadctl host known-hosts',
+      'metadctl host password web-1',
+      'metadctl host reset-report web-1',
+      'metadctl host report web-1',
+      'metadctl host release shop-1 10.0.0.11@red',
+      'metadctl host remove web-1',
+    ],
+  },
+  {
+    group: 'Delivery',
+    about: 'Find out [who can see a value, who has asked, and who has a change](operations/delivery.md).',
+    commands: [
+      'metadctl host add web-2 10.0.0.12 --path role=/roles/web',
+      'metadctl readers /roles/web/password',
+      'metadctl requests web-2',
+      'metadctl requests --unknown',
+      'metadctl put /nodes/web-2/zone b',
+      'metadctl rollout VERSION --wait --timeout 1s',
+    ],
+  },
+  {
+    group: 'Networks',
+    about:
+      'Serve whole [ranges](operations/ranges-and-layers.md), and set up the [networks](operations/networks.md) of tenants.',
+    commands: [
+      'metadctl range set 10.0.8.0/24 --path role=/roles/web',
+      'metadctl range edit 10.0.8.0/24 --forbid /roles/web/password',
+      'metadctl range list',
+      'metadctl range show 10.0.8.0/24',
+      'metadctl range remove 10.0.8.0/24',
+      'metadctl network set red --proxies 10.0.9.2 --max_lag 10',
+      'metadctl network set red --add_proxies 10.0.9.3',
+      'metadctl network list',
+      'metadctl network show red -o yaml',
+      'metadctl network remove red',
+    ],
+  },
+  {
+    group: 'Files',
+    about:
+      'Keep the content [in Git or a spreadsheet](operations/metadata-as-code.md), and [move in](operations/moving-in.md) from other stores.',
+    commands: [
+      "printf 'name,address,zone\\nweb-4,10.0.0.14,b\\n' > hosts.csv",
+      'metadctl apply hosts.csv --yes',
+      "metadctl export fleet --exclude '/roles/*/password'",
+      'sed -i s/8081/8082/ fleet/data/roles/web.yaml',
+      'metadctl apply fleet --dry-run --exit-code',
+      `echo '[{"key": "apps/port", "flags": 0, "value": "ODA="}]' | metadctl import consul - --yes`,
+      'metadctl import metad 10.0.0.99:9611 --yes',
+      'metadctl import etcd 10.0.0.99:2379 --prefix /prod --yes',
+    ],
+  },
+  {
+    group: 'Cluster',
+    about: 'Check health and quorum, and change the membership.',
+    commands: [
+      'metadctl status',
+      'metadctl check health',
+      'metadctl member add 4 10.0.0.4:21001',
+      'metadctl member demote 4',
+      'metadctl member promote 4',
+      'metadctl member replace 3 5 10.0.0.5:21001',
+      'metadctl member remove 4',
+      'metadctl transfer-leader 2',
+      'metadctl member move 2=10.0.0.2:21001',
+      'metadctl member invite --uses 10 --expires 12h',
+      'metadctl member invitations',
+      'metadctl member revoke $(metadctl member invitations -o value)',
+      'metadctl member snapshot',
+      'metadctl member shrink --endpoints 10.0.0.1:9611',
+      'metadctl found',
+    ],
+  },
+  {
+    group: 'Backups',
+    about:
+      'Save everything to a file, a folder or a [bucket](operations/off-site-backups.md), and start a new cluster from it. A restore raises the version to the next multiple of 2^40.',
+    commands: [
+      'metadctl backup shop.backup',
+      'metadctl verify shop.backup',
+      'metadctl restore shop.backup --data_dir new-data',
+      'metadctl backup daily/ --keep 7 | grep -v "^ "',
+      'metadctl backups daily -o value',
+    ],
+  },
+  {
+    group: 'Setup',
+    about: 'Manage contexts, credentials, and certificates for TLS and mTLS.',
+    commands: [
+      'metadctl cert ca --dir pki',
+      'metadctl cert node --dir pki --id 1 --address 10.0.0.1',
+      'metadctl cert client --dir pki --name ops',
+      'metadctl context add prod --endpoints https://node1.example:9611,https://node2.example:9611 --ca pki/ca.crt --token_file token',
+      'metadctl context use prod',
+      'metadctl context list',
+      'metadctl context remove prod',
+      'metadctl token create ci --scope read=/apps --scope write=/apps/web --expires 90d',
+      'metadctl token list',
+      'metadctl token revoke ci',
+      "echo 'source <(metadctl completion bash)' >> ~/.bashrc",
+    ],
+  },
+  // This chapter is last, because the voters publish their keys at any moment, and each key makes a version.
+  {
+    group: 'Identity',
+    about: 'Let hosts [prove who they are](operations/identity.md). `host edit --audience` says to whom.',
+    commands: [
+      'metadctl identity setup --issuer https://id.example.com',
+      'metadctl identity show -o value',
+      'metadctl identity keys',
+      'metadctl identity export www',
+      'metadctl identity verify web-3.jwt --audience vault',
+      'metadctl identity rotate --after 2h',
+      'metadctl identity withdraw all --yes',
+      'metadctl identity off --yes',
+    ],
+  },
+];
