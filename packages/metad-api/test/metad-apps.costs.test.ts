@@ -5,7 +5,7 @@ import { recordStatements } from '../../../test/statements.ts';
 import { TestNode } from './support/test-node.ts';
 
 // What the common requests cost. Raise a count only if the work is worth it: compare `npm run bench` before and after.
-// cluster-api's write-costs.test.ts counts what consensus adds.
+// cluster-api's daemon.write-costs.test.ts counts what consensus adds.
 
 async function fleet(settings = {}) {
   const node = new TestNode(settings);

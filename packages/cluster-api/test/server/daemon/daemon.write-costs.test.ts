@@ -11,7 +11,7 @@ import { loadConfig } from '../../../src/server/config/load-config.ts';
 import { WriteTrace } from '../../../src/server/node/metrics/write-trace.ts';
 import { type Member, NodeCluster } from '../../support/node-cluster.ts';
 
-// What a request costs three nodes besides its work on the state, which metad-api's costs.test.ts counts. Raise a count
+// What a request costs three nodes besides its work on the state, which metad-api's metad-apps.costs.test.ts counts. Raise a count
 // only if the work is worth it: compare `npm run bench` before and after.
 
 type Loose = ReturnType<typeof JSON.parse>;
