@@ -14,11 +14,11 @@ import {
 } from '@metad/raft-core';
 import { describeLogId, describeMembership } from './describe-message.ts';
 import type { Lifetime } from './lifetime.ts';
-import type { SimulatedNode } from './simulated-node.ts';
+import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 
 interface Options {
-  readonly node: SimulatedNode;
+  readonly node: Machine;
   readonly lifetime: Lifetime;
   readonly limits: Omit<RaftConfig, 'id' | 'random'>;
   /** Called after each input, because there may be a new Ready. */
@@ -28,7 +28,7 @@ interface Options {
 /** The core of a process. Every input is followed by the checks of the core and of the whole cluster. */
 export class CheckedRaft {
   readonly #world: World;
-  readonly #node: SimulatedNode;
+  readonly #node: Machine;
   readonly #lifetime: Lifetime;
   readonly #moved: () => void;
   readonly #raft: Raft;

@@ -3,8 +3,8 @@ import type { CheckedRaft } from './checked-raft.ts';
 import type { CrashPoints } from './crash-points.ts';
 import { TICK } from './event-queue.ts';
 import type { Lifetime } from './lifetime.ts';
+import type { Machine } from './machine.ts';
 import { type ReadySteps, STEPS, type Step } from './ready-steps.ts';
-import type { SimulatedNode } from './simulated-node.ts';
 import type { World } from './world.ts';
 
 /** A Ready in progress, and its remaining steps. */
@@ -14,7 +14,7 @@ interface ReadyInProgress {
 }
 
 interface Parts {
-  readonly node: SimulatedNode;
+  readonly node: Machine;
   readonly lifetime: Lifetime;
   readonly raft: CheckedRaft;
   readonly crashPoints: CrashPoints;
@@ -27,7 +27,7 @@ interface Parts {
  */
 export class Driver {
   readonly #world: World;
-  readonly #node: SimulatedNode;
+  readonly #node: Machine;
   readonly #lifetime: Lifetime;
   readonly #raft: CheckedRaft;
   readonly #crashPoints: CrashPoints;

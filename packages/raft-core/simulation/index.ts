@@ -11,10 +11,9 @@ export {
 export { describeViolation } from './linearizability-report.ts';
 export type { Violation } from './linearizability-violation.ts';
 export { MemoryStore } from './memory-store.ts';
-export { FAULTS, type Fault } from './nemesis.ts';
 export { nearby } from './network.ts';
 export type { Delete, Operation, Put, Read, ReadOutcome, WriteOutcome } from './operation.ts';
-export { drawProfile, type Profile } from './profile.ts';
+export { drawProfile, FAULTS, type Fault, type Profile } from './profile.ts';
 export { Random } from './random.ts';
 export { recover } from './recovery.ts';
 export { SimulatedCluster } from './simulated-cluster.ts';

@@ -5,19 +5,6 @@ import { cutAround, drawPartition } from './partitions.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 
-export const FAULTS = [
-  'partition',
-  'crash',
-  'pause',
-  'slowDisk',
-  'skewedClock',
-  'confusion',
-  'falseAlarm',
-  'hiddenLeader',
-  'setBack',
-] as const;
-export type Fault = (typeof FAULTS)[number];
-
 /** How long an old copy of a disk waits until the cluster can survive its return. */
 const MAX_TICKS_TO_SET_BACK = 60;
 

@@ -1,9 +1,22 @@
 import { DEFAULT_RAFT_LIMITS, type RaftConfig } from '@metad/raft-core';
 import { TICK } from './event-queue.ts';
-import { FAULTS, type Fault } from './nemesis.ts';
 import { type NetworkQuality, nearby } from './network.ts';
 import type { Random } from './random.ts';
 import { NO_TROUBLES, type Troubles } from './world.ts';
+
+/** The kinds of faults that `Nemesis` can cause. */
+export const FAULTS = [
+  'partition',
+  'crash',
+  'pause',
+  'slowDisk',
+  'skewedClock',
+  'confusion',
+  'falseAlarm',
+  'hiddenLeader',
+  'setBack',
+] as const;
+export type Fault = (typeof FAULTS)[number];
 
 /** The size of a simulated cluster, and its faults. */
 export interface Profile {

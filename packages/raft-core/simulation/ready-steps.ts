@@ -2,8 +2,8 @@ import { assert, type Entry, type LogIndex, type Message, onDiskBefore, type Rea
 import type { CheckedRaft } from './checked-raft.ts';
 import type { CrashPoints } from './crash-points.ts';
 import { describeEntry, describeLogId } from './describe-message.ts';
+import type { Machine } from './machine.ts';
 import type { PendingCalls } from './pending-calls.ts';
-import type { SimulatedNode } from './simulated-node.ts';
 import type { SnapshotTransfer } from './snapshot-transfer.ts';
 import type { World } from './world.ts';
 
@@ -20,7 +20,7 @@ export const STEPS = [
 export type Step = (typeof STEPS)[number];
 
 interface Parts {
-  readonly node: SimulatedNode;
+  readonly node: Machine;
   readonly raft: CheckedRaft;
   readonly crashPoints: CrashPoints;
   readonly snapshots: SnapshotTransfer;
@@ -30,7 +30,7 @@ interface Parts {
 /** Executes the steps of a Ready and reports them to the invariants. The driver decides when. */
 export class ReadySteps {
   readonly #world: World;
-  readonly #node: SimulatedNode;
+  readonly #node: Machine;
   readonly #raft: CheckedRaft;
   readonly #crashPoints: CrashPoints;
   readonly #snapshots: SnapshotTransfer;

@@ -1,6 +1,7 @@
 import { assert, bootstrapLog, type NodeId, nodeId } from '@metad/raft-core';
 import { Checks } from './checks.ts';
 import { Coverage } from './coverage.ts';
+import { storeFate } from './crash-points.ts';
 import { EventQueue, TICK } from './event-queue.ts';
 import { CommittedLog } from './invariants/committed-log.ts';
 import { everyInvariant } from './invariants/every-invariant.ts';
@@ -8,17 +9,16 @@ import { firstMembership, MembershipsSeen } from './memberships-seen.ts';
 import { Network, PERFECT } from './network.ts';
 import type { Profile } from './profile.ts';
 import type { Random } from './random.ts';
-import { SimulatedNode } from './simulated-node.ts';
+import { SimulatedNode, type WorldWithNodes } from './simulated-node.ts';
 import type { StoreFactory } from './simulated-store.ts';
-import { storeFate } from './store-fate.ts';
 import { Trace } from './trace.ts';
-import { NO_TROUBLES, type World } from './world.ts';
+import { NO_TROUBLES } from './world.ts';
 
 /** A whole cluster with its network and virtual time, and the invariants that check it. */
 export class SimulatedCluster {
   readonly profile: Profile;
   readonly nodes: readonly SimulatedNode[];
-  readonly world: World;
+  readonly world: WorldWithNodes;
   readonly committed = new CommittedLog();
   readonly memberships: MembershipsSeen;
   #restarting = true;
@@ -117,7 +117,7 @@ export class SimulatedCluster {
     });
   }
 
-  #createWorld(random: Random, trace: boolean): World {
+  #createWorld(random: Random, trace: boolean): WorldWithNodes {
     const queue = new EventQueue();
     const coverage = new Coverage();
     const network = new Network(queue, random, coverage);

@@ -17,9 +17,10 @@ import {
 } from '@metad/raft-core';
 import { describeMessage } from './describe-message.ts';
 import { TICK } from './event-queue.ts';
-import { type NodeView, Violation } from './invariant.ts';
+import { Violation } from './invariant.ts';
+import type { Delivery, Machine } from './machine.ts';
 import { instanceOf } from './memberships-seen.ts';
-import { type Delivery, SimulatedProcess } from './simulated-process.ts';
+import { SimulatedProcess } from './simulated-process.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 import type { World } from './world.ts';
 
@@ -31,14 +32,19 @@ interface Introduction {
   readonly membership: LogId;
 }
 
+/** The world as a node sees it: it also finds the receivers of its messages there. */
+export interface WorldWithNodes extends World {
+  node(id: NodeId): SimulatedNode;
+}
+
 /** The delay of a snapshot, compared with that of a message. */
 const SNAPSHOT_SIZE = 5;
 
 /** A machine with its disk and clock, and its current process, if any. */
-export class SimulatedNode implements NodeView {
+export class SimulatedNode implements Machine {
   readonly id: NodeId;
   readonly store: SimulatedStore;
-  readonly #world: World;
+  readonly #world: WorldWithNodes;
   readonly #limits: Omit<RaftConfig, 'id' | 'random'>;
   /** The time between two ticks. */
   tickLength = TICK;
@@ -54,7 +60,7 @@ export class SimulatedNode implements NodeView {
   #isQuarantined = false;
 
   constructor(
-    world: World,
+    world: WorldWithNodes,
     options: {
       readonly id: NodeId;
       readonly store: SimulatedStore;

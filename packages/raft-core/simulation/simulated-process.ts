@@ -1,7 +1,6 @@
 import {
   FirstElection,
   type LogIndex,
-  type Message,
   type NodeId,
   type Raft,
   type RaftConfig,
@@ -13,19 +12,12 @@ import { CrashPoints } from './crash-points.ts';
 import { describeLogId } from './describe-message.ts';
 import { Driver } from './driver.ts';
 import { Lifetime } from './lifetime.ts';
+import type { Delivery, Machine } from './machine.ts';
 import { PendingCalls, type ReadResult, type WriteResult } from './pending-calls.ts';
 import { ReadySteps } from './ready-steps.ts';
-import type { SimulatedNode } from './simulated-node.ts';
-import type { Snapshot } from './simulated-store.ts';
 import { SnapshotTransfer } from './snapshot-transfer.ts';
 import type { World } from './world.ts';
 import type { Write } from './write.ts';
-
-/** A message, with its snapshot if it is an installSnapshot. */
-export interface Delivery {
-  readonly message: Message;
-  readonly snapshot: Snapshot | null;
-}
 
 export type ProposeWrite =
   { readonly type: 'appended' } | { readonly type: 'refused'; readonly leader: NodeId | null };
@@ -33,7 +25,7 @@ export type ProposeWrite =
 /** A process of a node, from its start to its end: the core, and a driver that works like a real one. */
 export class SimulatedProcess {
   readonly #world: World;
-  readonly #node: SimulatedNode;
+  readonly #node: Machine;
   readonly #lifetime: Lifetime;
   readonly #raft: CheckedRaft;
   readonly #crashPoints: CrashPoints;
@@ -43,7 +35,7 @@ export class SimulatedProcess {
   readonly #firstElection: FirstElection;
   #nextReadId: ReadId = 1;
 
-  constructor(world: World, node: SimulatedNode, limits: Omit<RaftConfig, 'id' | 'random'>) {
+  constructor(world: World, node: Machine, limits: Omit<RaftConfig, 'id' | 'random'>) {
     this.#world = world;
     this.#node = node;
     const lifetime = new Lifetime(world);

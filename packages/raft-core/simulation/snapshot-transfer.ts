@@ -8,12 +8,12 @@ import {
 import type { CheckedRaft } from './checked-raft.ts';
 import { TICK } from './event-queue.ts';
 import type { Lifetime } from './lifetime.ts';
-import type { SimulatedNode } from './simulated-node.ts';
+import type { Machine } from './machine.ts';
 import type { Snapshot } from './simulated-store.ts';
 import type { World } from './world.ts';
 
 interface Parts {
-  readonly node: SimulatedNode;
+  readonly node: Machine;
   readonly lifetime: Lifetime;
   readonly raft: CheckedRaft;
 }
@@ -21,7 +21,7 @@ interface Parts {
 /** The snapshots that a process sends and receives. */
 export class SnapshotTransfer {
   readonly #world: World;
-  readonly #node: SimulatedNode;
+  readonly #node: Machine;
   readonly #lifetime: Lifetime;
   readonly #raft: CheckedRaft;
   readonly #received = new Map<LogIndex, Snapshot>();

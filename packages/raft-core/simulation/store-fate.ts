@@ -1,5 +1,4 @@
 import type { Random } from './random.ts';
-import type { World } from './world.ts';
 
 /** Lets the seed decide whether a process crashes within a call of its store. */
 export interface StoreFate {
@@ -22,19 +21,4 @@ export class ProcessEnded extends Error {
     super(`the process ends after '${step}'`);
     this.step = step;
   }
-}
-
-/** Higher than for other crashes, because there are few of these points. */
-const CRASH_AT_STEP = 0.03;
-
-export function storeFate(world: World): StoreFate {
-  const { random } = world;
-  return {
-    random,
-    reached(step, keep) {
-      if (world.troubles.crashWithinReady === 0 || !random.chance(CRASH_AT_STEP)) return;
-      keep();
-      throw new ProcessEnded(step);
-    },
-  };
 }

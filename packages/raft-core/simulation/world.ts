@@ -1,11 +1,9 @@
-import type { NodeId } from '@metad/raft-core';
 import type { Checks } from './checks.ts';
 import type { Coverage } from './coverage.ts';
 import type { EventQueue } from './event-queue.ts';
 import type { NodeView } from './invariant.ts';
 import type { Network } from './network.ts';
 import type { Random } from './random.ts';
-import type { SimulatedNode } from './simulated-node.ts';
 import type { Trace } from './trace.ts';
 
 /** The shared parts of a simulated cluster. */
@@ -19,7 +17,6 @@ export interface World {
   /** The probabilities of troubles between the steps of a Ready. All 0 after the end of the faults. */
   troubles: Troubles;
   readonly nodes: readonly NodeView[];
-  node(id: NodeId): SimulatedNode;
 }
 
 /** Events that may happen to a driver between two steps of a Ready. */
