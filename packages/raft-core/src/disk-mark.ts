@@ -5,7 +5,12 @@ import type { Message } from './message.ts';
 /*
  * Detects a disk that was set back in time, for example to a snapshot of a virtual machine. Such a disk has
  * forgotten votes and acknowledgements that other nodes have counted. The node itself cannot know that. But
- * each of its messages promised that something was on its disk, and its peers remember this.
+ * each of its messages promised that something was on its disk, and its peers remember this. They tell the
+ * node when they connect. A node whose disk has less than it promised must stop for good; to the others, it is a
+ * crashed node.
+ *
+ * Two cases remain undetected: promises that the node makes before a peer has told it, and a copy that is at
+ * least as long as the newest log but ends with entries that have been replaced since.
  */
 
 /** A lower bound for the state of a node's disk, derived from the node's own messages. */

@@ -3,9 +3,9 @@ import type { Membership } from './membership.ts';
 import type { AppendEntries, Message, SnapshotMeta } from './message.ts';
 import type { RaftState } from './state.ts';
 
-/** A new term starts with each election. A thousand a second for twelve days would not add up to so many. */
+/** The largest plausible rise of the term. Each election adds one; a thousand elections a second would need twelve days for this. */
 const MAX_TERM_JUMP = 2 ** 30;
-/** No log gets so long, and after it there is room for as many entries again. */
+/** The largest plausible index of a snapshot. No log gets so long, and as many further indexes are still safe integers. */
 const MAX_SNAPSHOT_INDEX = 2 ** 52;
 
 /**

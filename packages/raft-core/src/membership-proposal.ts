@@ -27,7 +27,7 @@ export function proposeMembership(
   }
   const changed = changeMembership(membership, change);
   if (changed.type !== 'changed') return changed;
-  const refusal = isJoint(changed.membership) ? judgeVoters(state, leader, changed.membership) : null;
+  const refusal = isJoint(changed.membership) ? checkNewVoters(state, leader, changed.membership) : null;
   if (refusal !== null) return refusal;
   return {
     type: 'appended',
@@ -40,7 +40,7 @@ export function proposeMembership(
  * it could prevent every election. A majority that does not answer would block every write. A new voter that
  * does not answer would make the cluster less fault-tolerant.
  */
-function judgeVoters(
+function checkNewVoters(
   state: RaftState,
   leader: LeaderState,
   { configs: [old = [], next = []] }: Membership,

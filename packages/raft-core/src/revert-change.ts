@@ -5,8 +5,21 @@ import type { LeaderState, RaftState } from './state.ts';
 
 /*
  * Reverts a change of voters that cannot be completed: the leader appends the old voters again, after the
- * joint membership. DESIGN.md explains why this is safe, and why only the leader that started the change may
- * do it.
+ * joint membership. Otherwise nothing could be committed while a majority of the new voters is down. If the
+ * leader fails too, the cluster stops until enough of the new voters are back.
+ *
+ * Why this is safe: let J be the joint entry, R the entry that reverts it, and N the entry with only the new
+ * voters. The danger is that both R and N take effect: then two majorities without a common voter could decide.
+ *
+ * 1. Elections and commits under the old voters, under J or under R all need a majority of the old voters. So
+ *    each later leader has what was committed before.
+ * 2. N is appended only by a leader that knows J to be committed and has no later membership in its log.
+ * 3. The leader that appended J has R in its log, so it does not append N.
+ * 4. A later leader was elected by a majority of the old voters. If R was committed, this leader has R and does
+ *    not append N. If not, R can no longer be committed, because that majority refuses the earlier leader.
+ *
+ * A leader that inherited J must not revert it. An earlier leader may have committed J and appended N, and the
+ * new voters may already have their own leader. test/scenarios/inherited-change-not-reverted.txt shows this.
  */
 
 /**

@@ -173,7 +173,7 @@ export function resetElectionTimer(state: RaftState): void {
   state.electionTimeoutTicks = alone ? 1 : electionTimeoutTicks + Math.floor(random() * electionTimeoutTicks);
 }
 
-/** For rare messages only: V8 creates an object much faster from a full literal than from a spread. */
+/** The common fields of a message, to spread into it. For rare messages only: V8 creates an object much faster from a full literal than from a spread. */
 export function envelope(
   state: RaftState,
   to: NodeId,

@@ -12,7 +12,10 @@ export interface PeerStatus {
   readonly recentlyActive: boolean;
 }
 
-/** The role of a node in its cluster. Cheap enough to read after every Ready. */
+/**
+ * A node's place in its cluster: its role, term, leader and memberships. This is the part of `RaftStatus` that is cheap enough to
+ * read after every Ready.
+ */
 export interface RaftPlace {
   readonly role: Role;
   readonly term: Term;

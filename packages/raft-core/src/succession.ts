@@ -10,7 +10,7 @@ import type { PreCandidateState, RaftState } from './state.ts';
  *
  * - A pre-candidate refuses the pre-vote of a lower rank, and asks that node for its own pre-vote.
  * - It starts the election when all voters except the lost leader agree. Only the highest rank gets there.
- * - It asks in rounds, one per heartbeat interval. If some stay silent, a quorum is enough at the end of a round.
+ * - It asks in rounds, one per heartbeat interval. If some don't answer, a quorum is enough at the end of a round.
  * - It gives up one round for a higher rank, but no more: that node may lack a quorum.
  * - At its election timeout it goes on with ordinary pre-votes.
  *
