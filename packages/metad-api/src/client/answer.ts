@@ -42,25 +42,25 @@ function isTree(document: unknown, depth: number, isLeaf: (document: unknown) =>
   return depth < MAX_DEPTH && Object.values(document).every((member) => isTree(member, depth + 1, isLeaf));
 }
 
-/** The result of one attempt. */
-export type Judgement<T> =
+/** What one attempt at one node means for the call: it is done, it is refused for good, or it may be retried. */
+export type AttemptResult<T> =
   | { readonly type: 'done'; readonly value: T }
   /** Final: every other attempt would be refused too. */
   | { readonly type: 'refused'; readonly error: MetadError }
   /** Another attempt may succeed. */
   | { readonly type: 'failed'; readonly reason: string; readonly mayHaveApplied: boolean };
 
-export function done<T>(value: T): Judgement<T> {
+export function done<T>(value: T): AttemptResult<T> {
   return { type: 'done', value };
 }
 
-/** For an answer that does not come from metad, is incomplete, or is too old. */
-export function unusable<T>(reason: string): Judgement<T> {
+/** The result for an answer that does not come from metad, is incomplete, or is too old. The call retries. */
+export function unusable<T>(reason: string): AttemptResult<T> {
   return { type: 'failed', reason, mayHaveApplied: true };
 }
 
-/** For an answer of a node that lacks a version which the client has seen. */
-export function tooOld<T>(version: number, minVersion: number): Judgement<T> {
+/** The result for the answer of a node that has not yet reached a version which the client has seen. */
+export function tooOld<T>(version: number, minVersion: number): AttemptResult<T> {
   return unusable(`is behind: it has version ${version}, but the client has seen version ${minVersion}`);
 }
 
@@ -71,13 +71,13 @@ export function versionOf({ headers }: NodeAnswer): number | null {
   return version !== null && Number.isSafeInteger(version) ? version : null;
 }
 
-/** Whether the node has marked its answer: it is out of touch with the leader. */
+/** Whether the node has marked its answer as stale, because it is out of touch with the leader. */
 export function isStale(result: NodeAnswer | NoAnswer): boolean {
   return result.type === 'answer' && result.headers['x-metad-stale'] !== undefined;
 }
 
-/** Judges an answer with an error status. */
-export function judgeProblem<T>(answer: NodeAnswer): Judgement<T> {
+/** Classifies an answer with an error status as a final refusal, or as a failure that may be retried. */
+export function classifyProblem<T>(answer: NodeAnswer): AttemptResult<T> {
   const { status } = answer;
   const message = messageOf(answer) ?? `answered ${status}`;
   // Another change of the members is in progress, and will end soon.
@@ -99,7 +99,7 @@ function detailsOf(message: string, sent: unknown): ProblemDetails | null {
   return readDetails(sent) ?? detailsInText(message);
 }
 
-/** `sent` is the list of details that came with the warnings, if any. */
+/** Returns the details of each warning. `sent` is the list of details that came with the warnings; older nodes send none. */
 export function warningDetailsOf(warnings: readonly string[], sent: unknown): Pick<Warned, 'warningDetails'> {
   const warningDetails = warnings.map((warning, i) => detailsOf(warning, Object(sent)[i]));
   return warningDetails.some((one) => one !== null) ? { warningDetails } : {};
@@ -115,7 +115,10 @@ export function documentOf({ text }: Pick<NodeAnswer, 'text'>): unknown {
   }
 }
 
-/** A node sends a boot file as it is, whatever the client accepts. Returns undefined for any other answer. */
+/**
+ * Returns the content of an answer that is a boot file, or undefined for any other answer. A node sends a boot file unchanged,
+ * even if the client has asked for JSON.
+ */
 export function bootFileOf({
   headers,
   text,
@@ -135,19 +138,19 @@ function messageOf(answer: NodeAnswer): string | null {
 }
 
 /**
- * Judges the answer to a read of the metadata API. An answer without a version does not come from metad: the 404 of a
+ * Classifies the answer to a read of the metadata API. An answer without a version does not come from metad: the 404 of a
  * proxy does not mean that the path is missing. An answer older than `minVersion` fails, so that a client never goes
  * back in time.
  */
-export function judgeState(
+export function classifyState(
   answer: NodeAnswer,
   minVersion: number,
   isValue = isMetadataValue,
-): Judgement<MetadataState> {
+): AttemptResult<MetadataState> {
   const { status } = answer;
   const version = versionOf(answer);
   if (version === null) return unusable(`answered ${status} without a version`);
-  if (status !== 200 && status !== 404) return judgeProblem(answer);
+  if (status !== 200 && status !== 404) return classifyProblem(answer);
   if (version < minVersion) return tooOld(version, minVersion);
   const mark = isStale(answer) ? ({ isStale: true } as const) : {};
   if (status === 404) return done({ found: false, version, ...mark });

@@ -1,8 +1,8 @@
 // The server imports this too, so it must not load the rest of the client.
 
 /**
- * How long before its signing a token is dated, as some verifiers refuse an `iat` that is ahead of their clock. This is part of
- * the lifetime.
+ * The seconds by which the `iat` of an identity token lies before its signing. Some verifiers refuse an `iat` that is ahead of
+ * their clock. These seconds count towards the token's lifetime.
  */
 export function backdatingSeconds(lifetimeSeconds: number): number {
   return Math.min(5, Math.floor(lifetimeSeconds / 5));

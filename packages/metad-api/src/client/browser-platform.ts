@@ -1,4 +1,5 @@
-// `#platform` in a browser. It has the exports of node-platform.ts.
+// The client's transport in a browser, on `fetch`. Bundlers resolve `#platform` to this file instead of node-platform.ts, so
+// both have the same exports.
 
 import type { ExchangeOptions, NoAnswer, NodeAnswer, Outgoing, Transport } from './exchange.ts';
 
@@ -20,7 +21,7 @@ async function exchange(
       body: body ?? null,
       // Answers contain secrets, which must not reach the browser's disk.
       cache: 'no-store',
-      // Like Node.js. The target of a redirect would get the token.
+      // Redirects are not followed, as in Node.js: their target would receive the token.
       redirect: 'error',
       signal: AbortSignal.any([...signals, timeout]),
     });
@@ -46,7 +47,7 @@ async function exchange(
   }
 }
 
-/** Without a pipe: Firefox logs an error for each one that is aborted. */
+/** Reads the whole body, up to `maxBytes`. It uses a reader, because Firefox logs an error for each pipe that is aborted. */
 async function collect({ body }: Response, maxBytes: number): Promise<Uint8Array> {
   if (body === null) return new Uint8Array();
   const reader = body.getReader();

@@ -1,4 +1,4 @@
-import type { Judgement } from './answer.ts';
+import type { AttemptResult } from './answer.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { preferCurrent } from './current-node.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
@@ -13,13 +13,14 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export interface Plan<T> {
+/** One call of a client method: its request, its time limit, and how to read the answers of its attempts. */
+export interface CallPlan<T> {
   readonly outgoing: Outgoing;
   /** Only a write can have an unknown outcome. */
   readonly isWrite: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-  readonly judge: (answer: NodeAnswer) => Judgement<T>;
+  readonly classify: (answer: NodeAnswer) => AttemptResult<T>;
   /**
    * Whether this refusal also covers earlier attempts that got no answer. Default: it does not, as a slow node may still
    * apply one of them.
@@ -36,9 +37,9 @@ interface Failure {
  * Tries one node after another until one answers or the time is up. The request must be idempotent, as it may be sent
  * more than once. Rejects with a `MetadError`, or with the reason of an aborted signal.
  */
-export async function call<T>(connection: Connection, plan: Plan<T>): Promise<T> {
+export async function call<T>(connection: Connection, plan: CallPlan<T>): Promise<T> {
   const deadlineMs = performance.now() + plan.timeoutMs;
-  const search = { ...plan, deadlineMs, judge: (attempt: Attempt) => judge(attempt, plan) };
+  const search = { ...plan, deadlineMs, classify: (attempt: Attempt) => classify(attempt, plan) };
   let failures = 0;
   let mayHaveApplied = false;
   let reported: Failure | null = null;
@@ -46,27 +47,27 @@ export async function call<T>(connection: Connection, plan: Plan<T>): Promise<T>
     const leftMs = deadlineMs - performance.now();
     const timeLimitMs = Math.max(1, Math.min(plan.outgoing.timeLimitMs, leftMs));
     const first = await connection.ask({ ...plan.outgoing, timeLimitMs }, plan.signal);
-    const { attempt, judgement } = await preferCurrent(connection, first, search);
-    if (judgement.type === 'done') return judgement.value;
-    if (judgement.type === 'refused') {
-      const isSettled = plan.refusesAll?.(judgement.error) ?? false;
-      throw afterAttempts(judgement.error, mayHaveApplied && !isSettled);
+    const { attempt, outcome } = await preferCurrent(connection, first, search);
+    if (outcome.type === 'done') return outcome.value;
+    if (outcome.type === 'refused') {
+      const isSettled = plan.refusesAll?.(outcome.error) ?? false;
+      throw afterAttempts(outcome.error, mayHaveApplied && !isSettled);
     }
-    mayHaveApplied ||= plan.isWrite && judgement.mayHaveApplied;
+    mayHaveApplied ||= plan.isWrite && outcome.mayHaveApplied;
     if (isIdleClose(attempt)) continue;
     failures += 1;
     connection.moveOn(attempt);
     const pauseMs = connection.pauseMs(failures);
     // An attempt that the call's own deadline cut short says less than the failure before it.
     const isCut = attempt.result.type === 'failed' && timeLimitMs < plan.outgoing.timeLimitMs;
-    if (reported === null || !isCut) reported = { attempt, reason: judgement.reason };
+    if (reported === null || !isCut) reported = { attempt, reason: outcome.reason };
     if (performance.now() + pauseMs >= deadlineMs) throw givenUp(reported, mayHaveApplied);
     await pause(pauseMs, connection.signals(plan.signal));
   }
 }
 
-function judge<T>({ result }: Attempt, plan: Plan<T>): Judgement<T> {
-  if (result.type === 'answer') return plan.judge(result);
+function classify<T>({ result }: Attempt, plan: CallPlan<T>): AttemptResult<T> {
+  if (result.type === 'answer') return plan.classify(result);
   return { type: 'failed', reason: result.reason, mayHaveApplied: result.mayHaveArrived };
 }
 

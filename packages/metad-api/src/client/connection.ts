@@ -45,8 +45,8 @@ export interface Attempt {
 }
 
 /**
- * Whether the node closed an idle kept connection just as it was used again. That is not a failure, so the same node is
- * tried again at once. This ends, because each time there is one kept connection less.
+ * Whether the node closed an idle keep-alive connection just as it was used again. That is not a failure, so the same node is
+ * tried again at once. These retries can't go on for ever, because each one uses up a keep-alive connection.
  */
 export function isIdleClose({ result }: Attempt): boolean {
   return result.type === 'failed' && result.wasKeptConnection;
@@ -94,8 +94,8 @@ export class Connection {
   }
 
   /**
-   * Goes back to `version`, because the cluster was founded anew. Does nothing when the version is no longer `newest`:
-   * then another call has noticed first.
+   * Lowers the newest known version to `version`, because a new cluster has replaced the old one and counts from the start.
+   * Does nothing if the known version is no longer `newest`: then another call has noticed first.
    */
   beginAnew(newest: number, version: number): void {
     if (this.#version === newest) this.#version = version;
@@ -138,10 +138,10 @@ export class Connection {
     return this.#ring.alternativesTo(node, performance.now());
   }
 
-  /** Leaves the node of a failed attempt out of the alternatives for this time, or for its `Retry-After`. */
-  rest(attempt: Attempt, ms: number): void {
+  /** Excludes the node of a failed attempt from `alternativesTo` for `ms`, or for its `Retry-After` if that is longer. */
+  coolDown(attempt: Attempt, ms: number): void {
     const askedMs = retryAfterMs(attempt);
-    attempt.node.restsUntilMs = performance.now() + Math.min(Math.max(ms, askedMs), MAX_RETRY_AFTER_MS);
+    attempt.node.coolsDownUntilMs = performance.now() + Math.min(Math.max(ms, askedMs), MAX_RETRY_AFTER_MS);
   }
 
   /** Sends the next requests to this node. */

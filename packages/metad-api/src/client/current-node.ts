@@ -1,35 +1,37 @@
-import { isStale, type Judgement, versionOf } from './answer.ts';
+import { type AttemptResult, isStale, versionOf } from './answer.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import type { Outgoing } from './exchange.ts';
 
-interface Judged<T> {
+interface ClassifiedAttempt<T> {
   readonly attempt: Attempt;
-  readonly judgement: Judgement<T>;
+  readonly outcome: AttemptResult<T>;
 }
 
+/** How to look for a current node after a stale one has answered. */
 interface Search<T> {
-  /** The request for the other nodes. It must not be a wait. Only the metadata port marks answers, so it is no write. */
+  /** The request for the other nodes. It must not be a long poll. It is never a write: only the metadata port marks answers as stale. */
   readonly outgoing: Outgoing;
-  readonly judge: (attempt: Attempt) => Judgement<T>;
+  readonly classify: (attempt: Attempt) => AttemptResult<T>;
   readonly signal: AbortSignal | undefined;
   /** In the time of `performance.now()`. */
   readonly deadlineMs: number;
 }
 
 /** A node that has failed in a search is left out of searches for this many times as long as its failure took. */
-const REST_FACTOR = 5;
+const COOL_DOWN_FACTOR = 5;
 
 /**
- * Judges an attempt. The answer of a stale node is replaced by that of a current one, or else by the newest stale answer that
- * arrives in time. The client goes on with that node. Rejects only with the reason of an aborted signal.
+ * Classifies an attempt. If its node is stale (out of touch with the leader), asks the other nodes in turn. Returns the first
+ * answer of a current node, or else the newest stale answer that arrives in time. The client then keeps using that node. Rejects
+ * only with the reason of an aborted signal.
  */
 export async function preferCurrent<T>(
   connection: Connection,
   first: Attempt,
   search: Search<T>,
-): Promise<Judged<T>> {
-  let best = { attempt: first, judgement: search.judge(first) };
-  if (best.judgement.type === 'failed' || !isStale(first.result)) return best;
+): Promise<ClassifiedAttempt<T>> {
+  let best = { attempt: first, outcome: search.classify(first) };
+  if (best.outcome.type === 'failed' || !isStale(first.result)) return best;
   for (const node of connection.alternativesTo(first.node)) {
     const askedMs = performance.now();
     const timeLimitMs = Math.min(search.outgoing.timeLimitMs, search.deadlineMs - askedMs);
@@ -37,16 +39,16 @@ export async function preferCurrent<T>(
     const ask = () => connection.ask({ ...search.outgoing, timeLimitMs }, search.signal, node);
     let attempt = await ask();
     while (isIdleClose(attempt)) attempt = await ask();
-    const judgement = search.judge(attempt);
+    const outcome = search.classify(attempt);
     const version = versionIn(attempt);
-    if (judgement.type === 'failed' || version === null) {
-      // Without a quorum all nodes are stale, and a silent one must not delay every read.
-      connection.rest(attempt, REST_FACTOR * (performance.now() - askedMs));
+    if (outcome.type === 'failed' || version === null) {
+      // Without a quorum all nodes are stale, and one that hangs must not delay every read.
+      connection.coolDown(attempt, COOL_DOWN_FACTOR * (performance.now() - askedMs));
     } else if (!isStale(attempt.result)) {
-      best = { attempt, judgement };
+      best = { attempt, outcome };
       break;
-    } else if (judgement.type === 'done' && version > (versionIn(best.attempt) ?? 0))
-      best = { attempt, judgement };
+    } else if (outcome.type === 'done' && version > (versionIn(best.attempt) ?? 0))
+      best = { attempt, outcome };
   }
   connection.use(best.attempt.node);
   return best;

@@ -1,4 +1,8 @@
-import type { JsonValue } from './managed-tree.ts';
+// The JSON documents of the manage API's data, history and batch routes, and the type guards that check a node's answer.
+
+/** A document to write. A node stores strings: `1` becomes `"1"`, and an array an object with the keys 0, 1, … */
+export type JsonValue =
+  null | boolean | number | string | readonly JsonValue[] | { readonly [name: string]: JsonValue };
 
 export interface AccessRule {
   /** `*` matches any one name. */
@@ -238,12 +242,12 @@ function isHistoryEntry(entry: unknown): entry is HistoryEntry {
     (entry.changed === null || isList(entry.changed, isChange)) &&
     isOptional(entry.records, isRecordChanges) &&
     isOptional(entry.erased, (erased) => isList(erased, isRecord)) &&
-    isOptional(entry.within, (within) => isList(within, isPlace))
+    isOptional(entry.within, (within) => isList(within, isKindAndPath))
   );
 }
 
-function isPlace(place: unknown): place is Pick<Change, 'kind' | 'path'> {
-  return isRecord(place) && typeof place.path === 'string' && isKind(place.kind);
+function isKindAndPath(item: unknown): item is Pick<Change, 'kind' | 'path'> {
+  return isRecord(item) && typeof item.path === 'string' && isKind(item.kind);
 }
 
 function isKind(kind: unknown): kind is Change['kind'] {
@@ -326,8 +330,8 @@ function isRule(rule: unknown): rule is AccessRule {
   return typeof rule.path === 'string' && (rule.mode === 0 || rule.mode === 1);
 }
 
-/** The path of rules, a host or a range is `/` and the name. */
-type At = {
+/** What a condition is about. For rules, a host or a range, `path` is `/` followed by the name. */
+type ConditionTarget = {
   readonly path: string;
   readonly tree?: 'data' | 'mapping' | 'rule' | 'host' | 'range' | undefined;
 };
@@ -335,11 +339,11 @@ type At = {
 /** A condition of a batch. The batch is applied only if all its conditions hold. */
 export type BatchCondition =
   /** The path has content, and none of it has changed after this version. */
-  | (At & { readonly version: number })
-  | (At & { readonly absent: true })
-  | (At & { readonly present: true })
+  | (ConditionTarget & { readonly version: number })
+  | (ConditionTarget & { readonly absent: true })
+  | (ConditionTarget & { readonly present: true })
   /** The path itself has this value. */
-  | (At & { readonly equals: string });
+  | (ConditionTarget & { readonly equals: string });
 
 /** One operation of a batch. Its target is `/v1/rule`, or a path in `/v1/data`, `/v1/mapping`, `/v1/hosts` or `/v1/ranges`. */
 export type BatchOperation =

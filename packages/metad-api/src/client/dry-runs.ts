@@ -17,16 +17,19 @@ import { MetadError } from './metad-error.ts';
 import { isMissingRoute } from './older-nodes.ts';
 import type { Warned } from './problem-details.ts';
 
-/** What a write would do. The ids of a new host will be others. */
+/** What a write would do. A new host will get other ids than those in the preview. */
 export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'truncated'>, Warned {
   /** The version on which the write was tried. */
   readonly version: number;
   readonly warnings: readonly string[];
   /** Whether the write could be undone. */
   readonly undo: boolean;
-  /** If it was asked for, the credential may read hosts and rules, and the node is newer than release 0.3.0. */
+  /** Present if it was asked for, the credential may read hosts and rules, and the node is newer than release 0.3.0. */
   readonly reach?: Reach;
-  /** With `reach`, from a node newer than release 0.4.0, like the next two. Lists only those that gain or lose a value. */
+  /**
+   * The hosts, addresses and ranges that gain or lose a value. This and the next two members come only with `reach`, and only
+   * from a node newer than release 0.4.0.
+   */
   readonly effects?: readonly AccessEffect[];
   /** Whether more mappings and rules change than the node has compared. */
   readonly effectsTruncated?: boolean;
@@ -106,7 +109,7 @@ export class DryRuns {
     );
   }
 
-  /** Null stands for the removal of the settings. */
+  /** Previews new settings of a network. With null as `settings`, previews their removal. */
   async network(
     name: string,
     settings: NetworkSettings | null,
@@ -121,7 +124,7 @@ export class DryRuns {
     return rest;
   }
 
-  /** Resolves to null at a node of release 0.4.0, too. */
+  /** Previews a change of the session modes. Nodes up to release 0.4.0 can't, so it then resolves to null. */
   sessions(change: SessionChange, options: PreviewOptions = {}): Promise<WritePreview | null> {
     return this.#ask({ method: 'PUT', target: '/v1/sessions-preview', body: change }, options);
   }

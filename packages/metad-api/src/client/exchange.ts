@@ -38,7 +38,7 @@ export interface NoAnswer {
   readonly cause: unknown;
   /** Whether the node may have received the request, and may have done it. */
   readonly mayHaveArrived: boolean;
-  /** Whether the node closed an idle kept connection just as it was used again. That is not a failure of the node. */
+  /** Whether the node closed an idle keep-alive connection just as it was used again. That is not a failure of the node. */
   readonly wasKeptConnection: boolean;
 }
 

@@ -1,4 +1,4 @@
-import { documentOf, done, type Judgement, judgeProblem, unusable } from './answer.ts';
+import { type AttemptResult, classifyProblem, documentOf, done, unusable } from './answer.ts';
 import { backdatingSeconds } from './backdating.ts';
 import { type CallOptions, call } from './call.ts';
 import type { Connection } from './connection.ts';
@@ -20,9 +20,12 @@ export interface IdentityToken {
 
 interface Fetched extends IdentityToken {
   readonly lifetimeMs: number;
-  /** By this machine's clock, which may differ from the cluster's. Unlike a monotonic one, it counts a suspension. */
+  /**
+   * When the token was requested, by this machine's wall clock, which may differ from the cluster's. A monotonic clock would
+   * stand still while the machine is suspended.
+   */
   readonly askedAt: number;
-  /** It is renewed when less than this is left. */
+  /** The token is renewed when less than this is left of its lifetime. */
   renewalMs: number;
 }
 
@@ -75,7 +78,7 @@ export class IdentityTokens {
         isWrite: false,
         timeoutMs: spareMs > 0 ? Math.min(timeoutMs, spareMs) : timeoutMs,
         signal: undefined,
-        judge: (answer) => judgeToken(answer, askedAt),
+        classify: (answer) => classifyToken(answer, askedAt),
       });
       this.#tokens.set(body, fetched);
       return fetched;
@@ -92,14 +95,14 @@ export class IdentityTokens {
   }
 }
 
-/** 0 if the clock was set back. */
+/** The remaining lifetime of a token. 0 if the clock was set back, because its age is then unknown. */
 function leftMs({ askedAt, lifetimeMs }: Fetched): number {
   const age = Date.now() - askedAt;
   return age < 0 ? 0 : lifetimeMs - age;
 }
 
-function judgeToken(answer: NodeAnswer, askedAt: number): Judgement<Fetched> {
-  if (answer.status !== 200) return judgeProblem(answer);
+function classifyToken(answer: NodeAnswer, askedAt: number): AttemptResult<Fetched> {
+  if (answer.status !== 200) return classifyProblem(answer);
   const token = answer.text;
   const payload = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token)?.[1] ?? '';
   const claims = documentOf({ text: Buffer.from(payload, 'base64url').toString() });

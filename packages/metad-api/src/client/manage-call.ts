@@ -1,20 +1,20 @@
 import type { Readable } from 'node:stream';
 import { randomKey } from '#platform';
 import {
+  type AttemptResult,
   bootFileOf,
+  classifyProblem,
   documentOf,
   done,
   isManagedValue,
   isString,
-  type Judgement,
-  judgeProblem,
   type MetadataState,
   tooOld,
   unusable,
   versionOf,
   warningDetailsOf,
 } from './answer.ts';
-import { type CallOptions, call, type Plan } from './call.ts';
+import { type CallOptions, type CallPlan, call } from './call.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
 import { MetadError } from './metad-error.ts';
@@ -67,7 +67,7 @@ export interface WriteResult extends Warned {
   readonly version: number;
   /** Whether the write had already been applied by an earlier attempt. */
   readonly replayed: boolean;
-  /** Set if the write can't be undone, because there was no room to keep the removed content. */
+  /** Set if the write can't be undone, because the removed content was too large to keep. */
   readonly isFinal?: true;
   /** Set if an undo can't give back an address that the write took over, because the cluster is below feature level 4. */
   readonly isUndoBlocked?: true;
@@ -91,7 +91,7 @@ export interface WriteRequest {
   readonly isVersioned?: boolean | undefined;
 }
 
-interface CallParts<T> extends Pick<Plan<T>, 'isWrite' | 'judge' | 'refusesAll'> {
+interface CallParts<T> extends Pick<CallPlan<T>, 'isWrite' | 'classify' | 'refusesAll'> {
   readonly outgoing: Omit<Outgoing, 'timeLimitMs'>;
   readonly options: CallOptions;
   readonly attemptTimeoutMs?: number | undefined;
@@ -144,25 +144,25 @@ export class ManageCalls {
       outgoing: { method: 'GET', target, headers: { accept: 'application/json', ...seen } },
       isWrite: false,
       options,
-      judge: (answer) => judgeRead(answer, minVersion, isBinary),
+      classify: (answer) => classifyRead(answer, minVersion, isBinary),
     });
     this.#connection.noteVersion(answer.version);
     return answer;
   }
 
   write(request: WriteRequest, options: WriteOptions): Promise<WriteResult> {
-    return this.#write(request, options, judgeWrite);
+    return this.#write(request, options, classifyWrite);
   }
 
-  /** Sends a write whose answer has a document. */
+  /** Like `write`, for a route that answers with a JSON document, such as the record that it has created. */
   make(request: WriteRequest, options: WriteOptions): Promise<WriteResult & { readonly document: unknown }> {
-    return this.#write(request, options, judgeMade);
+    return this.#write(request, options, classifyWriteWithDocument);
   }
 
   async #write<T extends WriteResult>(
     { method, target, body, condition, isVersioned = typeof condition === 'object' }: WriteRequest,
     options: WriteOptions,
-    judge: (answer: NodeAnswer) => Judgement<T>,
+    classify: (answer: NodeAnswer) => AttemptResult<T>,
   ): Promise<T> {
     const { author = this.#author, idempotencyKey = randomKey() } = options;
     const headers = {
@@ -177,7 +177,7 @@ export class ManageCalls {
       outgoing: { method, target, headers, body: text },
       isWrite: true,
       options,
-      judge,
+      classify,
       // Once "unchanged since version N" is false, it stays false. "absent" and "present" may become true again, and then
       // a slow node may still apply an earlier attempt.
       refusesAll: ({ kind }) => isVersioned && kind === 'preconditionFailed',
@@ -199,11 +199,12 @@ export class ManageCalls {
       outgoing: { method, target, headers, body: JSON.stringify(body) },
       isWrite: false,
       options,
-      judge: (answer) => (answer.status === 200 ? judgeRead(answer, 0, false) : judgeProblem(answer)),
+      classify: (answer) =>
+        answer.status === 200 ? classifyRead(answer, 0, false) : classifyProblem(answer),
     });
   }
 
-  /** Sends a request about the cluster. Its answer has no version. */
+  /** Sends a request whose answer is JSON without a version of the state, such as a request to `/v1/cluster`. */
   ask(
     { method, target, body, hasAuthor = false }: AskRequest,
     { attemptTimeoutMs, ...options }: CallOptions & { readonly attemptTimeoutMs?: number },
@@ -212,16 +213,16 @@ export class ManageCalls {
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
     const outgoing = { method, target, headers: { ...JSON_HEADERS, ...author }, body: JSON.stringify(body) };
-    return this.#call({ outgoing, isWrite, options, judge: judgeDocument, attemptTimeoutMs });
+    return this.#call({ outgoing, isWrite, options, classify: classifyDocument, attemptTimeoutMs });
   }
 
-  /** Reads a text about the node. It has no version. */
+  /** Reads a plain text without a version of the state, such as the node's metrics. */
   text(target: string, options: CallOptions): Promise<string> {
     return this.#call({
       outgoing: { method: 'GET', target, headers: { accept: 'application/json' } },
       isWrite: false,
       options,
-      judge: (answer) => (answer.status === 200 ? done(answer.text) : judgeProblem(answer)),
+      classify: (answer) => (answer.status === 200 ? done(answer.text) : classifyProblem(answer)),
     });
   }
 
@@ -244,9 +245,9 @@ export class ManageCalls {
       const attempt = await this.#connection.ask(outgoing, signal);
       const { result, node } = attempt;
       if (result.type === 'answer' && result.body !== undefined) return result.body;
-      const judged = result.type === 'answer' ? judgeProblem<never>(result) : result;
-      if (judged.type === 'refused') throw judged.error;
-      const reason = judged.type === 'failed' ? judged.reason : '';
+      const classified = result.type === 'answer' ? classifyProblem<never>(result) : result;
+      if (classified.type === 'refused') throw classified.error;
+      const reason = classified.type === 'failed' ? classified.reason : '';
       if (others <= 0) throw new MetadError('unavailable', `${node.url.origin}: ${reason}`);
       this.#connection.moveOn(attempt);
     }
@@ -272,7 +273,7 @@ export class ManageCalls {
   }
 }
 
-/** A header has one character for each byte of UTF-8. */
+/** Encodes a text for a header, in which each character stands for one byte of its UTF-8. */
 function headerText(text: string): string {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
 }
@@ -283,10 +284,11 @@ function conditionHeader(condition: WriteCondition | undefined): Record<string, 
   return { 'if-match': condition === 'present' ? '*' : `"${condition.version}"` };
 }
 
-function judgeRead(answer: NodeAnswer, minVersion: number, isBinary: boolean): Judgement<ReadAnswer> {
+function classifyRead(answer: NodeAnswer, minVersion: number, isBinary: boolean): AttemptResult<ReadAnswer> {
   const version = versionOf(answer);
   const { status } = answer;
-  if ((status !== 200 && status !== 404) || (status === 404 && version === null)) return judgeProblem(answer);
+  if ((status !== 200 && status !== 404) || (status === 404 && version === null))
+    return classifyProblem(answer);
   if (version === null) return unusable('answered without a version');
   if (version < minVersion) return tooOld(version, minVersion);
   if (status === 404) return done({ version, document: null });
@@ -294,8 +296,8 @@ function judgeRead(answer: NodeAnswer, minVersion: number, isBinary: boolean): J
   return document === undefined ? unusable('sent a body that is not JSON') : done({ version, document });
 }
 
-function judgeWrite(answer: NodeAnswer): Judgement<WriteResult> {
-  if (answer.status !== 200) return judgeProblem(answer);
+function classifyWrite(answer: NodeAnswer): AttemptResult<WriteResult> {
+  if (answer.status !== 200) return classifyProblem(answer);
   const version = versionOf(answer);
   if (version === null) return unusable('answered without a version');
   const isFinal = answer.headers['x-metad-undo'] === 'none';
@@ -310,23 +312,25 @@ function judgeWrite(answer: NodeAnswer): Judgement<WriteResult> {
   });
 }
 
-/** The write was applied, so a damaged header is no failure. */
+/** Reads a header that holds a JSON list. A damaged header gives an empty list and no failure, because the write was applied. */
 function listIn({ headers }: NodeAnswer, header: string): readonly unknown[] {
   const list = documentOf({ text: String(headers[header] ?? '[]') });
   return Array.isArray(list) ? list : [];
 }
 
-function judgeMade(answer: NodeAnswer): Judgement<WriteResult & { readonly document: unknown }> {
-  const judged = judgeWrite(answer);
-  if (judged.type !== 'done') return judged;
+function classifyWriteWithDocument(
+  answer: NodeAnswer,
+): AttemptResult<WriteResult & { readonly document: unknown }> {
+  const classified = classifyWrite(answer);
+  if (classified.type !== 'done') return classified;
   const document = documentOf(answer);
   return document === undefined
     ? unusable('sent a body that is not JSON')
-    : done({ ...judged.value, document });
+    : done({ ...classified.value, document });
 }
 
-function judgeDocument(answer: NodeAnswer): Judgement<unknown> {
-  if (answer.status !== 200) return judgeProblem(answer);
+function classifyDocument(answer: NodeAnswer): AttemptResult<unknown> {
+  if (answer.status !== 200) return classifyProblem(answer);
   const document = documentOf(answer);
   return document === undefined ? unusable('sent a body that is not JSON') : done(document);
 }

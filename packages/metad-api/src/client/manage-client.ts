@@ -106,9 +106,9 @@ export class MetadManageClient {
   readonly cluster: ManagedCluster;
   /** Shows what a write would do, without writing. */
   readonly dryRun: DryRuns;
-  /** Who can see a path, who has asked, and who has a version. */
+  /** Delivery: who can read a path, who has asked the metadata ports, and who has been sent a version. */
   readonly audience: Audience;
-  /** Counts of hosts, and their last requests. */
+  /** Delivery, for many hosts at once: their counts, their states and their last requests. */
   readonly fleet: Fleet;
   readonly #calls: ManageCalls;
 

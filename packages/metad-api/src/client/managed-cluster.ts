@@ -33,7 +33,7 @@ export interface ClusterStatus {
   readonly feature_level: number;
   readonly max_feature_level: number;
   readonly disk_free_bytes: number | null;
-  /** Whether the disk has no room for more writes. */
+  /** Whether the disk has no free space for more writes. */
   readonly disk_short: boolean;
   /** How many bytes of writes fit on each member's disk, as last reported. */
   readonly writable_bytes: ById<number>;
@@ -81,7 +81,7 @@ export interface ClusterStatus {
   readonly expiries?: readonly Expiry[] | null;
   /** The last backup that was stored in a folder or a bucket. Null: none is recorded. Nodes up to release 0.4.0 don't report it. */
   readonly last_backup?: LastBackup | null;
-  /** The members that gave no status. Only the node that answers `members` has it. */
+  /** The unreachable members, each with the reason why it gave no status. Only the node that answers `members` has it. */
   readonly silent?: ById<Silence> | null;
 }
 
@@ -135,7 +135,7 @@ export type RefusedLearner = {
   readonly id: number;
   /** `HOSTNAME@ADDRESS` */
   readonly name: string;
-  /** The words that its own `/ready` and its log have. */
+  /** Why it is refused, in the same words as in its own `/ready` and its log. */
   readonly reason: string;
 };
 

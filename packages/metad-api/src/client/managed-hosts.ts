@@ -1,5 +1,6 @@
 import { toBase64 } from '#platform';
 import { isString } from './answer.ts';
+import type { JsonValue } from './documents.ts';
 import { isList, isRecord } from './documents.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import {
@@ -12,7 +13,7 @@ import {
   type SessionMode,
   segmentOf,
 } from './managed-records.ts';
-import type { JsonValue, TreeWriteOptions } from './managed-tree.ts';
+import type { TreeWriteOptions } from './managed-tree.ts';
 
 export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-config' | 'network_data.json';
 
@@ -20,7 +21,7 @@ export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-conf
 export interface HostIdentity {
   /** The host may ask for a token for each of these. */
   readonly audiences: readonly string[];
-  /** Further claims of its tokens. */
+  /** Further JWT claims of its tokens. */
   readonly claims: Readonly<Record<string, string>>;
 }
 
@@ -42,11 +43,11 @@ export interface ManagedHost extends Grant {
   readonly warnings?: readonly string[];
   /** The addresses whose mapping or rules are not those of the first. */
   readonly differs: Readonly<Record<string, Grant>>;
-  /** By network: what a released address saw, if that differs. The next address there gets no more. */
+  /** By network: the mapping and rules of a released address, if they differ from the host's. The next address there gets no more access. */
   readonly next?: Readonly<Record<string, Grant>>;
 }
 
-/** An omitted part stays. A given part is replaced whole, for all addresses. */
+/** A change of a host. An omitted part stays. A given part is replaced whole, for all addresses. */
 export interface HostPatch {
   readonly addresses?: readonly string[] | undefined;
   /** The networks in which a credential with the scope `addresses` may bind an address to the host. */

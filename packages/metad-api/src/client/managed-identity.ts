@@ -12,11 +12,11 @@ import {
 export type SigningAlgorithm = 'RS256' | 'ES256';
 
 export interface IssuerSettings {
-  /** The claim `iss`: the URL below which verifiers find `/.well-known/`. */
+  /** The JWT claim `iss`: the URL below which verifiers find `/.well-known/`. */
   readonly issuer: string;
   /** A host may ask for each of these. The first one is the default. Default: RS256. */
   readonly algorithms?: readonly SigningAlgorithm[] | undefined;
-  /** Of a token, in seconds. Default: 300. */
+  /** The lifetime of a token, in seconds. Default: 300. */
   readonly lifetime?: number | undefined;
   /** Seconds for which a key signs. Default: 30 days. */
   readonly rotation?: number | undefined;

@@ -1,7 +1,14 @@
 import { toBase64 } from '#platform';
 import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
-import { isHiddenPage, isLeafPage, isMatchPage, isNamePage, type LeafPage } from './documents.ts';
+import {
+  isHiddenPage,
+  isLeafPage,
+  isMatchPage,
+  isNamePage,
+  type JsonValue,
+  type LeafPage,
+} from './documents.ts';
 import { nameList, type Query, targetOf } from './exchange.ts';
 import {
   expectDocument,
@@ -15,10 +22,6 @@ import {
 import { MetadError } from './metad-error.ts';
 import { Matcher } from './search-match.ts';
 import type { WatchOptions } from './watch.ts';
-
-/** A document to write. A node stores strings: `1` becomes `"1"`, and an array an object with the keys 0, 1, … */
-export type JsonValue =
-  null | boolean | number | string | readonly JsonValue[] | { readonly [name: string]: JsonValue };
 
 export interface TreeReadOptions extends ManageReadOptions {
   /** Reads the content at this earlier version. Fails with `gone` when the history no longer reaches it. */
@@ -58,7 +61,7 @@ export interface FindOptions extends ManageReadOptions {
   readonly onHidden?: ((path: string) => void) | undefined;
 }
 
-/** By path. A value is null if the credential may not read it. */
+/** Hidden values by their paths. A value is hidden while there are values below its path. It is null if the credential may not read it. */
 export type HiddenValues = ReadonlyMap<string, string | null>;
 
 const MAX_PAGE_LEAVES = 1000;
@@ -178,7 +181,7 @@ export class ManagedTree {
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
     const matcher = new Matcher(text);
     let cursor: string | null = null;
-    // The node takes no other texts.
+    // The node refuses an empty or a longer text. The client then searches the leaves itself.
     while (text !== '' && text.length <= MAX_SEARCH_CHARACTERS) {
       const document = await this.#askNode('/v1/search', path, { text, cursor }, options);
       if (document === null) break;

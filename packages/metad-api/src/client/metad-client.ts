@@ -1,4 +1,4 @@
-import { judgeState, type MetadataState } from './answer.ts';
+import { classifyState, type MetadataState } from './answer.ts';
 import { type CallOptions, call } from './call.ts';
 import { type Claim, claimQuery } from './claim.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
@@ -24,7 +24,7 @@ export interface ReadOptions extends CallOptions {
   readonly consistency?: 'local' | 'linearizable' | undefined;
   /** Minimum version of the answer, such as the version of a write. Default: the newest version seen so far. */
   readonly minVersion?: number | undefined;
-  /** What became of an earlier state of this path, for rollouts with `applied`. */
+  /** Tells the node that this guest has applied an earlier version of the path, or has failed to. Rollouts with `applied` count these. */
   readonly claim?: Claim | undefined;
 }
 
@@ -67,7 +67,7 @@ export class MetadClient {
       isWrite: false,
       timeoutMs: options.timeoutMs ?? this.#timeoutMs,
       signal,
-      judge: (answer) => judgeState(answer, minVersion),
+      classify: (answer) => classifyState(answer, minVersion),
     });
     this.#connection.noteVersion(state.version);
     return state;

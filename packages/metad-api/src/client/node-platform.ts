@@ -1,4 +1,5 @@
-// `#platform` in Node.js. A bundler for browsers takes browser-platform.ts instead; see package.json.
+// The client's transport in Node.js, on `node:http`. The client imports it as `#platform`. A bundler for browsers takes
+// browser-platform.ts instead; see package.json.
 
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';

@@ -5,8 +5,8 @@ export interface RingNode {
   readonly url: URL;
   /** The node is not used before this time of `performance.now()`, as its `Retry-After` asks. */
   notBeforeMs: number;
-  /** Before this time, the node is no alternative to a stale one. */
-  restsUntilMs: number;
+  /** Before this time, the node is not asked in place of a stale or hung one, because it has failed lately. */
+  coolsDownUntilMs: number;
 }
 
 /** The nodes of a cluster. The client uses one until it fails or is stale, then the next. */
@@ -20,7 +20,7 @@ export class NodeRing {
     this.#nodes = endpoints.map((endpoint) => ({
       url: parseEndpoint(endpoint),
       notBeforeMs: 0,
-      restsUntilMs: 0,
+      coolsDownUntilMs: 0,
     }));
     this.#turn = startAt === 'first' ? 0 : Math.floor(Math.random() * endpoints.length);
   }
@@ -47,7 +47,9 @@ export class NodeRing {
   alternativesTo(node: RingNode, nowMs: number): RingNode[] {
     const turn = this.#nodes.indexOf(node);
     const others = this.#nodes.map((_, step) => this.#at(turn + step)).slice(1);
-    return others.filter(({ notBeforeMs, restsUntilMs }) => Math.max(notBeforeMs, restsUntilMs) <= nowMs);
+    return others.filter(
+      ({ notBeforeMs, coolsDownUntilMs }) => Math.max(notBeforeMs, coolsDownUntilMs) <= nowMs,
+    );
   }
 
   use(node: RingNode): void {

@@ -1,5 +1,6 @@
-// Nodes of release 0.4.0 and older send no details, so this file finds them in the words of those releases. No other code may
-// read a message. The patterns never follow a new wording: a node that has it sends details.
+// Nodes of release 0.4.0 and older send errors and warnings without `ProblemDetails`. This file recovers the details from the
+// message texts of those releases. No other code may parse a message. Don't adapt the patterns when a message is reworded:
+// every node with the new wording sends details.
 
 import type { MetadError } from './metad-error.ts';
 import type { ProblemDetails, Remedy } from './problem-details.ts';
@@ -10,7 +11,7 @@ const PARAMETER = /^(ip|search|prefix|text): /;
 const PATH = /^the value of (\/.*) is larger than \d+ bytes$/s;
 const FILE = /^(user-data|meta-data|vendor-data|network-config|network_data\.json)[ :]/;
 
-/** Each ends a message, after a semicolon. */
+/** The advice at the end of a message, after a semicolon, and the remedy that it stands for. */
 const ADVICE: readonly (readonly [advice: string, remedy: Remedy])[] = [
   ['release it first, or take it over ("takeOver": true, or take_over=true)', 'takeOver'],
   ['add "overwrite": true to undo it anyway', 'overwrite'],
@@ -40,7 +41,10 @@ export function detailsInText(message: string): ProblemDetails | null {
   return Object.keys(found).length === 0 ? null : { cause, ...found };
 }
 
-/** A write can be refused with 404, too, but then the message names the host. The original API fixes this one for a route. */
+/**
+ * Whether the node lacks the route, because its release is older. Every release answers that with the original Metad's message
+ * `Not found`. A write can be refused with 404, too, but then the message names the missing host.
+ */
 export function isMissingRoute({ status, message }: MetadError): boolean {
   return status === 404 && message === 'Not found';
 }

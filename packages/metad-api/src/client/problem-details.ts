@@ -13,7 +13,7 @@ export const REMEDIES = [
   'sessionOff',
   /** Write data at `path`, which a mapping leads to. */
   'fillTarget',
-  /** Read the other warnings elsewhere: the response had no room for them. */
+  /** Read the other warnings elsewhere: they did not fit into the response. */
   'listWarnings',
 ] as const;
 

@@ -1,4 +1,4 @@
-// The node and the client's fallback for older nodes share this, so that both find the same.
+// The matching rule of `/v1/search`. The node and the client's fallback for older nodes share it, so both find the same matches.
 
 /** A value with its path, or a branch, whose path ends with a slash and whose value is empty. */
 export type Match = readonly [path: string, value: string];

@@ -24,14 +24,15 @@ export class Session {
     for (let isNew = isDue; ; isNew = true) {
       const answer = await send(this.#withToken(outgoing));
       if (answer.type === 'failed' || answer.status !== 401) return answer;
-      // The refusal of a new token is final, unless the node had accepted it: the key may change during any wait.
+      // The refusal of a new token is final. The exception is `stale=true`: the node had accepted the token, and the session key
+      // changed during the long poll.
       if (isNew && !answer.headers['www-authenticate']?.includes('stale=true')) return answer;
       const failed = await this.#renew(outgoing, send);
       if (failed !== null) return failed;
     }
   }
 
-  /** Returns the failure if the node can't answer at all. The client then needs another node. */
+  /** Gets a new token. Returns null, or the failure if the node can't answer at all. The client then needs another node. */
   async #renew({ timeLimitMs }: Outgoing, send: Send): Promise<NodeAnswer | NoAnswer | null> {
     const result = await send({
       method: 'PUT',

@@ -1,10 +1,10 @@
 import {
+  type AttemptResult,
+  classifyState,
   done,
   isManagedValue,
   isMetadataValue,
   isStale,
-  type Judgement,
-  judgeState,
   type MetadataState,
   unusable,
   versionOf,
@@ -35,14 +35,15 @@ export interface WatchOptions {
    * Default 700. `Infinity` turns the spare off, which saves a connection. A watch with `jitterSeconds` has no spare.
    */
   readonly spareAfterMs?: number | undefined;
-  /** Called for each failure that the watch recovers from, and when it finds its node stale or silent. */
+  /** Called for each failure that the watch recovers from, and when it finds its node stale or unresponsive. */
   readonly onFailure?: ((failure: WatchFailure) => void) | undefined;
 }
 
 export interface ClaimOptions {
   /**
-   * Called before each long poll. Returns what became of the last state that the watch has yielded, for rollouts with `applied`. A
-   * claim for any other state is not sent: its version may be that of an earlier cluster.
+   * Called before each long poll. Returns whether the guest has applied the last state that the watch has yielded, or has failed
+   * to. Rollouts with `applied` count these claims. A claim for any other state is not sent: its version may be that of an
+   * earlier cluster.
    */
   readonly claim?: (() => Claim | undefined) | undefined;
 }
@@ -73,9 +74,9 @@ export async function* watch(
   path: string,
   options: WatchSettings,
 ): AsyncGenerator<MetadataState, void, undefined> {
-  const follower = new Follower(connection, path, options);
+  const watcher = new Watcher(connection, path, options);
   try {
-    for (;;) yield await follower.next();
+    for (;;) yield await watcher.next();
   } catch (error) {
     const ending = connection
       .signals(options.signal)
@@ -91,12 +92,14 @@ interface Unchanged {
 }
 
 /**
- * The reason to suspect that the cluster was founded anew. `lost`: a connection broke, and the new cluster may have
- * reached the same version since. `behind`: a node lacks a version that the client has seen.
+ * The reason to suspect that a new cluster has replaced the old one, so that versions count from the start again. `lost`: a
+ * connection broke, and a new cluster may have reached the same version since. `behind`: a node lacks a version that the client
+ * has seen.
  */
 type Doubt = 'lost' | 'behind';
 
-class Follower {
+/** The state of one watch: sends long polls, fails over between nodes, and drops answers that repeat the last state. */
+class Watcher {
   readonly #connection: Connection;
   readonly #path: string;
   readonly #options: WatchSettings;
@@ -132,19 +135,19 @@ class Follower {
       const newest = this.#connection.version;
       const minVersion = Math.max(newest, this.#version ?? 0);
       const isWait = this.#isWait;
-      const { attempt, judgement } = await this.#ask(minVersion, askedMs - quietSinceMs);
+      const { attempt, outcome } = await this.#ask(minVersion, askedMs - quietSinceMs);
       const isHolding = performance.now() - askedMs >= SHORT_HOLD_MS;
       if (isHolding) this.#idle = 0;
-      if (judgement.type === 'refused') throw judgement.error;
-      if (judgement.type === 'failed') {
+      if (outcome.type === 'refused') throw outcome.error;
+      if (outcome.type === 'failed') {
         this.#doubt = isBehind(attempt, minVersion) ? 'behind' : 'lost';
-        await this.#recover(attempt, judgement.reason);
+        await this.#recover(attempt, outcome.reason);
         quietSinceMs = performance.now();
         continue;
       }
       this.#failures = 0;
       this.#doubt = null;
-      const seen = judgement.value;
+      const seen = outcome.value;
       if (seen.version < minVersion) this.#beginAnew(newest, seen.version);
       const changed = this.#note(seen, attempt);
       if (changed !== null) {
@@ -159,46 +162,52 @@ class Follower {
     }
   }
 
-  /** Whether the next request is a wait. In doubt, a wait would miss that a new cluster has reached the same version. */
+  /**
+   * Whether the next request is a long poll. While a new cluster is suspected, it is a plain read: a long poll would not notice
+   * other content at the same version.
+   */
   get #isWait(): boolean {
     const readsAgain = this.#doubt === 'behind' || (this.#doubt === 'lost' && this.#text !== undefined);
     return this.#version !== null && !readsAgain;
   }
 
-  /** A node ends a wait with `If-None-Match` when it is stale. So the other nodes are asked within seconds. */
+  /**
+   * Sends the next request, with its spare, and prefers the answer of a current node. A node that becomes stale ends its long
+   * polls with `If-None-Match`. So the watch asks the other nodes within seconds, and needs no probes of its own.
+   */
   async #ask(minVersion: number, quietMs: number) {
     const { signal, onFailure, jitterSeconds, spareAfterMs = DEFAULT_SPARE_AFTER_MS } = this.#options;
     const read = this.#request(minVersion, { waits: false });
-    const judgeAttempt = (attempt: Attempt) =>
-      judge(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options);
+    const classifyAttempt = (attempt: Attempt) =>
+      classify(attempt, this.#doubt === 'behind' ? 0 : minVersion, this.#options);
     const first = await this.#spare.ask({
       outgoing: this.#request(minVersion, { waits: true }),
       probe: this.#isWait ? read : null,
       // With jitter, a healthy node may answer long after another one.
       delayMs: jitterSeconds ? Number.POSITIVE_INFINITY : spareAfterMs - quietMs,
-      judge: (attempt) => this.#judgeSpare(attempt, judgeAttempt(attempt)),
+      classify: (attempt) => this.#classifySpare(attempt, classifyAttempt(attempt)),
       signal,
       onLeave: ({ url }) =>
         onFailure?.({ endpoint: url.href, reason: 'is silent: another node answered first', retryMs: 0 }),
     });
     if (isStale(first.result) && !this.#isStale)
       onFailure?.({ endpoint: first.node.url.href, reason: 'is stale: it may miss writes', retryMs: 0 });
-    const judged = await preferCurrent(this.#connection, first, {
+    const classified = await preferCurrent(this.#connection, first, {
       outgoing: read,
-      judge: judgeAttempt,
+      classify: classifyAttempt,
       signal,
       deadlineMs: Number.POSITIVE_INFINITY,
     });
-    this.#isStale = isStale(judged.attempt.result);
-    return judged;
+    this.#isStale = isStale(classified.attempt.result);
+    return classified;
   }
 
-  #judgeSpare(attempt: Attempt, judgement: Judgement<MetadataState | Unchanged>): SpareVerdict {
-    if (judgement.type !== 'done' || isStale(attempt.result)) return 'unusable';
+  #classifySpare(attempt: Attempt, outcome: AttemptResult<MetadataState | Unchanged>): SpareVerdict {
+    if (outcome.type !== 'done' || isStale(attempt.result)) return 'unusable';
     // The watch needs the answer to a plain read even without a change: only then does it begin to wait.
-    if (!this.#isWait) return 'news';
-    const seen = judgement.value;
-    return 'unchanged' in seen || this.#isKnown(seen, textOf(seen, attempt)) ? 'unchanged' : 'news';
+    if (!this.#isWait) return 'changed';
+    const seen = outcome.value;
+    return 'unchanged' in seen || this.#isKnown(seen, textOf(seen, attempt)) ? 'unchanged' : 'changed';
   }
 
   #request(minVersion: number, { waits }: { readonly waits: boolean }): Outgoing {
@@ -257,12 +266,15 @@ class Follower {
     this.#connection.noteVersion(seen.version);
     this.#version = Math.max(this.#version ?? 0, seen.version);
     if ('unchanged' in seen) return null;
-    // The 404 at the end of a host may have the version `since`, although the caller knows content at that version.
+    // When a host loses its address, the 404 may have the version `since`, although the caller knows content at that version.
     if (!isKnown || text !== null) this.#text = text;
     return isKnown ? null : seen;
   }
 
-  /** A node may answer with an unchanged state: on a time-out, or when it no longer knows the changes since a version. */
+  /**
+   * Whether the caller already has this state. A node may send an unchanged state: on a time-out, or when it no longer knows the
+   * changes since a version.
+   */
   #isKnown({ version }: MetadataState | Unchanged, text: string | null): boolean {
     if (this.#text !== undefined) return text === this.#text;
     return this.#version !== null && version <= this.#version;
@@ -293,14 +305,14 @@ function isBehind({ result }: Attempt, minVersion: number): boolean {
   return version !== null && version < minVersion;
 }
 
-function judge(
+function classify(
   { result }: Attempt,
   minVersion: number,
   { tree }: WatchSettings,
-): Judgement<MetadataState | Unchanged> {
+): AttemptResult<MetadataState | Unchanged> {
   if (result.type === 'failed') return { type: 'failed', reason: result.reason, mayHaveApplied: false };
   if (result.status !== 304)
-    return judgeState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
+    return classifyState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
   const version = versionOf(result);
   return version === null || version < minVersion
     ? unusable('answered 304, but lacks the version that the request named')
