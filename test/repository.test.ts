@@ -6,12 +6,13 @@ import { configurationPage } from '@metad/cluster-api';
 import { describe, expect, test } from 'vitest';
 import { SOURCE_RULES, TEST_RULES } from './repository/code-rules.ts';
 import { LINK_RULE, TOP_LEVEL_RULE } from './repository/file-rules.ts';
+import { LAYOUT_RULES } from './repository/layout-rules.ts';
 import { PACKAGE_RULES } from './repository/package-rules.ts';
 import { filesOf, type Rule, readFiles, sourcesIn, testsIn } from './repository/rule.ts';
 import { SOUND } from './repository/sound-repository.ts';
 import { skipFor } from './skips.ts';
 
-// Rules for the whole repository that no other tool checks. The same function judges the repository and the examples of a
+// Rules for the whole repository that no other tool checks. The same function checks the repository and the examples of a
 // rule, so a rule that finds nothing any more fails.
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
@@ -23,7 +24,7 @@ test('the sources, the tests and the documents are found', () => {
   expect(files.map(({ path }) => path)).toContain('docs/design.md');
 });
 
-for (const rule of [...PACKAGE_RULES, ...SOURCE_RULES, ...TEST_RULES, LINK_RULE]) {
+for (const rule of [...PACKAGE_RULES, ...LAYOUT_RULES, ...SOURCE_RULES, ...TEST_RULES, LINK_RULE]) {
   describe(rule.name, () => {
     test('holds', () => {
       expect(rule.breaches(files).toSorted()).toEqual(rule.exceptions?.toSorted() ?? []);

@@ -109,11 +109,11 @@ export const SOURCE_RULES: readonly Rule[] = [
     breaches: (files) => sourcesThat(files, (file) => hits([file], MATCHING).length > 0),
     exceptions: [
       // They tidy a message for display, and decide nothing by it.
-      'packages/cluster-api/src/api/routes/openraft-json.ts',
-      'packages/cluster-api/src/base/config/flags.ts',
-      'packages/cluster-api/src/base/tls/connect.ts',
-      'packages/cluster-api/src/node/backup-streams/temporary-copy.ts',
-      'packages/cluster-api/src/metadctl/definition/read-table.ts',
+      'packages/cluster-api/src/server/api/routes/openraft-json.ts',
+      'packages/cluster-api/src/server/config/flags.ts',
+      'packages/cluster-api/src/server/tls/connect.ts',
+      'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
+      'packages/cluster-api/src/tools/metadctl/definition/read-table.ts',
       // The fallback for nodes that send no details.
       'packages/metad-api/src/client/older-nodes.ts',
     ],
@@ -136,7 +136,7 @@ export const SOURCE_RULES: readonly Rule[] = [
   {
     name: 'the sources exit only through exitNow, because process.exit can hang',
     breaches: (files) => hits(sourcesIn(files), [/\bprocess\.exit\b/g]),
-    exceptions: ['packages/cluster-api/src/base/process/exit.ts: process.exit'],
+    exceptions: ['packages/cluster-api/src/common/process/exit.ts: process.exit'],
     refuses: eachAt(SOURCE, 'process.exit(1);'),
   },
 ];

@@ -92,3 +92,11 @@ export function hits(
 export function eachAt(path: string, first: string, ...others: readonly string[]): Rule['refuses'] {
   return [{ [path]: first }, ...others.map((text) => ({ [path]: text }))];
 }
+
+/** Returns a line for each expected name that is missing, and for each other name. */
+export function mismatches(expected: readonly string[], found: readonly string[]): string[] {
+  return [
+    ...expected.filter((name) => !found.includes(name)).map((name) => `${name} is missing`),
+    ...[...new Set(found)].filter((name) => !expected.includes(name)).map((name) => `${name} is unknown`),
+  ];
+}

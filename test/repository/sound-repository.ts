@@ -1,4 +1,4 @@
-import { LAYERS } from './package-rules.ts';
+import { LAYERS } from './layout-rules.ts';
 import { CHAIN, type Texts } from './rule.ts';
 
 /**
@@ -9,7 +9,9 @@ export const SOUND: Texts = {
   ...Object.fromEntries([
     ...CHAIN.map((name) => [`packages/${name}/package.json`, '{}']),
     ...CHAIN.map((name) => [`packages/${name}/DESIGN.md`, '']),
-    ...LAYERS.map((name) => [`packages/cluster-api/src/${name}/one.ts`, '']),
+    ...Object.entries(LAYERS).flatMap(([folder, layers]) =>
+      layers.map((name) => [`${folder}/${name}/one.ts`, '']),
+    ),
   ]),
   '.ci/run': '',
   LICENSE: '',
@@ -25,6 +27,11 @@ export const SOUND: Texts = {
     "if (error.message === '' || typeof error.message === 'string') log(error.message.slice(0, 200));",
     'sync().catch((error) => fail(error));',
   ].join('\n'),
-  'packages/cluster-api/src/metadctl/program.ts': "import '../base/one.ts';\nimport '../deprecated.ts';",
+  'packages/kv-store/test/log/one.test.ts': '',
+  'packages/kv-store/test/log/one.crash.test.ts': '',
+  'packages/kv-store/test/support/fixtures.ts': '',
+  'packages/cluster-api/src/server/for-tools.ts': "export { SETTINGS } from './config/one.ts';",
+  'packages/cluster-api/src/tools/metadctl/program.ts':
+    "import '../../common/one.ts';\nimport '../../server/for-tools.ts';\nimport '../shared/one.ts';",
   'test/open.test.ts': "expect(open).not.toThrow();\nexpect(close).toThrow('closed');",
 };

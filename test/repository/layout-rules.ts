@@ -1,0 +1,149 @@
+import { basename, dirname, relative } from 'node:path';
+import { importedFiles, importsThat, partsInCycles } from './imports.ts';
+import { eachAt, type File, mismatches, type Rule, sourcesIn } from './rule.ts';
+
+const CLUSTER_API = 'packages/cluster-api/src';
+const SERVER = `${CLUSTER_API}/server`;
+const TOOLS = `${CLUSTER_API}/tools`;
+const ENTRY_FOR_TOOLS = `${SERVER}/for-tools.ts`;
+
+/** The subfolders of each of these folders, the lowest first. A subfolder may import only from those before it. */
+export const LAYERS: Readonly<Record<string, readonly string[]>> = {
+  'packages/kv-store/src': ['files', 'commands', 'log', 'apply', 'state', 'snapshots'],
+  'packages/metad-api/src': [
+    ...['client', 'http', 'render', 'credentials', 'routing', 'middleware', 'identity', 'hosts', 'boot'],
+    ...['view', 'wait', 'read', 'sessions', 'delivery', 'metadata', 'manage'],
+  ],
+  [CLUSTER_API]: ['common', 'server', 'tools'],
+  [SERVER]: ['process', 'certificates', 'invitations', 'config', 'tls', 'peers', 'node', 'api', 'daemon'],
+  [TOOLS]: ['shared', 'metadctl', 'console'],
+};
+
+/** These files stand beside the layers and import the highest ones, so no layer may import them. */
+const ENTRIES = ['index.ts', 'internal.ts', 'deprecated.ts', 'main.ts', 'for-tools.ts'];
+
+const MAX_FILES_IN_TEST_FOLDER = 30;
+
+/** The folders inside the packages, and what may import what. */
+export const LAYOUT_RULES: readonly Rule[] = [
+  {
+    name: 'the server imports no tool',
+    breaches: (files) =>
+      importsThat(filesIn(files, SERVER), (other) => other.startsWith(`${TOOLS}/`), importedFiles),
+    refuses: eachAt(
+      `${SERVER}/api/one.ts`,
+      "import { health } from '../../tools/shared/one.ts';",
+      "import type { Output } from '../../tools/metadctl/one.ts';",
+      "await import('../../tools/console/one.ts');",
+    ),
+  },
+  {
+    name: 'the tools import the server only through for-tools.ts',
+    breaches: (files) =>
+      importsThat(
+        filesIn(files, TOOLS),
+        (other) => other.startsWith(`${SERVER}/`) && other !== ENTRY_FOR_TOOLS,
+        importedFiles,
+      ),
+    refuses: eachAt(
+      `${TOOLS}/metadctl/one.ts`,
+      "import { SETTINGS } from '../../server/config/one.ts';",
+      "import type { Node } from '../../server/node/one.ts';",
+    ),
+  },
+  {
+    name: 'a folder imports only from lower layers',
+    breaches: (files) =>
+      Object.entries(LAYERS).flatMap(([folder, layers]) => layerBreaches(files, folder, layers)),
+    refuses: [
+      { [`${SERVER}/node/signing/signer.ts`]: "import '../../api/one.ts';" },
+      { [`${CLUSTER_API}/common/one.ts`]: "import '../server/for-tools.ts';" },
+      { [`${TOOLS}/shared/health.ts`]: "import '../../deprecated.ts';" },
+      { 'packages/metad-api/src/read/one.ts': "import type { Bookmark } from '../delivery/one.ts';" },
+      { [`${CLUSTER_API}/misc/one.ts`]: '' },
+      { [`${SERVER}/peers/one.ts`]: null },
+    ],
+  },
+  {
+    name: 'the folders of a package import each other in one direction only',
+    // A file beside the top folders is a part of its own.
+    breaches: (files) =>
+      partsInCycles(sourcesIn(files), (path) =>
+        dirname(path) in LAYERS || basename(dirname(path)) === 'src' ? path : dirname(path),
+      ),
+    refuses: [
+      {
+        'packages/kv-store/src/a/one.ts': "import '../b/one.ts';",
+        'packages/kv-store/src/b/two.ts': "import '../c.ts';",
+        'packages/kv-store/src/c.ts': "import './a/two.ts';",
+      },
+    ],
+  },
+  {
+    name: 'no files import each other in a circle, not even for types',
+    breaches: (files) =>
+      partsInCycles(
+        [...sourcesIn(files), ...filesIn(files, 'packages/raft-core/simulation')],
+        (path) => path,
+      ),
+    refuses: [
+      {
+        'packages/kv-store/src/log/a.ts': "import { b } from './b.ts';",
+        'packages/kv-store/src/log/b.ts': "import { c } from './c.ts';",
+        'packages/kv-store/src/log/c.ts': "import type { A } from './a.ts';",
+      },
+    ],
+  },
+  {
+    name: "a package's test has the path and the name of a source file",
+    breaches: testsWithoutSource,
+    // They belong to the scenario files beside them.
+    exceptions: [
+      'packages/raft-core/test/scenarios/scenario-language.test.ts',
+      'packages/raft-core/test/scenarios/scenarios.test.ts',
+    ],
+    refuses: [
+      { 'packages/kv-store/test/one.test.ts': '' },
+      { 'packages/kv-store/test/log/two.test.ts': '' },
+      { 'packages/kv-store/test/log/one-crash.test.ts': '' },
+    ],
+  },
+  {
+    name: `no folder has over ${MAX_FILES_IN_TEST_FOLDER} test files`,
+    breaches(files) {
+      const tests = files.filter(({ path }) => path.endsWith('.test.ts'));
+      return [...Map.groupBy(tests, ({ path }) => dirname(path))]
+        .filter(([, own]) => own.length > MAX_FILES_IN_TEST_FOLDER)
+        .map(([folder]) => folder);
+    },
+    refuses: [
+      Object.fromEntries(
+        Array.from({ length: MAX_FILES_IN_TEST_FOLDER + 1 }, (_, i) => [`test/e2e/${i}.test.ts`, '']),
+      ),
+    ],
+  },
+];
+
+function filesIn(files: readonly File[], folder: string): File[] {
+  return files.filter(({ path }) => path.startsWith(`${folder}/`) && /\.tsx?$/.test(path));
+}
+
+function layerBreaches(files: readonly File[], folder: string, layers: readonly string[]): string[] {
+  /** A subfolder, a file beside the subfolders, or `..`. */
+  const topOf = (path: string): string => relative(folder, path).split('/')[0] ?? '';
+  const layered = filesIn(files, folder).filter(({ path }) => dirname(path) !== folder);
+  const isUpward = (other: string, { path }: File): boolean =>
+    ENTRIES.includes(topOf(other)) || layers.indexOf(topOf(other)) > layers.indexOf(topOf(path));
+  const tops = layered.map(({ path }) => topOf(path));
+  return [...mismatches(layers, tops), ...importsThat(layered, isUpward, importedFiles)];
+}
+
+/** The tests of `src/a/b.ts` are `test/a/b.test.ts` and `test/a/b.TOPIC.test.ts`. `test/simulation` mirrors `simulation`. */
+function testsWithoutSource(files: readonly File[]): string[] {
+  const sources = new Set(files.map(({ path }) => path.replace(/\.tsx?$/, '')));
+  const sourceOf = (test: string): string =>
+    test.replace(/\..*/, '').replace(/\/test\/(simulation\/)?/, (_, own) => `/${own ?? 'src/'}`);
+  return files
+    .map(({ path }) => path)
+    .filter((path) => /^packages\/[^/]+\/test\/.*\.test\.ts$/.test(path) && !sources.has(sourceOf(path)));
+}
