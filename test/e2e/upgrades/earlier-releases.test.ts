@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
-import { SURVEYS_LEVEL } from '@metad/kv-store/internal';
+import { BACKUPS_LEVEL, SURVEYS_LEVEL } from '@metad/kv-store/internal';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
@@ -114,7 +114,7 @@ async function checkMemberStatuses(): Promise<void> {
 }
 
 /** Node 1 is new, and node 2 is old. Each must understand what the other knows of its guests. */
-async function followRollouts(): Promise<void> {
+async function followRollouts(release: Release): Promise<void> {
   const [manage, hosts] = [cluster.client([1]), ['10.0.7.1', '10.0.7.2']];
   for (const [i, address] of hosts.entries())
     await manage.hosts.put(`web-${i}`, { addresses: [address], mapping: { role: '/roles/web' } });
@@ -122,6 +122,7 @@ async function followRollouts(): Promise<void> {
     Promise.all(hosts.map((address, i) => cluster.metadata(i + 1, `/self?min_version=${version}`, address)));
   const countsAt = async (id: number, version: number) =>
     (await cluster.client([id]).audience.rollout(version)).counts;
+  const guestsAt = async (id: number) => json(await cluster.manage(id, 'GET', '/v1/guests'));
   const change = async (port: string) => (await manage.data.merge('/roles/web', { port })).version;
   await readAll(await change('80'));
   const version = await change('81');
@@ -130,14 +131,27 @@ async function followRollouts(): Promise<void> {
   for (const id of [1, 2]) expect(await countsAt(id, version)).toMatchObject({ delivered: 2 });
   const missed = await change('82');
   await readAll(await change('83'));
-  // The old node does not know what it has sent before its last response.
-  expect(await countsAt(1, missed)).toMatchObject({ delivered: 0, behind: 1, unknown: 1 });
+  if (release === '0.4.0') {
+    // That release does not know what it has sent before its last response, and counts no guests.
+    expect(await countsAt(1, missed)).toMatchObject({ delivered: 0, behind: 1, unknown: 1 });
+    const silent = [2, 3].map((node) => ({ node, reason: 'its release does not count guests' }));
+    expect(await guestsAt(1)).toMatchObject({ networks: [{ served: 1 }], silent });
+    return;
+  }
+  for (const id of [1, 2]) {
+    expect(await countsAt(id, missed)).toMatchObject({ delivered: 0, behind: 2, unknown: 0 });
+    expect(await guestsAt(id)).toMatchObject({ networks: [{ served: 2, refused: 0 }], silent: [] });
+  }
 }
 
-/** Node 1 is new, and node 2 is old. Both give backups, which the cluster can't record yet. */
+/** Node 1 is new, and node 2 is old. Both give backups, which the cluster records only from level 5 on. */
 async function backUpEarly(folder: string, release: Release): Promise<void> {
   const backUp = (id: number, ...flags: string[]) =>
     metadctlOk('backup', folder, ...flags, ...cluster.endpoints(id));
+  if (RELEASES[release].level >= BACKUPS_LEVEL) {
+    for (const id of [1, 2]) expect(await backUp(id)).toContain('recorded it in the cluster');
+    return;
+  }
   expect(await backUp(1)).toContain('unrecorded: recording a backup needs feature level 5');
   // That release has no backups on its manage port.
   if (release === '0.1.0') return;
@@ -212,7 +226,7 @@ test.for(releases)(
     const folder = cluster.scratch('backups');
     await backUpEarly(folder, release);
     const { silent } = await cluster.client([1]).audience.requests();
-    if (level >= SURVEYS_LEVEL) await followRollouts();
+    if (level >= SURVEYS_LEVEL) await followRollouts(release);
     else {
       expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release records no requests' })));
       await expect(cluster.client([2]).audience.requests()).rejects.toThrow(
