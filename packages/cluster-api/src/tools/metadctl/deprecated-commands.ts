@@ -40,6 +40,7 @@ interface Endpoint {
   readonly isHttps: boolean;
 }
 
+/** A port of a node, with the credentials to use there. */
 interface Port extends Endpoint {
   readonly token: string | null;
   readonly insecure: boolean;
@@ -79,7 +80,10 @@ function parseEndpoint(text: string): Endpoint {
   throw new InvalidArgumentError(`expected HOST:PORT or http(s)://HOST:PORT, such as ${DEFAULT_ENDPOINT}`);
 }
 
-/** A call without an address is valid in both releases. It uses the cluster port only if the manage port can't serve it. */
+/**
+ * Whether `status` or `backup` should run as in 0.1.0. `--endpoint` says so. A call without an address is valid in both
+ * releases, and uses the cluster port only if the manage port can't serve it.
+ */
 async function usesClusterPort(command: Command): Promise<boolean> {
   const names = command.options.map((option) => option.attributeName());
   const from = (source: string) => names.filter((name) => command.getOptionValueSource(name) === source);
@@ -101,12 +105,15 @@ async function usesClusterPort(command: Command): Promise<boolean> {
 }
 
 /** Returns the status of the answer, or null if there is none. */
-async function probe(port: Port, path: string, ways: Ways): Promise<number | null> {
-  const [sent] = await Promise.allSettled([send(port, { path, ways })]);
+async function probe(port: Port, path: string, tlsModes: Ways): Promise<number | null> {
+  const [sent] = await Promise.allSettled([send(port, { path, tlsModes })]);
   return sent.status === 'fulfilled' ? (sent.value.destroy().statusCode ?? null) : null;
 }
 
-/** Ignores METADCTL_ variables and contexts: their token is for the manage port, maybe of another cluster. */
+/**
+ * Builds the connection from the command line alone. It ignores METADCTL_ variables and contexts: their token is for
+ * the manage port, maybe of another cluster.
+ */
 function portOf(command: Command, signal: AbortSignal): Port {
   const isGiven = (name: string) => command.getOptionValueSource(name) === 'cli';
   const { endpoint, token_file } = command.opts<{ endpoint: Endpoint; token_file: string }>();
@@ -115,7 +122,10 @@ function portOf(command: Command, signal: AbortSignal): Port {
   return { ...endpoint, token: tokens[0] ?? null, insecure: isGiven('insecure'), signal };
 }
 
-/** The cluster token encrypts the connection, as between nodes. So it reaches other machines without a certificate. */
+/**
+ * Returns the TLS modes to try, in order; null is plain text. The cluster token encrypts the connection, as between
+ * nodes. So the token can reach other machines without a certificate.
+ */
 function waysTo({ address, isHttps, token, insecure }: Port): Ways {
   if (isHttps) return [{ type: 'certificate', ca: null, certificate: null }];
   if (token === null) return [null];
@@ -131,20 +141,20 @@ interface Question {
   readonly path: string;
   readonly method?: 'GET' | 'HEAD' | 'POST';
   readonly headersTimeoutMs?: number;
-  readonly ways?: Ways;
+  readonly tlsModes?: Ways;
 }
 
 /** Throws a CommandError if there is no answer. */
-async function send(port: Port, { path, ...question }: Question): Promise<IncomingMessage> {
+async function send(port: Port, { path, tlsModes, ...question }: Question): Promise<IncomingMessage> {
   try {
-    // `ways` decides on TLS. A URL with http: would lose the port 80.
+    // The TLS modes decide on encryption, not the scheme. A URL with http: would lose the port 80.
     return await sendRequest(new URL(path, `https://${formatAddress(port.address)}`), {
       method: 'GET',
       headers: port.token === null ? {} : { authorization: `Bearer ${port.token}` },
       headersTimeoutMs: PROBE_TIMEOUT_MS,
       silenceTimeoutMs: SILENCE_TIMEOUT_MS,
       signal: port.signal,
-      ways: waysTo(port),
+      ways: tlsModes ?? waysTo(port),
       ...question,
     });
   } catch (error) {
@@ -156,7 +166,7 @@ async function send(port: Port, { path, ...question }: Question): Promise<Incomi
   }
 }
 
-/** Throws a CommandError unless the status is 200. */
+/** Like `send`, but also throws a CommandError unless the status is 200. */
 async function ask(port: Port, question: Question): Promise<IncomingMessage> {
   const answer = await send(port, question);
   if (answer.statusCode === 200) return answer;
@@ -286,7 +296,7 @@ function findForeign(id: number, found: Metrics, asked: Metrics): string | null 
   if (found.cluster !== null && found.cluster !== asked.cluster)
     return `node ${found.id} of another cluster (${found.cluster}) answers there`;
   if (found.id !== id) return `node ${found.id} answers there`;
-  // A later membership may have replaced the disk that `asked` knows.
+  // The node may know a newer membership, in which its data directory has replaced the one that `asked` knows.
   const [its, known] = [found.membership_config.log_id, asked.membership_config.log_id];
   const isLater =
     its !== null &&

@@ -24,7 +24,10 @@ function onOutputError(error: NodeJS.ErrnoException): void {
   exitNow(EXIT.failed);
 }
 
-/** From now on, a signal no longer ends the process: it aborts the command, which can clean up. */
+/**
+ * Returns an AbortSignal for SIGINT, SIGTERM and SIGHUP. After this call, such a signal no longer ends the process: it
+ * aborts the command, which can clean up.
+ */
 function abortOnSignal(): AbortSignal {
   const interrupt = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => interrupt.abort());

@@ -54,7 +54,10 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
   'Identity:': { identity: identityCommand },
 };
 
-/** All commands with their flags and help texts. If `wanted` names a command, the others are left out, which saves time. */
+/**
+ * Builds the commander program with all commands. If `wanted` names a command, the others are left out, which saves
+ * time.
+ */
 export function buildProgram(options: ProgramOptions, wanted = ''): Command {
   const program = new Command('metadctl')
     .description('Manage a metad cluster.')
@@ -78,7 +81,9 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
   return program;
 }
 
-/** A command that was made by itself has its own exit code and error format. Gives it those of the program. */
+/**
+ * Gives all subcommands the program's exit handling and error format. Commander's `addCommand` does not pass them on.
+ */
 function inheritSettings(parent: Command): void {
   for (const command of parent.commands) {
     command.copyInheritedSettings(parent).helpCommand(false);

@@ -6,7 +6,7 @@ import { collect, parseNetwork } from '../grants/names.ts';
 import type { ApplyFlags, SourceFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 
-// The work is loaded on demand, so that other commands start no slower.
+// This file only declares the commands. Their code is imported when they run, so that other commands start no slower.
 
 const APPLY_NOTES = `
 Apply changes what the files state, and leaves the rest. Lists are replaced whole.
@@ -17,7 +17,7 @@ A table needs columns for names and addresses; other columns become the host's d
   metadctl apply hosts.csv
   metadctl apply vms.csv --name-column 'DNS Name' --data-column Cluster`;
 
-/** A command that makes a plan, and asks before it writes. */
+/** Creates a command that shows a plan and asks before it writes. `apply` and the `import` commands are built on it. */
 export function planCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the plan, and change nothing')
@@ -95,12 +95,13 @@ export function applyCommand(options: ProgramOptions): Command {
     });
 }
 
-/** An unset variable in a script must not mean the working directory. */
+/** Refuses an empty name, because an unset variable in a script must not mean the working directory. */
 function parseFile(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('Expected a name, or . for this folder.');
 }
 
+/** Parses a value of `--prune`: a path of the data, or the name of a network. */
 function parseScope(text: string): string {
   if (text.includes('*')) throw new InvalidArgumentError('Expected a path without *.');
   if (text.split('/').includes('..')) throw new InvalidArgumentError('Expected a path without "..".');

@@ -19,12 +19,17 @@ import { makePlan, type Plan } from './plan.ts';
 import { previewPlan } from './preview-plan.ts';
 import { explain, writeParts } from './write-parts.ts';
 
+// `metadctl apply` has four stages. It reads the files into a desired state, compares that with the cluster (plan.ts),
+// lets the cluster preview the plan (preview-plan.ts), and writes it (write-parts.ts). `metadctl import` uses the last
+// three stages, too.
+
 export interface ApplyFlags extends WriteFlags {
   readonly prune?: readonly string[];
   readonly take_over?: true;
   readonly exit_code?: true;
 }
 
+/** The flags that say how to read the input. */
 export interface SourceFlags extends TableFlags {
   readonly format?: 'json' | 'yaml' | 'csv';
 }
@@ -40,7 +45,10 @@ const TABLE_FLAGS = [
 ] as const;
 const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
 
-/** Reads a folder, a document or a table. `-` is standard input. Throws a FileError. */
+/**
+ * Reads the desired state from a folder, a YAML or JSON file, or a CSV table. `-` is standard input. Throws a
+ * FileError.
+ */
 export function readDefinition(source: string, flags: SourceFlags = {}): Definition {
   const { format } = flags;
   const name = nameOfFile(source);
@@ -73,7 +81,7 @@ function isDirectory(path: string): boolean {
   }
 }
 
-/** Shows the plan, asks, and writes. Returns whether the cluster now has the definition. */
+/** Shows the plan, asks the user, and writes. Returns whether the cluster has the desired state afterwards. */
 export async function apply(
   definition: Definition,
   flags: ApplyFlags,

@@ -5,11 +5,14 @@ import type { Plan } from './plan.ts';
 export interface BootReview {
   readonly refusals: readonly string[];
   readonly warnings: readonly string[];
-  /** Whether a node's warning repeats one of these. */
+  /** Whether a warning from the node repeats one of `warnings`. */
   readonly covers: (warning: string) => boolean;
 }
 
-/** Checks the boot files that a plan writes. A node does the same, but it knows no file names, and lists only a few warnings. */
+/**
+ * Checks the boot files (a host's files for cloud-init) that a plan writes. A node runs the same checks, but it does
+ * not know the names of the user's files, and it lists only a few warnings.
+ */
 export function reviewBootFiles({ hosts, origins }: Definition, { parts }: Plan): BootReview {
   const changed = new Set(
     parts.flatMap(({ differences }) => differences.flatMap(({ file }) => file?.host ?? [])),

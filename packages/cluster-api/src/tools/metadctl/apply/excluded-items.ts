@@ -3,16 +3,22 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import { matcherOf } from '../data/selection.ts';
 import type { Definition } from '../definition/definition.ts';
 
-// An item of a list is stored under its position. Its excluded values stay at that position, whichever item the files put there.
+// `export --exclude` can leave a value inside a list item out of the files, such as /users/0/password. A list item is
+// stored under its index, and `apply` never touches an excluded value. So if the files reorder the list, the password
+// stays at index 0 and belongs to another user. This file detects such changes.
 
-/** The values of an item, by their paths below it. */
+/** The values of a list item, by their paths relative to the item. */
 type Item = ReadonlyMap<string, string>;
 type Values = ReadonlyMap<string, string>;
 
 const NO_ITEM: Item = new Map();
+/** The keys that usually identify a list item. */
 const NAMING_KEY = /^\/(?:name|id|user|user_?name|login)$/i;
 
-/** Throws a CommandError if an excluded value would lose its item, or pass to another one. Returns warnings. */
+/**
+ * Throws a CommandError if the files remove, move or replace a list item that has an excluded value. Returns a warning
+ * for each new item that gets an existing excluded value.
+ */
 export function checkExcludedItems({ data, exclude, origins }: Definition, present: Values): string[] {
   if (exclude.length === 0 || data.lists.size === 0) return [];
   const isExcluded = matcherOf(exclude);
@@ -43,7 +49,7 @@ export function checkExcludedItems({ data, exclude, origins }: Definition, prese
   return warnings;
 }
 
-/** Groups the wanted values by each list above them, and then by position. */
+/** Groups the values that pass `isWanted` by the path of each list above them, and then by the index of their item. */
 function itemsOf(
   values: Values,
   lists: ReadonlySet<string>,
@@ -61,7 +67,7 @@ function itemsOf(
   return found;
 }
 
-/** Returns a test for a value that only one of these items has at its key. */
+/** Returns a function that tests whether exactly one of the items has a given key with a given value. */
 function uniqueAmong(items: Iterable<Item>): (entry: readonly [string, string]) => boolean {
   const counts = new Map<string, number>();
   for (const item of items)
@@ -69,13 +75,16 @@ function uniqueAmong(items: Iterable<Item>): (entry: readonly [string, string]) 
   return (entry) => counts.get(JSON.stringify(entry)) === 1;
 }
 
-/** An edited item keeps its name, and a value that tells it from the others. */
+/**
+ * Guesses whether `to` is an edit of `from`, and not another item. An edit changes no naming key, and keeps at least
+ * one value that no other item has.
+ */
 function isSameItem(from: Item, to: Item, isUnique: (entry: readonly [string, string]) => boolean): boolean {
   const { same = [], changed = [] } = Object.groupBy(from, ([key, value]) =>
     to.get(key) === value ? 'same' : 'changed',
   );
   if (changed.length === 0) return true;
-  // A value that only another item had shows a move, even if this item was edited to match.
+  // If `to` has a value that only another item had before, the items were probably moved, even if other values match.
   const isTaken = [...to].some((entry) => from.get(entry[0]) !== entry[1] && isUnique(entry));
   const hasName = same.some((entry) => NAMING_KEY.test(entry[0]) && isUnique(entry));
   return !changed.some(([key]) => NAMING_KEY.test(key)) && (hasName || (same.some(isUnique) && !isTaken));

@@ -77,7 +77,10 @@ function isExported(file: string): boolean {
   return more.length === 0 && BOOT_FILES.some((one) => one === name);
 }
 
-/** A later export must not publish the secrets that an earlier one left out. */
+/**
+ * Reads the exclusions of an earlier export in the folder. A later export must not publish the secrets that they left
+ * out.
+ */
 function earlierExclusions(folder: string, files: readonly string[]): string[] {
   const definition = new Definition();
   for (const file of files.filter((name) => name.startsWith('exclude')).map((name) => join(folder, name)))
@@ -85,6 +88,7 @@ function earlierExclusions(folder: string, files: readonly string[]): string[] {
   return definition.exclude;
 }
 
+/** Throws a CommandError if a newer node reports a setting that this metadctl can't write to the files. */
 function expectKnownMembers({ hosts, ranges, networks }: Present): void {
   for (const [kind, items] of [
     ['host', hosts],
@@ -103,7 +107,7 @@ function expectKnownMembers({ hosts, ranges, networks }: Present): void {
 function replaceFiles(folder: string, files: Files, old: readonly string[]): void {
   const marker = join(folder, UNFINISHED);
   const create = (file: string, content: string | Uint8Array): void => {
-    // A new file has the private mode, and is no link.
+    // Removing the file first ensures that it gets the private mode, and that the write follows no symbolic link.
     rmSync(file, { force: true });
     writeFileSync(file, content, { mode: 0o600, flag: 'wx' });
   };
@@ -119,7 +123,10 @@ function replaceFiles(folder: string, files: Files, old: readonly string[]): voi
   rmSync(marker);
 }
 
-/** On Windows, Git would check out scripts with CRLF, which no guest runs. */
+/**
+ * Marks the boot files as binary in `.gitattributes`. Otherwise Git on Windows checks out scripts with CRLF, and no
+ * guest can run them.
+ */
 function protectLineEnds(folder: string, files: Files, { warn }: ManageSession): void {
   const [file, line] = [join(folder, '.gitattributes'), `${CLOUD_INIT}/** -text`];
   const found = lstatSync(file, { throwIfNoEntry: false });

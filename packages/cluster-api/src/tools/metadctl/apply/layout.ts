@@ -15,20 +15,24 @@ export type Files = Map<string, string | Uint8Array>;
 
 type Entry<Value = unknown> = readonly [name: string, value: Value];
 
-/** Far below the limits of the reader. */
+/**
+ * The size at which a file is split, far below the limits of the YAML reader. `marks` counts line breaks and YAML
+ * punctuation.
+ */
 const MAX_FILE = { marks: 200_000, characters: 4 * 1024 * 1024 };
 
-/** Lays out a state as files. The same state always gives the same bytes. */
+/** Divides the cluster's state into the files of `metadctl export`. The same state always gives the same bytes. */
 export function filesOf(present: Present, exclude: readonly string[]): Files {
   const files: Files = new Map();
-  // It comes first, so that the run after an interrupted export finds it.
+  // This file is written first, so that the run after an interrupted export still finds the exclusions.
   if (exclude.length > 0) files.set('exclude.yaml', formatYaml(exclude));
   const addresses: Entry[] = [...present.unnamed].map(([address, grant]) => [address, grantMembers(grant)]);
   const hasFile = fileNamesAmong(present.hosts.keys());
   const otherHosts: Entry[] = [];
   for (const host of present.hosts.values()) {
     const { name, differs } = host;
-    // A mapping can give a host a name that the API would not create.
+    // A mapping can create a host with a name that the API would refuse. Such a host is exported as its addresses
+    // alone.
     for (const address of isHostName(name) ? Object.keys(differs) : host.addresses)
       addresses.push([address, grantMembers(differs[address] ?? host)]);
     if (!isHostName(name)) continue;
@@ -91,17 +95,21 @@ function addData(files: Files, names: readonly string[], values: readonly Entry<
     else for (const value of below) own.push(value);
   addChunks(files, ['data', ...names].join('/'), own, (some) => {
     const tree = treeOf(base, some);
-    // Apply replaces a list whole, so a part of a branch must not look like one.
+    // Apply replaces a list whole. So a file with only some of a branch's values must not be written as a list.
     return Array.isArray(tree) && some.length < values.length ? { ...tree } : tree;
   });
 }
 
-/** macOS and Windows take names that differ only in case for one file. */
+/**
+ * Returns a function that tests whether a name can have its own file. Names that differ only in case can't, because
+ * macOS and Windows treat them as one file.
+ */
 function fileNamesAmong(names: Iterable<string>): (name: string) => boolean {
   const alike = Map.groupBy(names, (name) => name.toLowerCase());
   return (name) => isFileName(name) && alike.get(name.toLowerCase())?.length === 1;
 }
 
+/** Writes the entries to NAME.yaml, and continues in NAME~2.yaml and so on if they are too large for one file. */
 function addChunks<Value>(
   files: Files,
   name: string,

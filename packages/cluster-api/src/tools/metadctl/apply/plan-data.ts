@@ -12,27 +12,33 @@ import { checkExcludedItems } from './excluded-items.ts';
 import type { Present } from './present.ts';
 import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
 
+// Plans the changes of the data tree for `metadctl apply`. The changes are grouped by their anchor: a branch above
+// them, such as /nodes/web-1. Each group becomes one or more steps, whose condition is that the anchor is unchanged.
+//
+// A hidden value is a value at a path that also has values below it. Reads show only the branch, and the value
+// reappears when the branch becomes empty. So a plan that empties a branch also deletes its hidden values.
+
 /** The changes at and below one path, such as the data of one host. */
 interface Group {
   /** Removals that `--prune` asks for. They can go first. */
   readonly pruned: Difference[];
-  /** Removals that make room for new values, and the tails of lists. */
+  /** Removals of values that are in the way of new ones, and of the items that a list in the files no longer has. */
   readonly replaced: Difference[];
   readonly written: Difference[];
-  /** The paths of the present values that are not removed. */
+  /** The paths of the existing values that are not removed. */
   readonly kept: string[];
 }
 
 const MAX_STEP_DELETIONS = 500;
 
-/** What becomes of the present values, and the new ones. */
+/** The changes of the whole tree, with the hidden values that its removals would uncover. */
 interface Changes extends Group {
   readonly uncovered: Uncovered;
 }
 
 /**
- * Compares the data. The result returns the steps by the path that they change. These paths have `depth` names, if the data and
- * the roots allow that.
+ * Compares the desired data with the actual data. Returns a function that divides the changes into steps, by anchor. An
+ * anchor has `depth` segments, if the data and the branches that were read allow that.
  */
 export async function planData(
   definition: Definition,
@@ -60,16 +66,16 @@ export async function planData(
 function compare(definition: Definition, present: Present, prune: readonly string[]): Group {
   const { values, lists, branches } = definition.data;
   const all: Group = { pruned: [], replaced: [], written: [], kept: [] };
-  for (const [place, to] of values) {
-    const from = present.values.get(place) ?? null;
-    if (from !== to && from !== definition.untrimmed.get(place))
-      all.written.push(dataDifference(place, { from, to }));
+  for (const [path, to] of values) {
+    const from = present.values.get(path) ?? null;
+    if (from !== to && from !== definition.untrimmed.get(path))
+      all.written.push(dataDifference(path, { from, to }));
   }
   const isExcluded = matcherOf(definition.exclude);
   for (const [place, from] of present.values) {
     const { value, list } = values.has(place) ? NOTHING_ABOVE : findAbove(place, definition);
     const mayGo = !values.has(place) && !isExcluded(place);
-    const isPruned = mayGo && prune.some((path) => isAtOrBelow(place, path));
+    const isPruned = mayGo && prune.some((root) => isAtOrBelow(place, root));
     const isReplaced =
       branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
     if (isReplaced || isPruned)
@@ -119,7 +125,7 @@ function divide(
 
 const NOTHING_ABOVE = { value: null, list: false };
 
-/** Looks for a value and a list that the files have above a path. */
+/** Looks above a path in the desired data. Returns the path of a value there, and whether there is a list. */
 function findAbove(
   path: string,
   { data }: Definition,
@@ -162,7 +168,7 @@ function stepsOf(
     differences,
     operations: [mergeOf(anchor, differences)],
   }));
-  // The last removal goes with the first write, so that a list is never seen half replaced.
+  // The last removal shares a step with the first write, so that no reader sees a list half replaced.
   const [last, first] = [removals.pop(), merges.shift()];
   for (const piece of removals) add(PHASE.data, true, piece);
   if (last !== undefined || first !== undefined)
@@ -200,13 +206,14 @@ function deletions(
   return pieces;
 }
 
-/** The hidden values at and below `top` that these values hide. */
+/** Returns the removals of the values that `removed` hides, at and below `top`. */
 function hiddenAbove(removed: readonly Difference[], top: string, hidden: HiddenValues): Difference[] {
   return [...(hidden.size === 0 ? [] : branchesAbove(removed.map(({ place }) => place)))]
     .filter((place) => hidden.has(place) && isAtOrBelow(place, top))
     .map((place) => dataDifference(place, { from: hidden.get(place) ?? undefined, to: null }));
 }
 
+/** Splits new values into chunks that each fit one part of a plan. */
 function chunksOf(written: readonly Difference[]): Difference[][] {
   const chunks: Difference[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

@@ -22,15 +22,19 @@ export interface HostOptions {
   readonly takesOver: boolean;
 }
 
-/** Plans hosts, and the addresses without one. */
+/**
+ * Plans the changes of hosts for `metadctl apply`, and those of the addresses that belong to no host. It compares the
+ * desired state with the actual one. It collects all refusals, so that one error can list them.
+ */
 export class HostPlanner {
   /** Complete after `plan`. */
   readonly warnings: string[] = [];
   readonly #definition: Definition;
   readonly #present: Present;
   readonly #options: HostOptions;
-  /** By address: the host that has it now, and the name of the host that the files give it to. */
+  /** By address: the host that has it in the cluster. */
   readonly #owners = new Map<string, ManagedHost>();
+  /** By address: the name of the host that the files give it to. */
   readonly #claims = new Map<string, string>();
   readonly #refusals: string[] = [];
   readonly #isInRange: (address: string) => boolean;
@@ -86,7 +90,10 @@ export class HostPlanner {
       this.#refusals.push(this.#definition.origins.locate(`hosts/${host}`, reason));
   }
 
-  /** A cleared or merged cell must not cost a host its address. */
+  /**
+   * Refuses to release an address that stands in a skipped row of a table. A cleared or merged name cell must not cost
+   * a host its address.
+   */
   #checkLeftOutRows(): void {
     for (const [address, where] of this.#definition.leftOut) {
       const owner = this.#claims.has(address) ? undefined : this.#owners.get(address);
@@ -106,6 +113,7 @@ export class HostPlanner {
     return !this.#definition.hosts.has(name) && this.#isInPruned(networks) && !addresses.some(isImplied);
   }
 
+  /** Whether the list has networks, and `--prune` names all of them. */
   #isInPruned(networks: readonly string[]): boolean {
     return networks.length > 0 && networks.every((network) => this.#options.prune.has(network));
   }
@@ -122,6 +130,9 @@ export class HostPlanner {
     );
   }
 
+  /**
+   * Represents one address with its actual grant as a host without a name, so that `planChange` can change it alone.
+   */
   #alone(address: string): Host {
     const owner = this.#owners.get(address);
     const found =
@@ -185,7 +196,8 @@ export class HostPlanner {
       { ...wanted.settings, ...this.#enterNetwork(wanted, record) },
       { record, addresses },
     );
-    // The API refuses an instance id beside a meta-data file with another one, but a host that was edited can have both.
+    // The API refuses to create a host whose instance id contradicts its meta-data file. But an edited host can have
+    // both, so such a host is created first, and gets its instance id in a second operation.
     const isLate = instanceId !== undefined && boot !== null && record === null;
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
     const plan = planChange({
@@ -214,7 +226,10 @@ export class HostPlanner {
     };
   }
 
-  /** `host list` repeats the row for each address. Such rows merge nothing if the host has these addresses already. */
+  /**
+   * Warns if several rows of a table become one host. `host list` prints one row for each address, so there is no
+   * warning if the rows differ only in addresses that the host already has.
+   */
   #warnOfMerge(name: string, { addresses = [] }: HostDefinition): void {
     const merge = this.#definition.merges.get(name);
     if (merge === undefined) return;
@@ -222,7 +237,10 @@ export class HostPlanner {
     if (!isKnown) this.warnings.push(merge.warning);
   }
 
-  /** Another table, such as another tenant's, may have used this name for another machine. */
+  /**
+   * Warns if a row replaces all addresses of an existing host. Another table, such as another tenant's, may have used
+   * this name for another machine.
+   */
   #warnOfOtherMachine(name: string, { addresses }: HostDefinition): void {
     if (!this.#definition.tableHosts.has(name) || addresses === undefined) return;
     const present =
@@ -232,7 +250,10 @@ export class HostPlanner {
     this.warnings.push(this.#definition.origins.locate(`hosts/${name}`, text));
   }
 
-  /** Puts a host into the network of its table. Tenants use the same names, so one of another network may be another machine. */
+  /**
+   * Returns the settings that put a host into the network of its table. Without `--take-over`, it refuses a host that
+   * exists in another network: tenants use the same names, so that host may be another machine.
+   */
   #enterNetwork({ network, addresses }: HostDefinition, record: ManagedHost | null): HostSettings {
     if (network === undefined) return {};
     const named = new Set([network, ...(addresses ?? []).map(networkNameOf)]);
@@ -245,7 +266,10 @@ export class HostPlanner {
     return addresses === undefined ? { networks: [network] } : {};
   }
 
-  /** Until a new host is written, a range serves its addresses, without the host's rules. */
+  /**
+   * Whether a new host forbids something to an address that lies in a range. Until the host is written, the range
+   * serves the address without the host's rules. So the host must be written before new data.
+   */
   #restrictsRange(clients: readonly Client[]): boolean {
     return clients.some((client) => forbids(client) && this.#isInRange(client.address));
   }
@@ -259,7 +283,7 @@ export class HostPlanner {
       if (owner?.name === name) continue;
       if (owner === undefined && (!this.#present.unnamed.has(address) || this.#isPrunedAddress(address)))
         continue;
-      // A release has no effect if an earlier part has freed the address.
+      // The release is harmless if an earlier part of the plan has already freed the address.
       if (owner !== undefined && this.#isReleased(address, owner))
         releases.push({ delete: targetOf('/v1/hosts', `/${owner.name}/addresses/${address}`) });
       else if (this.#options.takesOver) owners.set(address, owner ? hostOf(owner, 0) : this.#alone(address));
@@ -293,7 +317,7 @@ function forbids({ rules }: Grant): boolean {
   return rules !== null && (rules.length === 0 || rules.some(({ mode }) => mode === 0));
 }
 
-/** Returns a test for being in one of these ranges. */
+/** Returns a function that tests whether an address is in one of the ranges. */
 function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean {
   const withoutNetwork = (name: string) => name.replace(/@.*/, '');
   const byNetwork = new Map<string, PrefixSet>();
@@ -305,7 +329,10 @@ function rangeMatcherOf(ranges: readonly string[]): (address: string) => boolean
   return (address) => byNetwork.get(networkNameOf(address))?.covers(withoutNetwork(address)) ?? false;
 }
 
-/** Leaves out unchanged settings, as some need more rights. `networks` stays, or a new address would reset it. */
+/**
+ * Returns only the changed settings, because writing some of them needs more rights. `networks` is always included if
+ * the files state it: otherwise a new address would reset it.
+ */
 function changedSettings(
   { networks, ...others }: HostSettings,
   { record, addresses }: { readonly record: ManagedHost | null; readonly addresses: readonly string[] },

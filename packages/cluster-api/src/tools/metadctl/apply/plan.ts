@@ -11,21 +11,30 @@ import { HostPlanner, stepOf } from './plan-hosts.ts';
 import { type Present, readPresent, rootsOf } from './present.ts';
 import { batchOf, fitsOneWrite, followsPart, joined, PHASE, partsOf, type Step } from './steps.ts';
 
+// A plan is the list of writes that take the cluster from its actual state to the desired one. Each write is a part. A
+// part is either a batch of steps (see steps.ts) or the settings of one network. A small plan is a single atomic batch.
+
 export interface PlanOptions {
   /** Paths of the data and names of networks, in which everything is removed that the files omit. */
   readonly prune: readonly string[];
   readonly takesOver: boolean;
 }
 
-/** One write. It fails if its places have changed after `version`. */
+/** One write of a plan. It fails with 412 if the paths and records that it changes were modified after `version`. */
 export interface Part {
   readonly differences: readonly Difference[];
   readonly send: (version: number) => Promise<WriteResult>;
-  /** Set if it may be sent while the part before it is under way. It fails if it arrives first. */
+  /** Set if the part may be sent while the previous part is still in flight. It fails with 412 if it arrives first. */
   readonly sendEarly?: (version: number) => Promise<WriteResult>;
-  /** Tries it on the present state, without its conditions. */
+  /**
+   * Previews the part on the cluster's present state, without its conditions. `reach` also asks which guests it
+   * affects.
+   */
   readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
-  /** Takes out the step with the operation at this position. Null: a refusal has named none. */
+  /**
+   * Separates the step that the node has refused from the rest of the part. `position` is the index of the refused
+   * operation in the batch, or null if the refusal names no operation.
+   */
   readonly split: (position: number | null) => {
     readonly refused: Refused | null;
     readonly rest: Part | null;
@@ -40,7 +49,9 @@ export interface Plan {
   readonly warnings: readonly string[];
 }
 
-/** Compares a definition with the cluster. Throws a CommandError if they conflict. */
+/**
+ * Reads the cluster, and plans the writes that give it the desired state. Throws a CommandError if the two conflict.
+ */
 export async function makePlan(
   definition: Definition,
   options: PlanOptions,
@@ -85,6 +96,9 @@ export async function makePlan(
   };
 }
 
+/**
+ * Makes one batch of the steps. `order` is a condition that holds once the previous part is written; see `followsPart`.
+ */
 function batchPart(
   steps: readonly Step[],
   session: ManageSession,
@@ -110,7 +124,10 @@ function batchPart(
   };
 }
 
-/** The settings of a network are a write of their own, so the preview of the hosts can't show this refusal. */
+/**
+ * Refuses a host that requires session tokens in a network with Neutron's proxy. The cluster's preview can't find this
+ * conflict, because the settings of a network and the hosts are separate writes.
+ */
 function expectUsableSessions({ hosts, networks, origins }: Definition): void {
   for (const [name, { addresses = [], settings }] of hosts) {
     const network = addresses.map(networkNameOf).find((one) => networks.get(one)?.neutron);
@@ -125,7 +142,10 @@ function expectUsableSessions({ hosts, networks, origins }: Definition): void {
   }
 }
 
-/** A new host comes with its data, so that it never reads an empty `/self`. */
+/**
+ * Merges the steps of the records and of the data. A new host shares a step with its data, so that it never reads an
+ * empty `/self`.
+ */
 function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
   const steps = records.map((step) => {
     const path = step.creates === undefined ? '' : dataPathOf(step.creates);

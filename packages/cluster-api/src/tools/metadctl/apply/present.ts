@@ -11,7 +11,9 @@ import { hideProgress, showProgress } from '../command/progress.ts';
 import { valueAbove } from '../data/selection.ts';
 import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
 
-/** The parts of the cluster's state to read. A credential then needs no more rights than its files ask for. */
+/**
+ * Which parts of the cluster's state to read. `apply` reads only what its files concern, so it needs no other rights.
+ */
 export interface Interest {
   /** Paths of the data, none of which is below another. */
   readonly roots: readonly string[];
@@ -21,14 +23,18 @@ export interface Interest {
   readonly wantsBootFiles: (host: string) => boolean;
 }
 
-/** The state of the cluster, as far as it was read. */
+/**
+ * The state that the cluster has, as far as it was read. `apply` compares it with the files, and `export` writes it
+ * out.
+ */
 export interface Present {
-  /** That of the first response. A condition with it notices all changes during the reading, too. */
+  /** The version of the first response. A condition with this version also notices changes made during the reading. */
   readonly version: number;
-  /** Those of the interest, or the values above them. */
+  /** The paths of the data that were read: the requested roots, and the path of any value found above an empty root. */
   readonly roots: ReadonlySet<string>;
   readonly values: ReadonlyMap<string, string>;
   readonly hosts: ReadonlyMap<string, ManagedHost>;
+  /** The addresses that have a mapping or rules, but belong to no host. */
   readonly unnamed: ReadonlyMap<string, UnnamedClient>;
   readonly ranges: ReadonlyMap<string, ManagedRange>;
   readonly networks: ReadonlyMap<string, ManagedNetwork>;
@@ -36,7 +42,7 @@ export interface Present {
 }
 
 const PARALLEL_READS = 8;
-/** Beyond this, reading whole top branches is quicker. */
+/** With more roots than this, reading whole top-level branches is quicker. */
 const MAX_ROOTS = 200;
 
 export async function readPresent(interest: Interest, session: ManageSession): Promise<Present> {
@@ -93,7 +99,8 @@ export async function readPresent(interest: Interest, session: ManageSession): P
     return { hosts, unnamed, ranges, networks, bootFiles };
   };
   try {
-    // The node makes a page of one list while this process takes a page of the other. None may be older than the first.
+    // Data and records are read concurrently: the node builds a page of one while this process parses a page of the
+    // other. The records wait for the first response, so that no page is older than `version`.
     const [data, records] = await Promise.all([readData(), hasVersion.promise.then(readRecords)]);
     return { version, ...data, ...records };
   } finally {
@@ -123,12 +130,15 @@ export function rootsOf(paths: () => Iterable<string>): string[] {
   return roots.filter((root) => !roots.some((other) => other !== root && isAtOrBelow(root, other)));
 }
 
-/** Groups the paths by their first names. Returns null if there are too many groups. */
+/**
+ * Groups the paths by their first `depth` segments, and returns the deepest common branch of each group. Returns null
+ * if there are too many groups.
+ */
 function commonBranches(paths: Iterable<string>, depth: number): string[] | null {
   const groups = new Map<string, string>();
   let common: string | undefined;
   for (const path of paths) {
-    // Most paths follow another one of their branch.
+    // A shortcut: most paths are in the same branch as the previous one.
     if (common !== undefined && isAtOrBelow(path, common)) continue;
     const group = path.split('/', depth + 1).join('/');
     common = groups.get(group) ?? path;

@@ -18,12 +18,15 @@ import type { Part, Plan, Refused } from './plan.ts';
 export interface PlanPreview {
   readonly changes: readonly Difference[];
   readonly warnings: readonly string[];
-  /** The node's own words for the warnings, which the writes repeat. */
+  /** The warnings exactly as the node worded them. The writes return them again, and they must not be printed twice. */
   readonly reported: readonly string[];
   readonly forecast: Forecast;
 }
 
-/** Lets the cluster try each part. Returns all changes and warnings. Throws the refusals, each with its place in the files. */
+/**
+ * Lets the cluster preview each part of a plan, and returns all changes and warnings. Throws one CommandError that
+ * lists the refusals, each with its source location in the files.
+ */
 export async function previewPlan(
   plan: Plan,
   definition: Definition,
@@ -42,7 +45,7 @@ export async function previewPlan(
     for (const [i, part] of parts.entries()) {
       if (trial.isOver) break;
       show(i, parts.length);
-      // The node reads the next part while it tries this one.
+      // Sends the next part early, so that the node can parse it while it previews this one.
       const [asking, next] = [early ?? trial.ask(part), parts[i + 1]];
       early = next && markHandled(trial.ask(next));
       const { preview, warnings } = await trial.run(part, asking, { isFirst: i === 0 });
@@ -76,7 +79,10 @@ function joinForecasts(one: Forecast, other: Forecast): Forecast {
   });
 }
 
-/** Each part is tried on the present state. So the node warns of a mapping target whose data come with another part. */
+/**
+ * Drops the warnings about empty mapping targets that the plan fills. The node previews each part alone on the present
+ * state, so it does not see the data of the other parts.
+ */
 function withoutFilledTargets(warned: Warned, { data }: Definition): string[] {
   const isFilled = (target: string) => [...data.values.keys()].some((path) => isAtOrBelow(path, target));
   return warningsExcept(
@@ -87,7 +93,10 @@ function withoutFilledTargets(warned: Warned, { data }: Definition): string[] {
 
 const NO_PREVIEW: Previewed = { preview: null, warnings: [] };
 
-/** Collects refusals. A node names only the first of a write, so the write is tried again without the refused step. */
+/**
+ * Previews parts and collects their refusals. A node names only the first refusal of a write, so the write is previewed
+ * again without the refused step.
+ */
 class Trial {
   readonly refusals: Set<string>;
   exitCode: number = EXIT.failed;
@@ -109,7 +118,10 @@ class Trial {
     return part.preview(this.#flags.dry_run || !this.#flags.yes);
   }
 
-  /** `isFirst`: the part needs no other change. Else such a change may remove what it conflicts with. */
+  /**
+   * Awaits the preview of a part. A conflict (409) is a refusal only if `isFirst`, that is, if no other change comes
+   * before the part. Otherwise it is a warning, because an earlier change may resolve it.
+   */
   async run(
     part: Part,
     asking: Promise<WritePreview | null>,
@@ -137,7 +149,7 @@ class Trial {
   }
 }
 
-/** Starts a refusal with the place in the files of the value, the boot file or the item that it is about. */
+/** Prefixes a refusal with the source location of the value, the boot file or the item that it is about. */
 function locate(error: Error, { differences, subject }: Refused, origins: Origins): string {
   const reason = withoutOperation(error);
   const { path, file: name } = detailsOf(error) ?? {};
@@ -148,7 +160,7 @@ function locate(error: Error, { differences, subject }: Refused, origins: Origin
     if (kind === 'data' && place === path) return origins.locate(place, reason);
   }
   if (subject !== undefined) return origins.locate(subject, reason);
-  // The limits of data are all on sizes.
+  // Data are refused only for their size, so the largest value is the likeliest cause.
   const sizeOf = ({ place, to }: Difference) => place.length + (to?.length ?? 0);
   return origins.locate(written.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.place ?? '', reason);
 }

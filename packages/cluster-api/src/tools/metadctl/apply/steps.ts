@@ -1,8 +1,13 @@
 import type { Batch, BatchCondition, BatchOperation, BatchPatch } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
 
+// A step is the smallest unit of an `apply` plan, such as the changes of one host. This file orders the steps, and
+// packs them into parts. Each part is one batch within the node's limits.
+
 /**
- * The order of a plan. If it stops midway, no client reads new data under its old rules, or removed data under its new ones.
+ * The order in which steps are written: removals, changes of mappings and rules (`access`), data, and last the new
+ * hosts and addresses that restrict nobody. If a plan stops midway, no client reads new data under its old rules, or
+ * data that were to be removed under its new rules.
  */
 export const PHASE = { removal: 0, access: 1, data: 2, addition: 3 } as const;
 
@@ -10,11 +15,14 @@ export const PHASE = { removal: 0, access: 1, data: 2, addition: 3 } as const;
 export interface Step {
   readonly phase: (typeof PHASE)[keyof typeof PHASE];
   readonly differences: readonly Difference[];
-  /** Its item in the files, as `Origins` names it. Data have none. */
+  /**
+   * The item in the files that the step comes from, as `SourceLocations` names it: `hosts/web-1`. Steps of data have
+   * none.
+   */
   readonly subject?: string;
-  /** The name of its host, if that is new and restricts nobody. */
+  /** The name of the host that the step creates. Set only if the new host restricts nobody. */
   readonly creates?: string;
-  /** They describe the state after the earlier steps. Their versions are set when they are sent. */
+  /** The conditions describe the state after the earlier steps. `batchOf` fills in their versions. */
   readonly conditions: readonly BatchCondition[];
   readonly operations: readonly (BatchOperation | BatchPatch)[];
 }
@@ -25,10 +33,14 @@ interface Budget {
   readonly bytes: number;
 }
 
+/** The maximum number of conditions in a batch, and of operations. */
 const MAX_ITEMS = 1000;
-/** The default limits of a node, with room for the conditions. */
+/** The limits for a plan that is a single write: the default limits of a node, with a margin for the conditions. */
 const ONE_WRITE: Budget = { conditions: MAX_ITEMS, values: 100_000, bytes: 7 * 1024 * 1024 };
-/** Small enough not to delay other writers, and with room for the condition of `followsPart`. */
+/**
+ * The limits for each part of a larger plan. A part is small enough not to delay other writers, and leaves one
+ * condition free for `followsPart`.
+ */
 export const ONE_PART: Budget = { conditions: MAX_ITEMS - 1, values: 20_000, bytes: 2 * 1024 * 1024 };
 
 export function fitsOneWrite(steps: readonly Step[]): boolean {
@@ -47,7 +59,8 @@ function pack(steps: readonly Step[], budget: Budget): Step[][] {
   let used: number[] = [];
   for (const step of steps) {
     const { conditions, operations, differences } = step;
-    // The log has each value with its full path, and may be twice as large as the request.
+    // The log entry stores each value with its full path, and the node lets an entry be twice as large as a request. So
+    // the paths count half.
     const paths = differences.reduce((sum, { place }) => sum + place.length, 0);
     const bytes = Buffer.byteLength(JSON.stringify([conditions, operations])) + paths / 2;
     const needed = [
@@ -66,7 +79,10 @@ function pack(steps: readonly Step[], budget: Budget): Step[][] {
   return parts;
 }
 
-/** A batch checks all conditions before its first operation, so only the first for each place holds. */
+/**
+ * Builds the batch for a part. It keeps only the first condition for each path: a batch checks all conditions before
+ * its first operation, and a later condition describes the state after earlier steps.
+ */
 export function batchOf(part: readonly Step[], version: number): Batch<BatchOperation | BatchPatch> {
   const conditions = new Map<string, BatchCondition>();
   for (const condition of part.flatMap((step) => step.conditions)) {
@@ -78,8 +94,9 @@ export function batchOf(part: readonly Step[], version: number): Batch<BatchOper
 }
 
 /**
- * A condition that holds once this part is written. Null unless it only adds: somebody else could fulfil the condition, and
- * then later parts must not have lost a restriction.
+ * Returns a condition that holds once this part is written: its last new host exists. With this condition, the next
+ * part can be sent without waiting. Returns null unless the part only adds. Another writer could create that host, and
+ * then the next part must not overtake a restriction.
  */
 export function followsPart(part: readonly Step[]): BatchCondition | null {
   const host = part.findLast(({ creates }) => creates !== undefined)?.creates;
@@ -87,7 +104,7 @@ export function followsPart(part: readonly Step[]): BatchCondition | null {
   return { tree: 'host', path: `/${host}`, present: true };
 }
 
-/** Holds while a place is as it was read. */
+/** Returns a condition that holds while a path is as it was read: unmodified, or still absent. */
 export function unchanged(
   tree: NonNullable<BatchCondition['tree']>,
   path: string,

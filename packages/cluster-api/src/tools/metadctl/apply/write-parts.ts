@@ -7,16 +7,18 @@ import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, partProgress } from '../command/progress.ts';
 import type { Plan } from './plan.ts';
 
-/** How often a plan is made again without a part getting through. */
+/** The command gives up after this many attempts in a row to write one part. */
 const MAX_ATTEMPTS = 5;
 
 type Outcome = PromiseSettledResult<WriteResult>;
 
 /**
- * Writes the parts in order. Where the plan allows it, the node reads the next one while it writes the present one.
+ * Writes the parts of a plan in order. Where the plan allows it, the next part is sent while the node still writes the
+ * previous one.
  *
- * A condition also fails for a change beside the planned ones, or if the history is too short to tell. So the plan is made
- * again, and continues if it has only changes that the user has seen.
+ * A condition can fail without a real conflict: somebody has changed a neighbouring value, or the history is too short
+ * to tell. So the plan is made again, and the writing continues if the new plan has only changes that the user has
+ * approved.
  */
 export async function writeParts(
   approved: Plan,
@@ -46,7 +48,7 @@ export async function writeParts(
       early = undefined;
       if (next?.status === 'fulfilled') results.push(next.value);
       if (statusOf(outcome.reason) !== 412) throw outcome.reason;
-      // It may only have overtaken the part before it.
+      // A part that was sent early may have failed only because it arrived before its predecessor. Send it again.
       if (wasEarly && next?.status !== 'fulfilled') continue;
       const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
       if (plan === null || !isWithin(plan, approved))
@@ -66,6 +68,7 @@ async function outcomeOf(writing: Promise<WriteResult>): Promise<Outcome> {
   return outcome;
 }
 
+/** Whether each change of `plan` is also a change of `approved`. */
 function isWithin(plan: Plan, approved: Plan): boolean {
   const seen = Map.groupBy(
     approved.parts.flatMap((part) => part.differences),

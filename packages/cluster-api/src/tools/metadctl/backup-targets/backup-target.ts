@@ -11,26 +11,37 @@ export interface PlacedFile {
   readonly bytes: number;
 }
 
-/** A folder, or a prefix in a bucket. Subfolders don't belong to it. The methods reject with a CommandError or a StoreError. */
+/**
+ * A store for off-site backups: a folder (`Folder`), or a prefix in an S3 bucket (`Bucket`). Subfolders don't belong to
+ * it. The methods reject with a CommandError or a StoreError.
+ *
+ * Only metadctl talks to a backup target. So no node holds the key of a bucket, and a slow bucket delays no node.
+ */
 export interface Place {
   /** An absolute path or a URL. It ends in `/`. */
   readonly location: string;
-  /** The files whose names have this beginning. */
+  /** Lists the files whose names start with `beginning`. */
   list(beginning: string): Promise<PlacedFile[]>;
-  /** The file appears completely and durably, or not at all. Resolves to its size. */
+  /**
+   * Stores a file, and resolves to its size. The file appears completely and durably, or not at all. Voters rely on
+   * that when they back up to one target without a lock.
+   */
   store(name: string, content: AsyncIterable<Uint8Array>): Promise<number>;
   /** A missing file is no error. */
   remove(name: string): Promise<void>;
-  /** Absent if `location` is a path. */
+  /** Opens a stored file. A folder has no such method, because its files are read by their paths. */
   read?(name: string): Promise<Readable>;
 }
 
-/** Any URL counts, so that `gs://…` or a mistyped `s3:/…` is refused, and does not become a folder. */
+/**
+ * Whether an argument is a URL and not a path. Any scheme counts, so that `gs://…` or a mistyped `s3:/…` is refused,
+ * and does not become a folder.
+ */
 export function isUrl(text: string): boolean {
   return /^(?:[a-z][a-z\d+]*:\/|s3:)\//i.test(text);
 }
 
-/** Returns false if the path can't be reached. The attempt to use it as a file reports the error. */
+/** Also returns false if the path can't be accessed. The later attempt to use it as a file reports the error. */
 export function isDirectory(path: string): boolean {
   try {
     return path !== '-' && statSync(path).isDirectory();
@@ -53,7 +64,7 @@ export async function syncFolder(folder: string): Promise<void> {
   }
 }
 
-/** Turns an error of the file system into a CommandError. */
+/** Runs `action`, and turns an error of the file system into a CommandError that names `file`. */
 export async function inFile<T>(file: string, action: () => T | Promise<T>, verb = 'write'): Promise<T> {
   try {
     return await action();

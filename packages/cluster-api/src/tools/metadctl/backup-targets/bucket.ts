@@ -7,15 +7,15 @@ import { inFile, type Place, type PlacedFile, writePrivately } from './backup-ta
 import { askS3, documentOf, explain, S3Refusal, textsIn } from './s3-request.ts';
 import { readS3Settings, type S3Settings } from './s3-settings.ts';
 
-/** The limit of one PUT. */
+/** S3's limit for one PUT. There is no multipart upload. */
 const MAX_OBJECT_BYTES = 5 * 1024 ** 3;
-/** A key has at most 1,024 bytes, with the name of a backup. */
+/** An S3 key has at most 1,024 bytes, and must also hold the name of a backup. */
 const MAX_PREFIX_BYTES = 800;
 const MAX_PAGES = 200;
 
 const NO_S3 = 'check that AWS_ENDPOINT_URL is an S3 endpoint';
 
-/** A prefix in an S3 bucket. It is treated as a folder, whether or not it is written with a `/` at the end. */
+/** A backup target that is a prefix in an S3 bucket. It is treated as a folder, whether or not it ends in `/`. */
 export class Bucket implements Place {
   readonly location: string;
   readonly #prefix: string;
@@ -72,7 +72,10 @@ export class Bucket implements Place {
       });
   }
 
-  /** The request begins with the size and the hashes of its body, so the content goes into a file first. */
+  /**
+   * Uploads with one signed PUT. Its headers need the size and the hashes of the body, so the content goes into a
+   * temporary file first.
+   */
   store(name: string, content: AsyncIterable<Uint8Array>): Promise<number> {
     const failure = `cannot store ${this.location}${name}`;
     const [sha256, md5] = [createHash('sha256'), createHash('md5')];

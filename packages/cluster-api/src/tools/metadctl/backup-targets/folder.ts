@@ -5,6 +5,7 @@ import { createDirectory } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { inFile, type Place, type PlacedFile, syncFolder, writePrivately } from './backup-target.ts';
 
+/** A backup target that is a folder in the file system. A file is written under a temporary name, and then renamed. */
 export class Folder implements Place {
   readonly location: string;
 
@@ -12,7 +13,7 @@ export class Folder implements Place {
     this.location = join(resolve(path), '/');
   }
 
-  /** Does nothing if it exists. */
+  /** Creates the folder, unless it exists. */
   create(): void {
     createDirectory(resolve(this.location), 'the folder');
   }

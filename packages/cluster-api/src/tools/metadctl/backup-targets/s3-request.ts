@@ -8,6 +8,10 @@ import { printable } from '../../shared/text.ts';
 import { CommandError } from '../command/command-error.ts';
 import type { S3Settings } from './s3-settings.ts';
 
+// A minimal S3 client for `Bucket`: signed requests, retries, and the little XML that the responses need. It avoids the
+// AWS SDK on purpose. The SDK would ask the instance metadata address for keys, and on a machine of this cluster that
+// address may be metad itself.
+
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'DELETE';
   /** Empty for the bucket itself. */
@@ -26,12 +30,12 @@ export interface S3Request {
 /** The pauses before the second and the third attempt. */
 const RETRY_PAUSES_MS = [500, 2_000];
 const SILENCE_MS = 60_000;
-/** A server need not answer `Expect: 100-continue`. */
+/** How long to wait for `100 Continue` before sending the body anyway. A server need not send it. */
 const CONTINUE_MS = 1_000;
-/** A page of 1,000 keys of the greatest length is smaller. */
+/** The limit for an XML response. It is larger than a page of 1,000 keys of the greatest length. */
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
 
-/** The server has answered with an error. */
+/** The S3 server has answered with an error. */
 export class S3Refusal extends CommandError {
   readonly status: number;
   readonly code: string;
@@ -94,7 +98,7 @@ function hasUnknownAuthority(error: unknown): boolean {
   return /^UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED/.test(String(Object(error).code));
 }
 
-/** The reason why a connection has failed. */
+/** Describes why a connection has failed. */
 export function explain(error: unknown): string {
   if (hasUnknownAuthority(error))
     return 'its certificate is from an unknown authority; name that in AWS_CA_BUNDLE';
@@ -123,7 +127,8 @@ async function send(settings: S3Settings, request: S3Request, signal: AbortSigna
   }).sign();
   const headers = {
     ...Object.fromEntries(signed.headers),
-    // A server that refuses in the middle of a body closes the connection, and its reason is lost.
+    // Without `expect`, a server that refuses the upload closes the connection in the middle of the body, and its
+    // reason is lost.
     ...(body && { 'content-length': body.bytes, expect: '100-continue' }),
   };
   const start = url.protocol === 'https:' ? httpsRequest : httpRequest;
@@ -142,6 +147,9 @@ async function send(settings: S3Settings, request: S3Request, signal: AbortSigna
   });
 }
 
+/**
+ * Sends the file once the server says `100 Continue`, or after `CONTINUE_MS`. Sends nothing if a response comes first.
+ */
 function sendBody(outgoing: ClientRequest, file: string): void {
   const begin = (): void => {
     stopWaiting();
@@ -162,7 +170,7 @@ function sendBody(outgoing: ClientRequest, file: string): void {
   });
 }
 
-/** As the signature encodes it. */
+/** Percent-encodes a text as AWS Signature Version 4 does. */
 function encode(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,

@@ -15,8 +15,10 @@ export interface S3Settings {
 const MAX_CA_BYTES = 1024 * 1024;
 
 /**
- * Only these variables count. There is no chain of providers: on a machine of this cluster, the instance metadata address
- * may be metad itself, or a service with the keys of somebody else. Throws a CommandError or a FileError.
+ * Reads the settings for a bucket from the AWS_ environment variables. Throws a CommandError or a FileError.
+ *
+ * Unlike the AWS SDK, it tries no other provider of credentials. On a machine of this cluster, the instance metadata
+ * address may be metad itself, or a service with somebody else's keys.
  */
 export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settings {
   const accessKeyId = word(env, 'AWS_ACCESS_KEY_ID');
@@ -39,7 +41,10 @@ export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settin
   };
 }
 
-/** A Secret that was made from a file often ends in a line break. The value may be secret, so no message has it. */
+/**
+ * Reads and trims a variable: a Kubernetes Secret that was made from a file often ends in a line break. The value may
+ * be secret, so the error does not repeat it.
+ */
 function word(env: NodeJS.ProcessEnv, name: string): string | undefined {
   const value = env[name]?.trim() || undefined;
   if (value === undefined || /^[!-~]{1,8192}$/.test(value)) return value;
@@ -48,7 +53,7 @@ function word(env: NodeJS.ProcessEnv, name: string): string | undefined {
 
 function baseOf(bucket: string, region: string, env: NodeJS.ProcessEnv): string {
   const given = word(env, 'AWS_ENDPOINT_URL_S3') ?? word(env, 'AWS_ENDPOINT_URL');
-  // A value that a template has lost must not send the backup to Amazon.
+  // An empty variable is probably a mistake in a template. It must not send the backup to Amazon.
   if (given === undefined && (env.AWS_ENDPOINT_URL ?? env.AWS_ENDPOINT_URL_S3) !== undefined)
     throw invalid('AWS_ENDPOINT_URL is empty; name the endpoint, or unset it for Amazon S3');
   const url = URL.parse(

@@ -4,15 +4,23 @@ import { FileError } from '../../../common/files/file-error.ts';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 
+// Encrypts and decrypts backups with age (age-encryption.org). In its terms, a recipient is a public key, and an
+// identity is a private key.
+
 export type Encrypt = (plain: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
 const MAX_RECIPIENTS = 32;
 const MAX_IDENTITIES = 100;
 const MAX_IDENTITY_FILE_BYTES = 1024 * 1024;
-/** The library keeps a header in memory, however long it is. That of 32 post-quantum recipients has 50 KiB. */
+/**
+ * The library keeps an age header in memory, however long it is. A header for 32 post-quantum recipients has 50 KiB.
+ */
 const MAX_HEADER_BYTES = 1024 * 1024;
 
-/** Each text has public keys, separated by commas or spaces. One without a key is an error: it must not mean plaintext. */
+/**
+ * Returns a function that encrypts for the values of `--recipient`. Each value has public keys, separated by commas or
+ * spaces. An empty value is an error, because an unset variable must not produce an unencrypted backup.
+ */
 export async function encrypterFor(texts: readonly string[]): Promise<Encrypt> {
   const { Encrypter } = await import('age-encryption');
   const recipients = new Set(texts.flatMap((text) => text.match(/[^\s,]+/g) ?? ['']));
@@ -40,7 +48,10 @@ function describeWrongRecipient(text: string): string {
   return `expected a public key from age-keygen, which begins with age1, not ${JSON.stringify(text.slice(0, 100))}`;
 }
 
-/** `files` are from age-keygen. Throws a FileError, which never repeats their content. */
+/**
+ * Returns a function that decrypts with the private keys in `files`, which come from age-keygen. Throws a FileError,
+ * which never repeats their content.
+ */
 export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
   const { Decrypter } = await import('age-encryption');
   const identities = files.flatMap(readIdentities);
@@ -59,7 +70,8 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
   open();
   return async function* (input, name) {
     const decrypter = open();
-    // Identities are tried in order, so this one is asked only if no other fits.
+    // Identities are tried in order. So this last one, which throws a helpful error, is reached only if no real key
+    // fits.
     decrypter.addIdentity({
       unwrapFileKey() {
         const keys = files.map(nameOfFile).join(' or ');

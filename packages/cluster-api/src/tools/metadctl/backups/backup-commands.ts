@@ -72,7 +72,8 @@ async function backUpTo(target: string, flags: BackupFlags, session: ManageSessi
     print,
     warn,
   } = session;
-  // Also a run that is skipped, or that reaches no node, cleans up after a killed one.
+  // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
+  // reaches no node.
   await inFile(tmpdir(), removeAbandonedCopies, 'clean');
   const encrypt = recipient && (await encrypterFor(recipient));
   if (!isUrl(target) && !target.endsWith('/') && !isDirectory(target)) {

@@ -14,8 +14,9 @@ export interface PlaceOptions extends Pick<ManageSession, 'signal' | 'print' | '
   readonly place: Place;
   readonly local: boolean;
   readonly encrypt: Encrypt | undefined;
-  /** Null keeps all. */
+  /** How many backups to keep (`--keep`). Null keeps all. */
   readonly keep: number | null;
+  /** The period in which one backup is enough (`--every`). */
   readonly everyMs: number | undefined;
 }
 
@@ -24,7 +25,13 @@ type Planned = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>;
 /** Until `--every` has named a period, the cluster expects a backup each day. */
 const USUAL_PERIOD_S = 86_400;
 
-/** Stores a verified backup in a folder or a bucket, records it, and prunes. Once it is stored, a failure is only a warning. */
+/**
+ * Stores a verified backup in a folder or a bucket, records it in the cluster, and prunes old backups, in this order.
+ * Once the backup is stored, a later failure is only a warning.
+ *
+ * Each voter may run this from a timer, and there is no lock between them. They need none: names are unique, files
+ * appear atomically, and the backups of one period count as one when pruning.
+ */
 export async function backUpToPlace(options: PlaceOptions): Promise<void> {
   const { place, local, encrypt, everyMs, print } = options;
   const startedMs = performance.now();
@@ -51,13 +58,18 @@ export async function backUpToPlace(options: PlaceOptions): Promise<void> {
   if (stored === null || stored.isLocal || stored.cluster === null) return;
   const { cluster, name, version, checksum, bytes, isEncrypted: encrypted } = stored;
   const location = place.location + name;
-  // A backup by hand must not change what the cluster expects of its timers.
+  // A manual backup, without `--every`, must not change the period at which the cluster expects backups.
   const every_seconds = everyMs === undefined ? (known.periodS ?? USUAL_PERIOD_S) : everyMs / 1000;
   await record({ cluster, location, version, checksum, bytes, encrypted, every_seconds }, options);
   await prune({ ...stored, cluster }, known.now, options);
 }
 
-/** Returns a function that says whether this period has its backup. A key that may only write can't tell, and gets one warning. */
+/**
+ * Returns a function that tests whether the target already has a backup for this period. The target decides that, not
+ * the cluster's record. So a second target, or an emptied one, gets its own backups.
+ *
+ * If the S3 key may write but not list, the function warns once and returns false.
+ */
 function periodCheck({ place, everyMs, print, warn, signal }: PlaceOptions) {
   let canList = true;
   return async (cluster: string | null, planned: Planned): Promise<boolean> => {
@@ -75,11 +87,15 @@ function periodCheck({ place, everyMs, print, warn, signal }: PlaceOptions) {
   };
 }
 
-/** A node of release 0.4.0 or earlier tells none of this. */
+/** What the cluster reports before a backup. A node of release 0.4.0 or earlier reports none of this. */
 interface Known {
   readonly cluster: string | null;
-  /** The cluster's time. With its own clock, one machine that is ahead would prune the backups of all others. */
+  /**
+   * Returns the cluster's time, which dates and prunes the backups. By its own clock, one machine that is ahead would
+   * prune the backups of all others.
+   */
   readonly now?: (() => number) | undefined;
+  /** The period of the last recorded backup, in seconds. */
   readonly periodS?: number | undefined;
 }
 
@@ -102,7 +118,10 @@ async function askCluster({ cluster, signal, warn }: PlaceOptions): Promise<Know
   }
 }
 
-/** A backup matters most when the quorum is lost. So it falls back to the state of one node, and says so in its name. */
+/**
+ * Starts the download. A backup matters most when the quorum is lost, so it then falls back to the state of one node.
+ * The name marks such a backup as local, because the old data of a cut-off node must not displace complete backups.
+ */
 async function openDownload({
   cluster,
   local,
@@ -121,6 +140,10 @@ async function openDownload({
   }
 }
 
+/**
+ * Writes the last-backup record, which `status` and `check health` show. A restore keeps the record. It then has
+ * another cluster's id and counts as overdue, which is right: the backup timers have lost their credential.
+ */
 async function record(backup: BackupRecord, { cluster, signal, print, warn }: PlaceOptions): Promise<void> {
   try {
     await cluster.recordBackup(backup, { signal });
@@ -134,6 +157,7 @@ async function record(backup: BackupRecord, { cluster, signal, print, warn }: Pl
   }
 }
 
+/** Removes this cluster's backups beyond `keep`. */
 async function prune(
   stored: Pick<StoredBackup, 'cluster' | 'name' | 'time'>,
   now: Known['now'],

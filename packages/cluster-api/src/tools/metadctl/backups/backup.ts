@@ -18,7 +18,7 @@ export interface BackUpOptions {
   readonly replaces: boolean;
   /** Whether to save the state of this node without asking the other nodes. */
   readonly local: boolean;
-  /** With it, the backup is compressed and encrypted. */
+  /** If set, the backup is compressed and encrypted. */
   readonly encrypt?: Encrypt | undefined;
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
@@ -28,7 +28,10 @@ export interface BackUpOptions {
 
 type BackupSource = Pick<ManagedCluster, 'backup'>;
 
-/** Downloads a backup and verifies it. If that fails, a file is unchanged and a pipe gets no data. */
+/**
+ * Downloads a backup to one file or a pipe, and verifies it. If that fails, a file is unchanged and a pipe gets no
+ * data.
+ */
 export async function backUp(cluster: BackupSource, options: BackUpOptions): Promise<void> {
   const isPiped = await inFile(options.file, () => isStream(options.file));
   await (isPiped ? backUpToStream : backUpToFile)(cluster, options);
@@ -69,7 +72,7 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
   }
 }
 
-/** The temporary copy can be verified, and a slow reader does not hold up the node. */
+/** Goes through a temporary copy, so that the backup is verified first, and a slow reader does not hold up the node. */
 async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Promise<void> {
   const { file, local, encrypt, signal } = options;
   const name = file === '-' ? 'standard output' : file;

@@ -1,11 +1,14 @@
 import type { SnapshotManifest } from '@metad/kv-store';
 import type { Place, PlacedFile } from '../backup-targets/backup-target.ts';
 
-// The names of the backups in a place, and the choices that follow from them. No choice needs a key or a download.
+// A backup in a folder or a bucket is described by its file name:
+// `metad-CLUSTER-TIME-vVERSION-CHECKSUM[-local].backup.gz[.age]`. This file builds and parses these names, and decides
+// from them which backup is the newest, whether one is due, and which to prune. No decision needs a decryption key or a
+// download.
 
 export interface StoredBackup extends PlacedFile {
   readonly cluster: string;
-  /** When it began, by the cluster's time if that was known: whole seconds, in ms since 1970. */
+  /** When the backup began, in ms since 1970, rounded down to seconds. It is the cluster's time if that was known. */
   readonly time: number;
   readonly version: number;
   /** It was taken without a quorum, so it may lack writes from before its time. */
@@ -23,7 +26,10 @@ const NAME =
 /** Clocks may differ by this much. */
 export const MAX_SKEW_MS = 5 * 60_000;
 
-/** The start of the checksum tells apart the backups that several voters make in the same second. */
+/**
+ * Builds the file name of a backup. The start of the checksum tells apart the backups that several voters make in the
+ * same second.
+ */
 export function nameOf(
   {
     cluster,
@@ -37,7 +43,7 @@ export function nameOf(
   return `${stem}${isLocal ? '-local' : ''}.backup.gz${isEncrypted ? '.age' : ''}`;
 }
 
-/** Returns null for any other file. */
+/** Parses the name of a backup. Returns null for any other file. */
 export function readName(file: PlacedFile): StoredBackup | null {
   const [, cluster, year, month, day, hour, minute, second, version, local, age] = NAME.exec(file.name) ?? [];
   const time = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
@@ -52,7 +58,7 @@ export function readName(file: PlacedFile): StoredBackup | null {
   };
 }
 
-/** The oldest first. `cluster` is a whole id; without it, all clusters count. */
+/** Lists the backups in a target, the oldest first. `cluster` is a whole id; without it, all clusters count. */
 export async function listBackups(place: Pick<Place, 'list'>, cluster?: string): Promise<StoredBackup[]> {
   const files = await place.list(cluster === undefined ? BEGINNING : `${BEGINNING}${cluster}-`);
   return files
@@ -67,7 +73,10 @@ export function isFuture({ time }: StoredBackup, now: number): boolean {
 
 // The following functions take the backups of one cluster, the oldest first.
 
-/** A node that is cut off makes local backups of old data with new dates. So a local one needs a higher version to win. */
+/**
+ * Returns the backup to restore, and ignores those dated in the future. A node that is cut off makes local backups of
+ * old data with new dates. So a local backup needs a higher version to win over a regular one.
+ */
 export function newestOf(backups: readonly StoredBackup[], now: number): StoredBackup | undefined {
   const past = backups.filter((backup) => !isFuture(backup, now));
   const regular = past.findLastIndex(({ isLocal }) => !isLocal);
@@ -106,7 +115,10 @@ export interface Retention {
   readonly now: number;
 }
 
-/** Those that are older than the newest `keep`, and than the one just stored. Local and future ones don't count as kept. */
+/**
+ * Returns the backups to prune: those that are older than the newest `keep` backups, and not newer than the one just
+ * stored. Local backups and those dated in the future don't count toward `keep`.
+ */
 export function findExpired(
   backups: readonly StoredBackup[],
   { keep, everyMs, stored, now }: Retention,
@@ -117,7 +129,8 @@ export function findExpired(
   );
   const oldestKept = [...groups.values()].at(-keep)?.[0];
   if (oldestKept === undefined) return [];
-  // Another voter may have stored a newer one. Then that voter's run, or the next one, removes this one.
+  // The backup just stored is never pruned, even if another voter has stored a newer one. That voter's run, or a later
+  // run, removes it.
   return backups
     .slice(0, backups.indexOf(oldestKept))
     .filter(({ name, time }) => name !== stored.name && time <= stored.time);

@@ -10,10 +10,14 @@ import type { ProgramOptions } from '../command/manage-command.ts';
 import { decrypterFor } from './age.ts';
 import { isFuture, listBackups, newestOf, readName, type StoredBackup } from './catalogue.ts';
 
+// Resolves the arguments of `restore`, `verify` and `backups`. An argument names either one backup, or a backup target
+// (a folder or an S3 prefix). For `restore` and `verify`, a target stands for its newest backup.
+
 /** The flags of the commands that read backups. */
 export interface SourceFlags {
+  /** Files with private keys of age. */
   readonly identity?: readonly string[];
-  /** An id, or its beginning. */
+  /** The id of a cluster, or its beginning. */
   readonly cluster?: string;
 }
 
@@ -24,7 +28,10 @@ export function placeAt(text: string, { interruption }: Pick<ProgramOptions, 'in
   return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
 }
 
-/** Whether a directory is meant for backups, and has no file of a node. A data directory stays one, however damaged it is. */
+/**
+ * Whether a directory is a folder of backups, and not a node's data directory. With any database or quarantine file of
+ * a node, it is a data directory, however damaged it is.
+ */
 export function isBackupFolder(path: string, { identity, cluster }: SourceFlags): boolean {
   try {
     const names = readdirSync(path);
@@ -36,7 +43,7 @@ export function isBackupFolder(path: string, { identity, cluster }: SourceFlags)
   }
 }
 
-/** Reads the keys, and returns a function that finds the backup which an argument stands for. */
+/** Reads the private keys, and returns a function that finds the backup which an argument stands for. */
 export async function inputFinder(
   sources: readonly string[],
   { identity = [], cluster }: SourceFlags,
@@ -59,13 +66,14 @@ export async function inputFinder(
     if (!isPlace && !isUrl(source)) return { ...common, path: source };
     const place = placeAt(parent ?? source, options);
     const name = object ?? choose(await listBackups(place), place, cluster).name;
-    // Anybody who can write there can make a plain one, even without a public key.
+    // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
+    // plant an unencrypted one, even without the public key.
     const mustBeEncrypted = isPlace && decrypt !== undefined;
     return { ...common, mustBeEncrypted, path: place.location + name, open: place.read?.bind(place, name) };
   };
 }
 
-/** Those of the clusters whose ids begin like this. */
+/** Returns the backups of the clusters whose ids start with `beginning`. */
 export function ofCluster(backups: readonly StoredBackup[], beginning = ''): StoredBackup[] {
   return backups.filter(({ cluster }) => cluster.startsWith(beginning.toLowerCase()));
 }
@@ -100,7 +108,7 @@ function choose(
   return newest;
 }
 
-/** The one with the latest backup first. */
+/** Lists the clusters for a message, starting with the cluster that has the latest backup. */
 function listClusters(backups: readonly StoredBackup[]): string {
   const clusters = [...Map.groupBy(backups.toReversed(), ({ cluster }) => cluster)];
   const shown = clusters

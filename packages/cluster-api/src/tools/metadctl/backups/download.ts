@@ -12,7 +12,7 @@ import type { Encrypt } from './age.ts';
 
 /** Writes a backup from a node to a new file, and verifies it. */
 export async function download(body: Readable, file: string): Promise<SnapshotManifest> {
-  // The iteration reports errors, but it starts only when the file is open.
+  // Prevents an unhandled error event. The iteration below reports the error, but it starts only when the file is open.
   body.on('error', () => undefined);
   async function* chunks(): AsyncIterable<Buffer> {
     try {
@@ -29,7 +29,10 @@ export async function download(body: Readable, file: string): Promise<SnapshotMa
   return verifyBackup(file);
 }
 
-/** Removes an existing file first: it may belong to an earlier attempt, or be a link to a file of another user. */
+/**
+ * Writes a private file. An existing file is removed first: it may be left from an earlier attempt, or be a link to a
+ * file of another user.
+ */
 export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
   return inFile(file, async () => {
     await rm(file, { force: true });
@@ -39,7 +42,7 @@ export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Pro
 
 export interface VerifiedCopy {
   readonly manifest: SnapshotManifest;
-  /** See `backupLines`. */
+  /** The description of the backup for the user, from `backupLines`. */
   readonly lines: string;
   /** Can be read once. */
   readonly content: Readable;
@@ -48,8 +51,9 @@ export interface VerifiedCopy {
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Downloads a backup into `TMPDIR`, and verifies it. Only SQLite needs the file's name. So `use` gets a file without one, which
- * neither SIGKILL nor a power cut can leave behind.
+ * Downloads a backup into `TMPDIR`, verifies it, and passes it to `use`. Only SQLite's verification needs a file with a
+ * name. So the file is unlinked before `use` runs, and from then on neither SIGKILL nor a power cut can leave it
+ * behind.
  */
 export async function withVerifiedCopy<T>(
   body: Readable,
@@ -85,7 +89,7 @@ export async function* packed(
   }
 }
 
-/** `verdict` is like `verified, encrypted`. */
+/** Formats the line that reports a written backup. `verdict` is its end, such as `verified, encrypted`. */
 export function summary(
   name: string,
   {

@@ -36,7 +36,10 @@ export interface EndpointsView extends ClusterView {
   readonly split: Split | null;
 }
 
-/** Like `readCluster`, and also compares the endpoints. That comes last, because the first step may wait for nodes to start. */
+/**
+ * Like `readCluster`, and also checks that all endpoints belong to one cluster. The check comes second, because
+ * `readCluster` may wait for nodes to start.
+ */
 export async function readEndpoints({ client, signal, findSplit }: ManageSession): Promise<EndpointsView> {
   const view = await readCluster(client.cluster, { signal });
   return { ...view, split: await findSplit() };

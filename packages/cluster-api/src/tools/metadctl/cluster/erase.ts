@@ -112,7 +112,10 @@ function listOf(hidden: readonly string[]): string {
   return `${hidden.length} hidden ${hidden.length === 1 ? 'value' : 'values'}: ${names.join(', ')}`;
 }
 
-/** Returns the paths of the hidden values at and below the path, or null if the node can't tell. */
+/**
+ * Returns the paths of the hidden values at and below the path, or null if the node can't tell. A value is hidden if
+ * its path also has values below it.
+ */
 async function findHidden(
   { path, present }: ErasePreview,
   { client, signal }: ManageSession,
@@ -124,7 +127,10 @@ async function findHidden(
   return leaves.some(([leaf]) => leaf !== path) ? null : [];
 }
 
-/** Returns the members that have not finished. Does not wait for those that are down. */
+/**
+ * Waits until each member reports that its files no longer hold the erased values. The nodes rewrite their files by
+ * themselves; this only watches. Returns the members that have not finished. Does not wait for those that are down.
+ */
 async function waitForNodes(
   version: number,
   timeoutMs: number,

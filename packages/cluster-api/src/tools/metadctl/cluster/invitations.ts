@@ -94,7 +94,7 @@ function checked(isValid: (text: string) => boolean, expected: string): (text: s
   };
 }
 
-// The node checks the ranges.
+// These parsers check only the syntax. The node checks the limits.
 const checkUses = checked(
   (text) => isUnlimited(text) || /^[1-9]\d{0,14}$/.test(text),
   'a number from 1, or unlimited',
@@ -108,7 +108,10 @@ const checkExpiry = checked(
   'a time such as 1h or 90d, a date such as 2027-01-31, or never',
 );
 
-/** Commander would repeat an invalid argument, and this one may be the secret. */
+/**
+ * Throws a CommandError, because commander would print an invalid argument, and the user may have passed the secret
+ * invitation instead of its id.
+ */
 function checkId(text: string): string {
   if (/^[\da-f]{12}$/.test(text)) return text;
   throw new CommandError(
@@ -117,7 +120,10 @@ function checkId(text: string): string {
   );
 }
 
-/** A node that knows invitations says by itself that the feature level is too low. */
+/**
+ * Explains the 404 of a node whose release has no invitations. A newer node says by itself that the feature level is
+ * too low.
+ */
 function explainOldNode(error: unknown): never {
   if (statusOf(error) !== 404) throw error;
   throw new CommandError(
@@ -159,7 +165,10 @@ function rowOf(invitation: Invitation): string[] {
   ];
 }
 
-/** Returns their ids, or none if the client may not list them (403) or the cluster can't have any (404, 409). */
+/**
+ * Returns the ids of the valid invitations. Returns none if the client may not list them (403), or if the cluster can't
+ * have any (404, 409).
+ */
 export async function readValidInvitations({ client, signal }: ManageSession): Promise<string[]> {
   try {
     const found = await client.cluster.invitations({ signal });

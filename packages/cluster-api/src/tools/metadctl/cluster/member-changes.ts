@@ -30,8 +30,8 @@ export interface NewMember {
 }
 
 /**
- * Changes the members in steps that each keep the quorum. Each method first looks how far an earlier attempt has come, so a
- * command can be repeated after an interruption.
+ * Carries out the `member` commands, in steps that each keep the quorum. Each method first checks how far an earlier
+ * attempt has come, so a command can be repeated after an interruption.
  */
 export class MemberChanges {
   readonly #session: ManageSession;
@@ -111,7 +111,7 @@ export class MemberChanges {
     await this.#report(old);
   }
 
-  /** Returns the member, if the node was one. */
+  /** Removes a voter or a learner. Returns the member, or undefined if the node was none. */
   async #takeOut(id: number): Promise<Member | undefined> {
     const { client, signal } = this.#session;
     const member = findMember(await this.#settled(), id);
@@ -121,7 +121,10 @@ export class MemberChanges {
     return member;
   }
 
-  /** An invited learner that has left, or was removed for absence, keeps a pass to return. Returns whether there was one. */
+  /**
+   * Deletes the rejoin record of an invited learner, and returns whether there was one. With this record, a learner
+   * that has left, or was removed for absence, can return without a valid invitation.
+   */
   async #deletePass(id: number): Promise<boolean> {
     const { client, signal } = this.#session;
     try {
@@ -133,7 +136,10 @@ export class MemberChanges {
     }
   }
 
-  /** A node that gives up its vote leaves the cluster. So an interrupt must not prevent this step. */
+  /**
+   * Adds a demoted voter as a learner. Removing its vote has removed it from the cluster, so this step ignores an
+   * interrupt.
+   */
   async #addAgain(id: number, address: string): Promise<void> {
     try {
       await this.#session.client.cluster.addLearner(id, address);
@@ -143,7 +149,9 @@ export class MemberChanges {
     }
   }
 
-  /** Refuses voters of whom no majority can be reached, because they could not decide anything. */
+  /**
+   * Replaces the set of voters. Refuses if no majority of the new voters is reachable, because the cluster would stop.
+   */
   async #setVoters(choose: (voters: readonly number[]) => readonly number[]): Promise<void> {
     const { client, signal } = this.#session;
     const { voters: present, members } = await this.#settled();
@@ -156,7 +164,7 @@ export class MemberChanges {
       throw new CommandError(`this would stop the cluster, because ${reason}; start or replace that first`);
     }
     const leaving = members.filter(({ id }) => present.includes(id) && !voters.includes(id));
-    // The node that answers may be the one that leaves, so it is asked first.
+    // The invitations are read before the change, because the node that answers may be the one that leaves.
     const invitations = leaving.length > 0 ? await readValidInvitations(this.#session) : [];
     showProgress('changing the voters');
     await client.cluster.setVoters(voters, { signal });
@@ -218,7 +226,10 @@ export class MemberChanges {
     return waitUntil(() => readCluster(client.cluster, { signal }), findObstacle, { signal });
   }
 
-  /** Says how safe the cluster is now. A node that was just removed can't know that. */
+  /**
+   * Prints how many failures the cluster tolerates. Prints nothing if the node that answers was just removed, as it
+   * can't know.
+   */
   async #report(removed?: number): Promise<void> {
     const { asked } = await readCluster(this.#session.client.cluster, this.#session);
     if (asked.id !== removed) this.#say(describeTolerance(await this.#settled()));

@@ -14,12 +14,13 @@ interface Layout {
   readonly output: OutputForm;
   /** Whether the table has a row for each invited learner, however many there are. */
   readonly showsAll: boolean;
-  /** Whether the node that answered can speak for a working cluster. */
+  /** Whether the node that answered belongs to a working cluster. Only then is the fault tolerance shown. */
   readonly isWorking: boolean;
 }
 
 const HEADINGS = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL', 'RELEASE', 'FREE', ''];
 
+/** Formats the output of `metadctl status`. */
 export function formatStatus(view: ClusterView, layout: Layout): string {
   const { asked, leader, members, invited, voters, isChanging, faultTolerance } = view;
   const erased = Math.max(...members.map(({ status }) => status?.erased_version ?? 0));

@@ -18,7 +18,7 @@ import { type EndpointsView, readEndpoints } from './cluster-view.ts';
 import { formatStatus } from './status-output.ts';
 
 const WATCH_MS = 2_000;
-/** A shorter wait needs no explanation. */
+/** `--wait` prints its reasons only after this time. */
 const QUIET_MS = 2_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';
 
@@ -56,7 +56,8 @@ interface Missing {
 /** Returns what `--wait` waits for, or null. */
 function findMissing(view: EndpointsView): Missing | null {
   const { leader, isChanging, members, split } = view;
-  // Separate clusters never merge, and no node comes back by itself, so the command fails at once.
+  // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
+  // itself. So the wait ends, and the command fails at once.
   if (split !== null || findOutsider(view) !== null) return null;
   if (leader === null) return { what: 'waiting for a leader', why: findLeaderFault(view) };
   if (isChanging) return { what: 'waiting for the end of a change of the voters', why: null };
@@ -66,7 +67,10 @@ function findMissing(view: EndpointsView): Missing | null {
   return learning.length === 0 ? null : { what: `waiting for ${listNodes(learning)} to catch up`, why: null };
 }
 
-/** Writes each new reason of a longer wait to standard error. Unlike the progress line, it also reaches the log of a script. */
+/**
+ * Wraps `find`, and writes each new reason of a longer wait to standard error. Unlike the progress line, that also
+ * reaches the log of a script.
+ */
 function explaining(find: (view: EndpointsView) => Missing | null): (view: EndpointsView) => string | null {
   const quietUntil = performance.now() + QUIET_MS;
   let last = '';

@@ -5,7 +5,7 @@ import { formatTable } from './output.ts';
 
 /** Longer values are cut, so that each difference stays on one line. */
 const MAX_VALUE_CHARACTERS = 80;
-/** Shown around a difference that the cut would hide. */
+/** How much equal text is shown before a difference that lies beyond the cut. */
 const CONTEXT_CHARACTERS = 20;
 
 /** Formats differences as lines. If there are more than `max`, one line tells how many are left out, and where. */
@@ -35,7 +35,7 @@ function describe({ from, to }: Difference): string {
   return to === null ? contentText(from) : withoutEqualStart(from, to).map(contentText).join(' → ');
 }
 
-/** Long texts that differ only late would look the same after the cut. */
+/** Drops the common start of two long texts that differ only late. Otherwise they would look the same after the cut. */
 function withoutEqualStart(from: Difference['from'], to: Difference['to']): Difference['from'][] {
   if (typeof from !== 'string' || typeof to !== 'string') return [from, to];
   let equal = 0;
@@ -53,7 +53,7 @@ export function contentText(content: Content | undefined): string {
   return content.length > MAX_VALUE_CHARACTERS ? `${text}…` : text || '""';
 }
 
-/** The deepest branch that contains all places. */
+/** Returns " below BRANCH" for the deepest branch that contains all differences, or an empty text if there is none. */
 function whereabouts(differences: readonly Difference[]): string {
   let branch = differences[0]?.place ?? '';
   for (const { place } of differences)

@@ -1,4 +1,4 @@
-/** What metadctl ends with. */
+/** The exit codes of metadctl. */
 export const EXIT = {
   done: 0,
   failed: 1,

@@ -9,7 +9,7 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError, EXIT } from './command-error.ts';
 
-/** How to reach a cluster. The names are those of the options. Files have absolute paths. */
+/** A context: the saved options for the connection to one cluster, as in kubectl. Files have absolute paths. */
 const CONTEXT = z.strictObject({
   endpoints: z.string(),
   token_file: z.string().optional(),
@@ -26,7 +26,7 @@ const CONTENT = z.strictObject({
   contexts: z.record(z.string(), CONTEXT).nullish(),
 });
 
-/** The user's file with contexts. Changes keep the comments in it. */
+/** The user's file with contexts, by default ~/.config/metadctl.yaml. Changes keep the comments in it. */
 export class ContextFile {
   readonly path: string;
   readonly current: string | null;

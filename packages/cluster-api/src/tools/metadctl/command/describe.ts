@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import { type SnapshotManifest, StateDatabase, type StateView } from '@metad/kv-store';
 import type { LogId, Membership } from '@metad/raft-core';
 
+// Describes the content of a backup or a data directory, for the output of `backup` and `verify`.
+
 /** Describes the content of a verified backup, one property on each line. */
 export function backupLines(file: string, manifest: SnapshotManifest): string {
   const { version, featureLevel, digest, cluster, meta, checksum } = manifest;
@@ -38,7 +40,7 @@ function countOf(items: Iterable<unknown>): number {
   return count;
 }
 
-/** Returns the property `content` of `contentRows`. */
+/** Returns the hash that `contentRows` shows as `content`. `verify` compares backups by it. */
 export function contentDigest(stateFile: string): string {
   const state = StateDatabase.open(stateFile);
   try {

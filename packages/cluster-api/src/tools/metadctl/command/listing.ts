@@ -6,17 +6,20 @@ import type { ManageSession } from './manage-command.ts';
 export interface Entry {
   readonly document: unknown;
   readonly cells: readonly string[];
-  /** Null leaves the item out of the form `value`. */
+  /** The line for `-o value`. Null leaves the item out. */
   readonly value: string | null;
 }
 
-/** Prints a list page by page. JSON and YAML are the same as for the whole list; a later page can widen a table. */
+/**
+ * Prints a list page by page, in the form of `--output`. JSON and YAML come out as if the list were printed at once. In
+ * a table, a later page can have wider columns.
+ */
 export class Listing {
   readonly #session: Pick<ManageSession, 'output' | 'print'>;
   readonly #headings: readonly string[];
   readonly #widths: number[] = [];
   #isEmpty = true;
-  /** The last item of the JSON, which gets a comma if another one follows. */
+  /** The last JSON item is held back, because it needs a comma only if another item follows. */
   #held = '';
 
   constructor(session: Pick<ManageSession, 'output' | 'print'>, headings: readonly string[]) {

@@ -11,6 +11,10 @@ import { ContextFile } from './context-file.ts';
 import { type EndpointClient, expectOneCluster, findSplit, probeTimes, type Split } from './one-cluster.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 
+// The base of every command that talks to a node's manage port. `manageCommand` declares the connection options, and
+// `withClient` turns them into a `ManageSession`: a client and the functions for output.
+
+/** What the commands need from the process. main.ts passes the real streams and signals, and tests pass their own. */
 export interface ProgramOptions {
   /** Writes one or several lines to standard output. */
   readonly print: (text: string) => void;
@@ -26,7 +30,7 @@ export interface ProgramOptions {
 /** What {@link withClient} passes to a command. */
 export interface ManageSession {
   readonly client: MetadManageClient;
-  /** Returns a client for each endpoint alone, for a request that every node must get. */
+  /** Returns a separate client for each endpoint, for a request that every node must get. */
   readonly eachNode: () => EndpointClient[];
   /** Asks whether the endpoints belong to several clusters. The clients do that by themselves before the first write. */
   readonly findSplit: () => Promise<Split | null>;
@@ -37,7 +41,7 @@ export interface ManageSession {
   readonly print: (text: string) => void;
   /** Prints a warning to standard error. */
   readonly warn: (text: string) => void;
-  /** A long list may end early if this is true. */
+  /** Whether the reader of standard output has gone. A long list may then end early. */
   readonly isOutputClosed: () => boolean;
   /** Prints the document in the form of `--output`. `text` makes the forms that are not JSON or YAML. */
   readonly show: (document: unknown, text: TextForms) => void;
@@ -58,9 +62,11 @@ interface ManageFlags extends ConnectionFlags {
   readonly output: OutputForm;
 }
 
-/** Long enough for an election. People would not wait as long as programs for nodes that don't answer. */
+/**
+ * The time limit of a request. It outlasts an election, but people would not wait as long as programs for a dead node.
+ */
 const PATIENCE_MS = 20_000;
-/** A call gives up at once when the pause before its next attempt would outlast its time limit. */
+/** Turns retries off: a call gives up at once if the pause before its next attempt would outlast its time limit. */
 const ONE_ATTEMPT = { firstBackoffMs: 2 * PATIENCE_MS, maxBackoffMs: 2 * PATIENCE_MS };
 const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
 
@@ -105,7 +111,7 @@ export async function withClient<T>(
   const flags: ManageFlags = command.opts();
   const options = connectionOf(withContext(flags, command));
   const { writeMs, statusMs } = probeTimes();
-  // Loading it takes 30 ms, which only the commands that need it should pay for.
+  // Loading the client takes 30 ms, which only the commands that need it should pay for.
   const { MetadManageClient: Client, MetadError: ClientError } = await import('@metad/metad-api/client');
   const clients: MetadManageClient[] = [];
   const open = (more: Partial<ManageConnectionOptions>): MetadManageClient => {
@@ -150,8 +156,8 @@ export async function withClient<T>(
 }
 
 /**
- * Takes from the context what the options and the variables don't say. If the command line names the context, it overrides the
- * variables.
+ * Fills in the connection options from the saved context. Flags override METADCTL_ variables, and variables override
+ * the context. But a context that `--context` names on the command line overrides the variables.
  */
 function withContext(flags: ManageFlags, command: Command): ConnectionFlags {
   const file = new ContextFile();
@@ -167,7 +173,8 @@ function withContext(flags: ManageFlags, command: Command): ConnectionFlags {
   return {
     ...(isGiven('endpoints') ? flags : { endpoints, insecure: flags.insecure ?? insecure }),
     ca: isGiven('ca') ? flags.ca : ca,
-    // A token and a certificate would contradict each other.
+    // The credential comes from one source as a whole, because a token from one and a certificate from the other would
+    // conflict.
     ...pickCredential(hasCredential ? flags : credential),
   };
 }

@@ -1,11 +1,18 @@
 import type { MetadManageClient } from '@metad/metad-api/client';
 import { CommandError, EXIT } from './command-error.ts';
 
-/** A silent endpoint delays a write by this time. A refused connection does not delay it. */
+// Checks that all `--endpoints` belong to the same cluster. Restoring one backup on several nodes makes several
+// clusters, and a write would then reach only one of them. The check runs before a command's first write, and in
+// `status` and `check health`.
+
+/** An unresponsive endpoint delays a write by this time. A refused connection does not delay it. */
 const WRITE_PROBE_MS = 500;
 /** `status` and `check health` look for problems, so they wait longer. */
 const STATUS_PROBE_MS = 1_500;
-/** A client makes only one attempt within this time. */
+/**
+ * The limit for `METADCTL_PROBE_MS`. Up to this time, a probe makes only one attempt; see `ONE_ATTEMPT` in
+ * manage-command.ts.
+ */
 const MAX_PROBE_MS = 20_000;
 
 export interface ProbeTimes {

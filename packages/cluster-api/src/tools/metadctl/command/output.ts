@@ -5,7 +5,7 @@ import { formatYaml } from '../../shared/files/format-yaml.ts';
 export const OUTPUT_FORMS = ['table', 'json', 'yaml', 'value'] as const;
 export type OutputForm = (typeof OUTPUT_FORMS)[number];
 
-/** Make the text of a document in the forms that differ for each command. */
+/** The functions that format a document for `-o table` and `-o value`. Each command has its own. */
 export interface TextForms {
   readonly table: () => string;
   readonly value: () => string;
@@ -33,7 +33,7 @@ export function forStream(stream: { readonly isTTY?: boolean }, text: string): s
   return stream.isTTY ? withoutControls(text) : text;
 }
 
-/** Keeps tabs and line breaks. */
+/** Escapes control characters and bidirectional overrides, except tabs and line breaks. */
 export function withoutControls(text: string): string {
   return text.replace(
     /(?![\t\n]|\r\n)[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu,

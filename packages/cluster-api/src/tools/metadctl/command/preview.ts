@@ -2,7 +2,7 @@ import type { WritePreview } from '@metad/metad-api/client';
 import { refusalText } from '../../shared/problems.ts';
 import { statusOf } from './command-error.ts';
 
-/** A preview, or null with a warning that says why there is none. */
+/** The node's preview of a write and its warnings. If there is no preview, a dry run gets a warning that says why. */
 export interface Previewed {
   readonly preview: WritePreview | null;
   readonly warnings: readonly string[];
@@ -10,7 +10,10 @@ export interface Previewed {
 
 const UNKNOWN = "so this dry run lacks the cluster's own warnings and refusals";
 
-/** Throws what the write would throw. But a credential that only reads can still make a dry run, to look for drift. */
+/**
+ * Awaits the node's preview of a write, and throws the error that the write would throw. In a dry run, a 403 becomes a
+ * warning, so that a read-only credential can still look for drift.
+ */
 export async function previewed(
   asking: Promise<WritePreview | null>,
   { dry_run: isDry }: { readonly dry_run?: true },

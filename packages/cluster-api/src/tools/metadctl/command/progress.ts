@@ -39,7 +39,9 @@ export interface Waiting {
   readonly giveUp?: (obstacle: string) => Error;
 }
 
-/** Reads again and again, until nothing stands in the way any more. Meanwhile a terminal shows the obstacle. */
+/**
+ * Polls `read` until `findObstacle` returns null, and returns the last result. Meanwhile a terminal shows the obstacle.
+ */
 export async function waitUntil<T>(
   read: () => Promise<T>,
   findObstacle: (found: T) => string | null,

@@ -2,12 +2,17 @@ import type { AccessEffect, ValueList, WritePreview } from '@metad/metad-api/cli
 import { amountOf, describeReach, MORE_EFFECTS, subjectOf } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
 
-/** What a write would mean for guests. A preview has it only if it was asked for the reach. */
+/**
+ * The reach of a write: which guests it affects (`reach`), and which values they gain or lose access to (`effects`). A
+ * preview has these members only if the request asked for the reach.
+ */
 export type Forecast = Pick<WritePreview, 'reach' | 'effects' | 'effectsTruncated'>;
 
 const MAX_LISTED = 10;
 
-/** The members for a command's JSON. */
+/**
+ * Picks the reach out of a preview, without its empty members. Commands spread the result into their `-o json` output.
+ */
 export function forecastOf(preview: Forecast | null | undefined): Forecast {
   const { reach, effects = [], effectsTruncated } = preview ?? {};
   return {
@@ -17,7 +22,7 @@ export function forecastOf(preview: Forecast | null | undefined): Forecast {
   };
 }
 
-/** The gains and losses, and then the reach. Empty if neither is known. */
+/** Formats the gains and losses of access, and then the summary of the reach. Empty if neither is known. */
 export function formatForecast(forecast: Forecast): string {
   const { reach } = forecast;
   return [...effectLines(forecast), ...(reach ? [describeReach(reach)] : [])].join('\n');

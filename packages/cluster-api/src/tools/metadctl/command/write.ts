@@ -13,6 +13,10 @@ import { type ManageSession, manageCommand } from './manage-command.ts';
 import { previewed } from './preview.ts';
 import { effectLines, type Forecast, forecastOf, formatForecast } from './reach.ts';
 
+// The common steps of the commands that change data, hosts, ranges and networks. A command reads the cluster and builds
+// a plan: the differences to show, and one write, usually with conditions. This file lets the node preview the plan,
+// shows it, asks the user if needed, and sends it. `writeRetrying` also plans again if a condition has failed.
+
 /** The options of every command that writes. */
 export interface WriteFlags {
   readonly dry_run?: true;
@@ -23,9 +27,9 @@ interface Plan {
   readonly differences: readonly Difference[];
   /** Asks the user even if little is removed. */
   readonly needsConsent?: boolean;
-  /** Printed together with those of the cluster. */
+  /** The command's own warnings. They are printed together with those of the cluster. */
   readonly warnings?: readonly string[];
-  /** Known for a dry run, and before a question. */
+  /** The reach of the write. It is requested only for a dry run, and before a question to the user. */
   readonly forecast?: Forecast;
 }
 
@@ -42,17 +46,21 @@ export interface SingleWrite extends Plan {
 const MAX_SHOWN = { beforeWrite: 20, dryRun: 10_000 };
 /** A removal of more values than this needs the user's consent. */
 const MAX_REMOVED_UNASKED = 100;
-/** Of several writers one succeeds in each round, so at least this many can write at once. */
+/**
+ * Among concurrent writers, one succeeds in each round. So at least this many commands can change the same thing at
+ * once.
+ */
 const MAX_ATTEMPTS = 100;
 const PAUSE_MS = { first: 10, longest: 500 };
 
+/** Creates a command for the manage port that has `--dry-run` and `--yes`. */
 export function writeCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the changes, and make none')
     .option('--yes', 'Make many changes without a question');
 }
 
-/** Shows the changes, asks the user if there are many, and makes them together. */
+/** Shows the changes, asks the user if the plan needs consent, and makes the changes in one write. */
 export async function write(
   plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
@@ -61,7 +69,10 @@ export async function write(
   await carryOut(await withAdvice(complete(plan, flags, session)), flags, session);
 }
 
-/** Adds the changes and the warnings that only the cluster knows. Throws what the write would throw. */
+/**
+ * Lets the node preview the plan, and adds the changes and warnings that only the cluster knows. Throws the error that
+ * the write would throw.
+ */
 async function complete(
   plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
@@ -186,7 +197,10 @@ function resultText({ differences, forecast = {} }: Plan, result: WriteResult | 
   return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;
 }
 
-/** The warnings of a write are those of its preview, but a response has them cut. */
+/**
+ * Joins the warnings of a preview with those of the writes, without duplicates. A write repeats the warnings of its
+ * preview, but its response may truncate them, so they are compared by their start.
+ */
 export function joinWarnings(previewed: readonly string[], results: readonly WriteResult[]): string[] {
   const isKnown = (written: string) => previewed.some((other) => other.startsWith(written));
   const hasKnown = results.some(({ warnings = [] }) => warnings.some(isKnown));

@@ -18,10 +18,14 @@ import type { ManageSession } from '../command/manage-command.ts';
 import type { PlannedWrite } from '../command/write.ts';
 import { type Content, valueAbove } from './selection.ts';
 
+// Plans the writes of `put`, `delete` and `edit`. A path can have both a value and values below it. Reads then show
+// only the branch: the value is hidden, and reappears when the branch becomes empty. `planChanges` deletes such values,
+// so that a write neither hides a value nor uncovers an old one.
+
 /** Maximum number of operations in a batch. */
 const MAX_OPERATIONS = 1000;
 
-/** Warns of each list whose old items stay behind the new ones. */
+/** Returns a warning for each list that keeps old items after the new ones, because a merge removes nothing. */
 export function describeTails({ lists, values, branches }: Leaves, before: Values): string[] {
   const tails = new Set<string>();
   for (const path of lists.size === 0 ? [] : before.keys()) {
@@ -34,7 +38,7 @@ export function describeTails({ lists, values, branches }: Leaves, before: Value
   );
 }
 
-/** Adds values to others. Throws a CommandError if one of them would be hidden. */
+/** Merges `added` into `before`. Throws a CommandError if an added value would be hidden by an existing branch. */
 export function merge(before: Values, added: Values): Values {
   if (before.size === 0) return added;
   const branches = branchesAbove(before.keys());
@@ -55,8 +59,9 @@ export function planUnread(path: string, values: Values): PlannedWrite {
 type Session = Pick<ManageSession, 'client' | 'signal'>;
 
 /**
- * Plans one write for all changes. It hides no value, and shows no hidden one again: it removes both kinds. A write that removes
- * something fails if the content has changed since it was read. Other writes do so only if they are `exact`.
+ * Plans one batch for all changes. The batch also deletes the values that it would hide or uncover. A batch that
+ * removes something fails if the content has changed since it was read. Any other batch has that condition only with
+ * `isExact`.
  */
 export async function planChanges(
   changes: readonly PlaceChange[],
@@ -71,9 +76,9 @@ export async function planChanges(
   const uncovered = await findUncovered(client, { roots: [path], values, version }, own, { signal });
   const differences = [...uncovered.differences, ...covered.differences, ...own];
   const replaced = own.some(({ to }) => to === null) ? changes : [];
-  const places = new Set(replaced.map((change) => change.path));
+  const replacedPaths = new Set(replaced.map((change) => change.path));
   const deleted = [...uncovered.branches, ...covered.differences.map(({ place }) => place)].filter(
-    (place) => findAtOrAbove(place, places) === null,
+    (branch) => findAtOrAbove(branch, replacedPaths) === null,
   );
   const operations = [
     ...deleted.map(deletionOf),
@@ -100,14 +105,14 @@ async function findCovered(
   const { version } = client;
   const removed = new Set(changes.filter(({ to }) => to === null).map(({ place }) => place));
   const added = changes.filter(({ from }) => from === null).map(({ place }) => place);
-  const places = [...branchesAbove(added)].filter((place) => earlier.has(place) && !removed.has(place));
+  const covered = [...branchesAbove(added)].filter((above) => earlier.has(above) && !removed.has(above));
   return {
-    differences: places.map((place) => dataDifference(place, { from: earlier.get(place), to: null })),
-    conditions: values.size > 0 ? [] : places.map((place) => ({ path: place, version })),
+    differences: covered.map((above) => dataDifference(above, { from: earlier.get(above), to: null })),
+    conditions: values.size > 0 ? [] : covered.map((above) => ({ path: above, version })),
   };
 }
 
-/** Replaces the whole content, with few operations. */
+/** Replaces the whole content at once, for changes that would need more operations than a batch allows. */
 function rewrite(
   { path, values }: Content,
   differences: readonly Difference[],
@@ -118,7 +123,7 @@ function rewrite(
     if (to === null) after.delete(place);
     else after.set(place, String(to));
   }
-  const above = deleted.filter((place) => !isAtOrBelow(place, path));
+  const above = deleted.filter((branch) => !isAtOrBelow(branch, path));
   return [...above.map(deletionOf), replacementOf({ path, after })];
 }
 

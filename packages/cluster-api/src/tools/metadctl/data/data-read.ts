@@ -27,7 +27,7 @@ export function getCommand(options: ProgramOptions): Command {
     );
 }
 
-/** A single value is printed as it is, for scripts that need no more. */
+/** Formats a branch as a table. A single value is printed as it is, so that a script can use it without `-o value`. */
 function contentTable(content: MetadataValue): string {
   if (typeof content === 'string') return forStream(process.stdout, content);
   return formatTable(leavesOf(content).map((row) => row.map(printable)));
@@ -81,7 +81,7 @@ export function findCommand(options: ProgramOptions): Command {
 
 const HIDDEN = 'hidden by the values below it';
 
-/** Branches have no value. */
+/** Formats one match of `find`. A path that ends in `/` is a branch, and has no value. */
 function rowOf([path, value]: readonly [path: string, value: string], hidden: ReadonlySet<string>): string[] {
   if (path.endsWith('/')) return [printable(path)];
   return [printable(path), contentText(value), ...(hidden.has(path) ? [`(${HIDDEN})`] : [])];

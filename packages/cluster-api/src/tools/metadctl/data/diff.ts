@@ -75,7 +75,10 @@ async function compare(
   return client.diff({ from, to, path, tree }, { signal });
 }
 
-/** Scripts take the lines for paths, so records are only listed when their tree is asked for. */
+/**
+ * Returns the lines of `-o value`. Scripts take them for paths, so hosts, ranges and networks are listed only with
+ * `--tree`.
+ */
 function pathsOf({ changes, records = [] }: Comparison, { tree }: DiffFlags): string[] {
   return [...changes, ...(tree === undefined ? [] : records)].map(({ path }) => path);
 }

@@ -18,7 +18,7 @@ import { forecastOf, formatForecast } from '../command/reach.ts';
 import { joinWarnings, undoAdvice } from '../command/write.ts';
 import { isForbidden } from './selection.ts';
 
-/** Changes that `history` shows for one version. `diff` shows all. */
+/** How many changes `history` shows for one version. `diff` shows more. */
 const MAX_SHOWN = 6;
 const MAX_SHOWN_IN_DRY_RUN = 10_000;
 
@@ -142,7 +142,10 @@ async function withAdvice<T>(undoing: Promise<T>): Promise<T> {
 
 type FoundEntry = HistoryEntry & { readonly partial?: true };
 
-/** Returns null if the credential may not read the changes. It may still be allowed to undo them. */
+/**
+ * Reads the history entry of a version. Returns null if the credential may not read its changes; it may still be
+ * allowed to undo them. Throws a CommandError if the version can't be undone.
+ */
 async function findEntry(
   client: MetadManageClient,
   version: number,

@@ -4,9 +4,12 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+// Runs the command of `metadctl watch PATH -- COMMAND`, and makes sure that none of its processes outlives an
+// interrupted watch.
+
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const GRACE_MS = 5000;
-/** A process of another user, or one that waits for a disk, outlasts SIGKILL. */
+/** How long to wait after SIGKILL. A process of another user, or one that waits for a disk, survives it. */
 const KILL_WAIT_MS = 1000;
 const POLL_MS = 100;
 
@@ -52,7 +55,7 @@ export async function runProgram(run: ProgramRun): Promise<number | string | nul
   }
 }
 
-/** Kills the processes that outlast the grace time, or a further signal. */
+/** Waits for the processes to end. Kills them after the grace time, or when another signal arrives. */
 async function awaitEnd(family: Family, { program, warn }: ProgramRun, signals: () => number): Promise<void> {
   const killAt = performance.now() + GRACE_MS;
   // `timeout` and a closing terminal send their signal twice. That counts as one.
@@ -73,7 +76,7 @@ async function awaitEnd(family: Family, { program, warn }: ProgramRun, signals: 
  * would then lose the terminal, on which sudo and ssh ask their questions.
  */
 class Family {
-  /** An entry of the environment. It finds the descendants whose parent has ended. */
+  /** An environment variable that all descendants inherit. It identifies those whose parent has ended. */
   readonly #mark: string;
   #members: ReadonlySet<number>;
 
@@ -82,7 +85,7 @@ class Family {
     this.#members = new Set(first === undefined ? [] : [first]);
   }
 
-  /** The ids of those that run. Without `/proc`, it knows only the program itself. */
+  /** Returns the ids of the processes that still run. Without `/proc`, it knows only the program itself. */
   find(): number[] {
     if (!existsSync('/proc/self/stat')) return [...this.#members].filter((pid) => send(pid, 0));
     const parents = runningProcesses();

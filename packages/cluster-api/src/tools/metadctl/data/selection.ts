@@ -4,6 +4,9 @@ import { InvalidArgumentError } from 'commander';
 import type { Values } from '../../shared/values.ts';
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 
+// Reads the data that a command's path argument refers to. A path may have `*` wildcards, and `--where` narrows their
+// matches.
+
 /** The content of a part of the data. */
 export interface Content {
   readonly path: string;
@@ -13,19 +16,19 @@ export interface Content {
   readonly version: number;
 }
 
-/** The places that a path names. A path with wildcards may name many. */
+/** The result of a path argument: one path, or any number of them if the argument has wildcards. */
 export interface Selection {
   /** Everything that was searched. */
   readonly content: Content;
-  /** The values at and below each place. */
+  /** By matching path: the values at and below it. */
   readonly places: ReadonlyMap<string, Values>;
   readonly hasWildcard: boolean;
 }
 
-/** A value that a place must contain, such as `/role` with `db`. */
+/** A condition of `--where`: a value that a matching branch must contain, such as `/role` with `db`. */
 export type Filter = readonly [path: string, value: string];
 
-/** Finds the places that match a path. Throws a CommandError if no place matches a path with wildcards. */
+/** Finds the paths that match a path argument. Throws a CommandError if an argument with wildcards matches nothing. */
 export async function select(
   client: MetadManageClient,
   { path, where = [] }: { readonly path: string; readonly where?: readonly Filter[] | undefined },
@@ -62,7 +65,10 @@ export async function readContent(
   return { path, values, version };
 }
 
-/** Finds the value that new content at an empty path will hide. */
+/**
+ * For a path without content, returns the first value of the nearest ancestor that has content. If that value is at the
+ * ancestor itself, new content at `path` would hide it.
+ */
 export async function valueAbove(
   client: MetadManageClient,
   path: string,
@@ -79,7 +85,10 @@ export async function valueAbove(
   return new Map();
 }
 
-/** The names up to the last wildcard choose branches that exist. The names after it may be new. */
+/**
+ * Matches the segments of a path with wildcards. The segments up to the last wildcard select branches that exist. The
+ * segments after it may be new.
+ */
 function match(values: Values, names: readonly string[], where: readonly Filter[]): Map<string, Values> {
   const depth = names.findLastIndex((name) => name.includes('*')) + 1;
   const patterns = names.slice(0, depth).map(patternOf);
@@ -103,7 +112,10 @@ function match(values: Values, names: readonly string[], where: readonly Filter[
   return places;
 }
 
-/** Returns a test for being at or below one of these paths with wildcards. Ignores texts that are no path. */
+/**
+ * Returns a function that tests whether a path is at or below one of `paths`, which may have wildcards. Ignores entries
+ * that don't start with `/`.
+ */
 export function matcherOf(paths: readonly string[]): (path: string) => boolean {
   const patterns = paths
     .filter((path) => path.startsWith('/'))

@@ -7,21 +7,27 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import { Origins } from './origins.ts';
 import type { HostSettings, NetworkSettings } from './settings.ts';
 
-/** An omitted part stays as it is in the cluster. */
+/**
+ * A grant (a mapping and its rules) as the files state it. If they omit one of the two, it stays as it is in the
+ * cluster.
+ */
 export type PartialGrant = { readonly [Part in keyof Grant]?: Grant[Part] | undefined };
 
 export interface HostDefinition extends PartialGrant {
   readonly addresses?: readonly string[] | undefined;
-  /** The network for which its table was read. */
+  /** The value of `--network`, if the host comes from a table. */
   readonly network?: string | undefined;
   readonly settings?: HostSettings | undefined;
   readonly cloudInit?: ReadonlyMap<BootFile, Buffer> | undefined;
 }
 
-/** In `exclude`, this word stands for all boot files. */
+/** The name of the folder with the boot files. In `exclude`, this word stands for all boot files. */
 export const CLOUD_INIT = 'cloud-init';
 
-/** The state that files, a table or another store ask for. Names and addresses are canonical. */
+/**
+ * The state that the cluster should have, according to the files of `apply` or the source of `import`. The readers fill
+ * it in, and `makePlan` compares it with the cluster. Names and addresses are canonical.
+ */
 export class Definition {
   readonly data = new Leaves();
   readonly hosts = new Map<string, HostDefinition>();
@@ -31,28 +37,40 @@ export class Definition {
   readonly networks = new Map<string, NetworkSettings>();
   /** Paths with wildcards, and `cloud-init`. The files say nothing about them, so they are never removed. */
   readonly exclude: string[] = [];
-  /** A table can't list ranges, networks or addresses without a host, so their absence means nothing. */
+  /**
+   * Whether the input is a CSV table. A table can't list ranges, networks or addresses without a host, so `--prune`
+   * leaves those alone.
+   */
   isTable = false;
   readonly warnings: string[] = [];
   readonly origins = new Origins(this.data);
-  /** For the plan: the meaning of the columns of each table. */
+  /** Lines to print with the plan: how the columns of each table were understood. */
   readonly columns: string[] = [];
   /** The hosts that come from a table, which identifies a machine only by its name. */
   readonly tableHosts = new Set<string>();
-  /** By name: the hosts that several rows make. Each could be two machines. `isPlain`: only their addresses differ. */
+  /**
+   * By name: the hosts that were merged from several rows, which could be different machines. `isPlain` means that the
+   * rows differ only in their addresses.
+   */
   readonly merges = new Map<string, { readonly warning: string; readonly isPlain: boolean }>();
-  /** For the plan: the names that `--fix-names` has changed. */
+  /** Lines to print with the plan: the names that `--fix-names` has changed. */
   readonly fixedNames: string[] = [];
-  /** A table lists these addresses for several machines, so none of its hosts has them. */
+  /** The addresses that a table lists for several machines. None of the table's hosts gets them. */
   readonly shared = new Set<string>();
-  /** By path: cells before their spaces were removed. A cluster with this value already matches the table. */
+  /** By path: the text of a cell before it was trimmed. If the cluster has this value, it already matches the table. */
   readonly untrimmed = new Map<string, string>();
-  /** The place of each address in a row that was left out. */
+  /** By address: the source location (`FILE:LINE`) of a skipped row that lists it. */
   readonly leftOut = new Map<string, string>();
-  /** Empty or skipped files and folders, by the part that they would define, such as `/data/roles`. With the reason. */
+  /**
+   * The files and folders that are empty or were skipped. The key is the part of the state that they would define, such
+   * as `/data/roles`, and the value is the reason.
+   */
   readonly unread = new Map<string, string>();
 
-  /** Throws a CommandError unless the absence of a part is the user's statement. `what` is about to be pruned. */
+  /**
+   * Guards a removal by `--prune`. Throws a CommandError if `part` may be missing only because its file is empty or was
+   * skipped. `what` names the removed thing in the message.
+   */
   expectRead(part: string, what: string): void {
     for (let up = this.unread.size === 0 ? null : part; up !== null; up = parentOf(up))
       if (this.unread.has(up))
@@ -70,7 +88,7 @@ export class Definition {
   }
 }
 
-/** Returns the grant that a definition makes of the present one. */
+/** Returns the existing grant, with the mapping and the rules replaced where the files state them. */
 export function withParts(present: Grant, { mapping, rules }: PartialGrant = {}): Grant {
   return { mapping: mapping ?? present.mapping, rules: rules === undefined ? present.rules : rules };
 }

@@ -5,15 +5,18 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { CLOUD_INIT } from './definition.ts';
 import { SECTIONS } from './read-sections.ts';
 
-// A folder is one document, whose upper keys are the names of folders and files: data/nodes/web-1.yaml has /nodes/web-1.
-// NAME~2.yaml continues NAME.yaml.
+// The layout of a folder that `export` writes and `apply` reads. The folder is one document, whose upper keys are the
+// names of folders and files: data/nodes/web-1.yaml holds /nodes/web-1. NAME~2.yaml continues NAME.yaml.
 
-/** Exists while export writes. With some files missing, `--prune` would remove too much. */
+/**
+ * A marker file that exists while `export` writes. `apply` refuses such a folder: with files missing, `--prune` would
+ * remove too much.
+ */
 export const UNFINISHED = 'export-unfinished';
 export const EXTENSION = /(?:~\d+)?\.(?:ya?ml|json)$/i;
 export const TABLE = /^hosts\.[ct]sv$/i;
 const HIDDEN = /^\.|~$/;
-/** Only as files. */
+/** Files with these names are ignored. Folders with these names are read. */
 const NOTES = /^(?:README(?:\.md|\.txt)?|Thumbs\.db|desktop\.ini)$/i;
 /** Hidden names that version control, editors, macOS and Kubernetes make. */
 const OF_TOOLS = /^\.(?:git|hg$|svn$|idea$|vscode$|[._#])/;
@@ -32,14 +35,15 @@ export function isFileName(name: string): boolean {
   );
 }
 
+/** Whether `apply` reads an entry with this name at the top of the folder. */
 export function isOurs(name: string): boolean {
   const key = name.replace(EXTENSION, '');
   return name === CLOUD_INIT || TABLE.test(name) || SECTIONS.some((section) => section === key);
 }
 
-/** Each entry is a list of names below the folder. */
+/** The content of a folder. Each entry is a relative path, split into its names. */
 interface Listing {
-  /** Those that apply reads. */
+  /** The files that `apply` reads. */
   readonly files: string[][];
   /** Folders without any such file. */
   readonly empty: string[][];
@@ -47,7 +51,7 @@ interface Listing {
   readonly hidden: string[][];
 }
 
-/** Throws a FileError. */
+/** Lists the files of a folder that `apply` reads, and the entries that it skips. Throws a FileError. */
 export function listFolder(folder: string): Listing {
   const { files, empty, hidden }: Listing = { files: [], empty: [], hidden: [] };
   let entries = 0;
@@ -81,7 +85,10 @@ export function listFolder(folder: string): Listing {
   return { files, empty, hidden };
 }
 
-/** A commit must not be able to publish a file of the machine that applies it, such as a token in `.git/config`. */
+/**
+ * Whether a symbolic link leads to a visible file inside the folder. A commit must not be able to publish a file of the
+ * machine that applies it, such as a token in `.git/config`.
+ */
 function staysInside(link: string, inside: string): boolean {
   const target = realpathSync(link);
   const names = target.slice(inside.length).split(sep);

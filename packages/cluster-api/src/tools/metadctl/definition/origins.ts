@@ -5,18 +5,24 @@ import { CommandError } from '../command/command-error.ts';
 
 type Where = Parsed['where'];
 
-/** Remembers where the files state each item and each value, for messages. Looking a place up is slow. */
+/**
+ * Remembers where the files state each item and each value, so that a message can start with `FILE:LINE`. Looking up a
+ * location is slow, and meant only for errors and warnings.
+ */
 export class Origins {
   readonly #data: Leaves;
   readonly #items = new Map<string, Where>();
-  /** Values keep the order in which they were added, so each source has one run of them. */
+  /**
+   * The values keep the order in which they were added. So each source has one contiguous run of them, up to index
+   * `end`.
+   */
   readonly #runs: { readonly end: number; readonly base: string; readonly where: Where }[] = [];
 
   constructor(data: Leaves) {
     this.#data = data;
   }
 
-  /** `item` is `SECTION/NAME`, or `cloud-init/HOST/FILE`. */
+  /** Notes the source of an item. `item` is `SECTION/NAME`, or `cloud-init/HOST/FILE`. */
   note(item: string, where: Where): void {
     this.#items.set(item, where);
   }
@@ -33,7 +39,10 @@ export class Origins {
     return place === undefined ? message : `${place}: ${message}`;
   }
 
-  /** `message` starts with the name of the boot file. If that is a file of its own, only its folder is added. */
+  /**
+   * Adds the location to a message that starts with the name of a boot file. If the boot file is a file of its own,
+   * only its folder is added. If it is inline in YAML, `FILE:LINE` is.
+   */
   locateFile({ folder, name }: Readonly<Record<'folder' | 'name', string>>, message: string): string {
     const item = `${folder}/${name}`;
     const place = this.#items.get(item)?.([]);
@@ -54,7 +63,7 @@ export class Origins {
 
 export const MAX_REFUSALS = 20;
 
-/** One error for all refusals of a plan. */
+/** Builds one error that lists the refusals of a plan. */
 export function refusalOf(reasons: readonly string[], exitCode: number): CommandError {
   if (reasons.length === 1) return new CommandError(reasons.join(), exitCode);
   const lines = reasons.slice(0, MAX_REFUSALS).map((reason) => `  ${reason}\n`);

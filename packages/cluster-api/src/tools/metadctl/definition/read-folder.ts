@@ -13,7 +13,7 @@ import { addTable, type TableFlags } from './read-table.ts';
 const MAX_BYTES = 1024 ** 3;
 const MAX_HIDDEN_WARNINGS = 20;
 
-/** Throws a FileError. */
+/** Reads the desired state from a folder with the layout that `export` writes. Throws a FileError. */
 export function readFolder(folder: string, flags: TableFlags): Definition {
   if (existsSync(join(folder, UNFINISHED)))
     throw new FileError(`the export to ${folder} did not finish; run it again with --force`);
@@ -61,7 +61,7 @@ export function readFolder(folder: string, flags: TableFlags): Definition {
   return definition;
 }
 
-/** The part of the definition that a file has, such as `/data/roles`. */
+/** Returns the part of the desired state that a file defines, such as `/data/roles`. */
 function partOf(names: readonly string[]): string {
   const path = names.join('/');
   return TABLE.test(path) ? '/hosts' : `/${path.replace(EXTENSION, '')}`;
@@ -82,7 +82,10 @@ function addBootFiles(
   }
 }
 
-/** With `--prune`, a skipped `Hosts`, `hosts.xlsx` or `cloud_init` would remove what it was meant to keep. */
+/**
+ * Warns of top-level names that look like mistakes, such as `Hosts`, `hosts.xlsx` or `cloud_init`, and marks their
+ * section as unread. Otherwise `--prune` would remove what the skipped file was meant to keep.
+ */
 function noteMisnamed({ warnings, unread }: Definition, folder: string, read: readonly string[]): void {
   const stemOf = (text: string) =>
     text

@@ -10,9 +10,13 @@ import { parseAddress, parseListedHostName, parseNetwork, parseRange } from '../
 import { CLOUD_INIT, type Definition, type PartialGrant } from './definition.ts';
 import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './settings.ts';
 
+// Validates the YAML and JSON files of `apply`, and adds their content to the desired state. A section is a top-level
+// key of a document, or a top-level file or folder of the same name.
+
 export const SECTIONS = ['data', 'hosts', 'addresses', 'ranges', 'networks', 'exclude'] as const;
 export type Section = (typeof SECTIONS)[number];
 
+/** A subtree that the schema passes through, because a function below checks it. */
 const PART = z.custom<Tree>().optional();
 const GRANT = { mapping: PART, rules: PART };
 const FILE = z.union(
@@ -79,6 +83,7 @@ export function addData({ data, origins }: Definition, base: string, part: Parse
   origins.noteValues(base, part.where);
 }
 
+/** Adds one host, address, range or network. `written` is its name as the file spells it. */
 export function addItem(
   definition: Definition,
   section: Exclude<Section, 'data' | 'exclude'>,
@@ -148,7 +153,7 @@ function readRules(part: Parsed): AccessRule[] | null {
   return [...rules.values()];
 }
 
-/** Checks a name as the command line does. */
+/** Checks a name with a parser of the command line, and turns its error into a FileError with the source location. */
 export function parseName(parse: (text: string) => string, text: string, where: () => string): string {
   try {
     return parse(text);

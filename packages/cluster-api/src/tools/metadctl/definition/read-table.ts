@@ -19,9 +19,10 @@ export interface TableFlags extends ColumnFlags {
   readonly fix_names?: true;
 }
 
-/** For each kind. */
+/** The limit for each kind of warning. */
 const MAX_WARNINGS = 10;
 const MAX_VALUES = 2_000_000;
+/** A ditto mark, which people write in a spreadsheet for "the same as above". */
 const DITTO = /^(?:["“”〃]|''|-"-)$/;
 
 /** Adds the hosts of a CSV file. Rows of the same machine give one host several addresses. Throws a FileError. */
@@ -47,17 +48,25 @@ export function addTable(
   reader.finish();
 }
 
-/** The result is kept, so it must not hold on to the row. */
+/**
+ * Returns a function that formats a source location. It is made here so that the closure, which is kept, does not hold
+ * on to the row.
+ */
 function placeOf(file: string, line: number): () => string {
   return () => `${file}:${line}`;
 }
 
+/**
+ * Checks the rows of one CSV file, and adds their hosts and data to the desired state. `begin` starts a table, `add`
+ * takes a row, and `finish` adds the hosts.
+ */
 class RowReader {
   readonly #definition: Definition;
   readonly #file: string;
   readonly #flags: TableFlags;
   readonly #repetitions: ReadonlyMap<string, Repetition>;
   readonly #hosts = new Map<string, { readonly line: number; readonly addresses: readonly string[] }>();
+  /** By address: the first row that lists it. */
   readonly #claims = new Map<string, { readonly line: number; readonly name: string }>();
   readonly #warnings = new Map<string, number>();
   #keys: readonly string[] = [];
@@ -159,7 +168,8 @@ class RowReader {
     }
     this.#parseName(row);
     if (this.#definition.hosts.has(name)) this.#fail(line, `another file defines ${name}, too; keep one`);
-    // No row of a doubtful name is taken: the first one need not be the machine that has this host now.
+    // If the rows of a name conflict, none of them is used: the first row need not be the machine that has this host in
+    // the cluster.
     const repetition = this.#repetitions.get(name);
     if (repetition?.type === 'conflict') {
       if (!this.#flags.skip_invalid || line === repetition.line)
@@ -183,7 +193,10 @@ class RowReader {
     }
   }
 
-  /** Any of these machines could ask from a shared address, so it must not identify one. That holds for invalid rows too. */
+  /**
+   * Finds the addresses that the table lists for several machines, also in invalid rows. Any of these machines could
+   * send requests from such an address, so it must not identify one of them.
+   */
   #claim(row: NamedRow, addresses: readonly string[]): void {
     const [name, line] = [machineOf(row), row.line];
     const { shared } = this.#definition;
@@ -224,7 +237,7 @@ class RowReader {
     if (data.values.size > MAX_VALUES) this.#fail(line, 'a table can have 2,000,000 values; split it');
   }
 
-  /** A host without an address in the table keeps those that DHCP has bound. */
+  /** Adds the hosts. A host without an address in the table keeps the addresses that a DHCP hook has bound. */
   finish(): void {
     const { hosts, warnings, origins, shared, leftOut } = this.#definition;
     const file = this.#file;

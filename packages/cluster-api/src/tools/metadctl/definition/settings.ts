@@ -3,9 +3,10 @@ import type { HostIdentity, ManagedHost, ManagedNetwork, ManagedRange } from '@m
 import { HOST_IDENTITY, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
 import { z } from 'zod';
 
-// The settings that export and apply carry. A new member of a host, a range or a network fails to compile until it is here.
+// The schemas of the settings that `export` writes and `apply` reads. A new member of a host, a range or a network does
+// not compile until it is listed here, so that an export can't lose it.
 
-/** Members that the cluster makes, or that have their own code. */
+/** The members that need no schema here: the cluster generates them, or other code exports and applies them. */
 export const OTHER_MEMBERS = {
   host: ['name', 'id', 'addresses', 'mapping', 'rules', 'differs', 'next', 'files', 'warnings'],
   range: ['range', 'mapping', 'rules'],
@@ -18,12 +19,12 @@ type Schemas<Item, Kind extends keyof typeof OTHER_MEMBERS> = {
   >;
 };
 
-/** The reader turns `null` into an empty text. */
+/** Also accepts null, which the YAML reader has turned into an empty text. */
 function orNull<Value>(schema: z.ZodType<Value>): z.ZodType<Value | null> {
   return z.preprocess((text) => (text === '' ? null : text), schema.nullable());
 }
 
-/** One item needs no brackets. */
+/** A list of at most `max` items. A single item may be written without brackets. */
 export function listOf<Item>(item: z.ZodType<Item>, max: number): z.ZodType<Item[]> {
   const asList = (tree: unknown) => (typeof tree !== 'string' ? tree : tree === '' ? [] : [tree]);
   const list = z.array(z.unknown(), 'expected a list').max(max, `expected at most ${max} items`);
@@ -37,7 +38,7 @@ const SESSION = orNull(
     .pipe(z.enum(SESSION_MODES, `expected ${SESSION_MODES.join(', ')} or null`)),
 );
 const SWITCH = z.stringbool('expected true or false');
-/** The node checks the range. */
+/** A number of seconds. The node checks the exact limits. */
 const SECONDS = z
   .string()
   .refine((text) => readSeconds(text) < 100_000, 'expected seconds, or null')
@@ -46,7 +47,7 @@ const SECONDS = z
 const IDENTITY = z
   .strictObject({
     audiences: listOf(z.string(), 256).transform((audiences) => [...new Set(audiences)].sort()),
-    // The reader turns an empty object into an empty text.
+    // The JWT claims. The YAML reader turns an empty object into an empty text.
     claims: z.preprocess((claims) => claims || {}, z.unknown()).optional(),
   })
   .pipe(HOST_IDENTITY as z.ZodType<HostIdentity, { audiences: string[] }>);
@@ -88,7 +89,7 @@ export function settingsOfHost(host: ManagedHost | null) {
 
 const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SETTINGS };
 
-/** The members that export would lose, because they are newer than this program. */
+/** Returns the members that `export` would lose, because they are newer than this program. */
 export function unknownMembers(kind: keyof typeof SETTINGS, members: readonly string[]): string[] {
   const others: readonly string[] = OTHER_MEMBERS[kind];
   return members.filter((member) => !others.includes(member) && !(member in SETTINGS[kind]));

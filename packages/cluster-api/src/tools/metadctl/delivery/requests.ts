@@ -19,7 +19,7 @@ interface RequestFlags {
 
 const LIMITS = { standard: 50, max: 500 };
 
-/** `requests`: who has asked the metadata ports. */
+/** `requests`: shows the request log, in which each node keeps the latest requests of guests to its metadata port. */
 export function requestsCommand(options: ProgramOptions): Command {
   return manageCommand('requests', 'Show the latest request for each address and path, on all nodes.')
     .argument('[host]', 'Name, address or id')
@@ -49,7 +49,10 @@ export function limitUpTo(max: number): (text: string) => number {
   };
 }
 
-/** Looks a host up only if the node does not know the name, because that needs a quorum. */
+/**
+ * Reads the requests of a host, of an address, or of all clients. The argument is looked up as an id only if the node
+ * does not know it as a name, because that lookup needs a quorum.
+ */
 async function readRequests(
   text: string | undefined,
   { unknown, limit }: RequestFlags,
@@ -65,6 +68,7 @@ async function readRequests(
   });
 }
 
+/** Warns of the nodes that did not answer the peer query. The API lists them as `silent`. */
 export function warnOfSilence(silent: readonly SilentNode[], { warn }: Pick<ManageSession, 'warn'>): void {
   for (const { node, reason } of silent) warn(`node ${node} has not answered: ${reason}`);
 }

@@ -7,7 +7,9 @@ interface Asked {
   readonly applied?: true;
 }
 
-/** What the result of a rollout does not show, and how to go on. */
+/**
+ * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next.
+ */
 export function adviceOn(rollout: Rollout<AppliedState>, asked: Asked): string[] {
   const { version, counts, hosts, silent, exact, unkept = version } = rollout;
   const later = [rollout, ...hosts].find(({ supersededBy }) => supersededBy)?.supersededBy;
@@ -37,6 +39,7 @@ export function adviceOn(rollout: Rollout<AppliedState>, asked: Asked): string[]
   ];
 }
 
+/** Advises on hosts that have reported a failure, or have not yet claimed to have applied the version. */
 function adviceOnClaims({ version, counts }: Rollout<AppliedState>, { applied }: Asked): string[] {
   if (counts.failed)
     return [

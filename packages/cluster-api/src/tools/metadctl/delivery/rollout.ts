@@ -28,16 +28,20 @@ interface RolloutFlags {
 
 type Found = Rollout<AppliedState>;
 
+/** The states that come from a claim: a guest's statement that it has applied a version, or has failed to. */
 const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
 const STATES: readonly AppliedState[] = [...CLAIMED_STATES, 'delivered', 'behind', 'idle', 'unknown'];
 const MAX_NAMED_FAILURES = 3;
 const LIMITS = { standard: 100, max: 1000 };
 const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
-/** A look that passes is repeated if the start of its window may have moved by more than this. */
+/**
+ * With `--active`, a poll that reports a complete rollout is repeated if it took longer than this. The delay may have
+ * moved the start of the time window.
+ */
 const MAX_DELAY_MS = 1000;
 const MIN_PAUSE_MS = 250;
-/** The last look may outlast the time limit by this much, if a node is slow. */
+/** The last poll may outlast the time limit by this much, if a node is slow. */
 const LAST_READ_MS = 20_000;
 
 const NOTES = `
@@ -53,7 +57,7 @@ With --applied, a host must also say in its requests that it has applied the
 version, as metad-agent does. One that is only delivered does not pass. With
 --wait, the exit code is 1 at once if a host says that it has failed.`;
 
-/** `rollout`: who has been sent a version. */
+/** `rollout`: shows which hosts were sent the changes of a version, and can wait until all were. */
 export function rolloutCommand(options: ProgramOptions): Command {
   return manageCommand(
     'rollout',
@@ -120,6 +124,9 @@ function parseStates(text: string): AppliedState[] {
   throw new InvalidArgumentError(`Expected some of ${STATES.join(', ')}, separated by commas.`);
 }
 
+/**
+ * Reads the rollout. With `--wait`, polls until it is complete, has failed or is superseded, or until the time is up.
+ */
 async function follow(
   version: number,
   flags: RolloutFlags,
@@ -129,7 +136,8 @@ async function follow(
   const startedAt = performance.now();
   const endsAt = startedAt + (wait ? timeout : 0);
   for (let [begunAt, marginMs] = [startedAt, 0]; ; begunAt = performance.now()) {
-    // The window keeps its start. Otherwise a host that the change has killed would become idle.
+    // The window of `--active` grows, so that its start stays fixed. Otherwise a host that the change has killed would
+    // count as idle.
     const activeMs = active && Math.min(active + begunAt - startedAt + marginMs, ACTIVE_MS.max);
     const query = {
       applied: flags.applied === true,
@@ -138,11 +146,11 @@ async function follow(
       signal,
       activeSeconds: activeMs && Math.ceil(activeMs / 1000),
     };
-    // One look may take as long as the whole wait, so that the command outlasts a lost quorum.
+    // One poll may take as long as the whole wait, so that the command outlasts a lost quorum.
     const timeoutMs = Math.max(endsAt - begunAt, LAST_READ_MS);
     const rollout = await client.audience.rollout(version, { ...query, timeoutMs });
     const now = performance.now();
-    // The node counts from the arrival of the request, which an election may have delayed.
+    // The node measures the window back from the arrival of the request, which an election may have delayed.
     const isLate =
       wait && active !== undefined && rollout.complete && now - begunAt > marginMs + MAX_DELAY_MS;
     if (isLate) {
@@ -151,7 +159,7 @@ async function follow(
     }
     if (rollout.complete || rollout.supersededBy || rollout.counts.failed || now >= endsAt) return rollout;
     showProgress(summaryOf(rollout));
-    // A look at a large fleet takes a while. The node is left alone for as long again.
+    // A poll of many hosts keeps the node busy. So the pause is at least as long as the poll took.
     await setTimeout(Math.min(Math.max(MIN_PAUSE_MS, now - begunAt), endsAt - now), undefined, { signal });
   }
 }

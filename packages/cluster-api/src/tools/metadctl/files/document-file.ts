@@ -5,7 +5,10 @@ import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
 import { type ParsedText, parseTree } from '../../shared/files/parse-tree.ts';
 import { asParsed, type Parsed } from '../../shared/files/tree.ts';
 
-/** How to read a file. Without either, its name and its content decide. */
+// Reads a file of the user as data, for `put -f`, `diff --with` and `edit`. JSON and YAML become a tree, and other text
+// becomes one value.
+
+/** How to read a file. Without either flag, its name and its content decide. */
 export interface FormatFlags {
   readonly raw?: true | undefined;
   readonly format?: 'json' | 'yaml' | undefined;

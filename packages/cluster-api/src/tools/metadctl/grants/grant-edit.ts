@@ -8,6 +8,10 @@ export const REMOVE_RULE = [
   collectPaths,
 ] as const;
 
+/**
+ * Adds the flags that change a grant: the mapping (`--path`) and the rules (`--allow`, `--forbid`) of a host or a
+ * range.
+ */
 export function addGrantOptions(command: Command): Command {
   return command
     .option(
@@ -19,6 +23,7 @@ export function addGrantOptions(command: Command): Command {
     .option('--forbid <path>', 'Forbid reading a path (repeatable)', collectPaths);
 }
 
+/** Whether a `--path` merges several paths into one key. */
 export function hasLayers({ path = [] }: GrantFlags): boolean {
   return path.some(([, target]) => Array.isArray(target));
 }

@@ -1,9 +1,13 @@
 import { CommandError, EXIT, statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 
-// During a rolling upgrade from release 0.2.0, the cluster has no hosts, ranges and networks yet.
+// Hosts, ranges and networks need feature level 3. During a rolling upgrade from release 0.2.0, the cluster is still
+// below that level. These functions detect that, so that a command can fall back or say what to do.
 
-/** Returns null if the cluster is below feature level 3 (409), or if the node does not know the list (404). */
+/**
+ * Awaits a list of hosts, ranges or networks. Returns null if the cluster is below feature level 3 (409), or if the
+ * node's release has no such list (404).
+ */
 export async function unlessEarlier<T>(listing: Promise<T>): Promise<T | null> {
   try {
     return await listing;

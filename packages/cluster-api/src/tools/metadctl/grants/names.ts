@@ -4,7 +4,8 @@ import { canonicalClient, NETWORK_NAME, readRange } from '@metad/metad-api/inter
 import { InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
 
-// Parsers for arguments. They return the spelling that the cluster stores.
+// Parsers for the host names, addresses, networks and ranges in arguments and files. They return the spelling that the
+// cluster stores.
 
 export function isHostName(text: string): boolean {
   return HOST_NAME.test(text) && isIP(text) === 0;
@@ -17,7 +18,7 @@ export function parseHostName(text: string): string {
   throw new InvalidArgumentError(`${NAME_RULE}, and comes before the address.`);
 }
 
-/** For a name in a file, where the order of arguments is no advice. */
+/** Parses a host name from a file. Its error leaves out the advice on the order of arguments. */
 export function parseListedHostName(text: string): string {
   if (isHostName(text)) return text;
   throw new InvalidArgumentError(`${NAME_RULE}.`);

@@ -18,8 +18,11 @@ import { leavesOf } from '../command/output.ts';
 import { parseContent } from '../files/document-file.ts';
 import { needsUpgrade } from '../grants/level.ts';
 
-// A host stores its boot files as bytes. Below feature level 3, they are a seed instead: a branch of the data, which the
-// mapping key `cloud-init` leads to.
+// Handles `--cloud-init FOLDER` of `host add` and `host edit`: reads the boot files, such as user-data, and plans their
+// write.
+//
+// A host stores its boot files as bytes. Below feature level 3 there are no host records, so the files are stored as a
+// seed instead: a branch of the data, to which the mapping key `cloud-init` leads.
 
 const SEED_KEY = '/cloud-init';
 /** The highest `max_value_size` of a node. */
@@ -31,7 +34,7 @@ export interface BootFiles {
   readonly warnings: readonly string[];
 }
 
-/** Returns null if no folder was given. Throws a CommandError. */
+/** Reads the boot files in a folder. Returns null if no folder was given. Throws a CommandError. */
 export function readBootFiles(folder: string | undefined): BootFiles | null {
   if (folder === undefined) return null;
   const content = new Map<BootFile, Buffer>();
@@ -70,7 +73,10 @@ function readFile(file: string): Buffer | null {
   throw new CommandError(`${file} must be a regular file of at most ${MAX_FILE_BYTES / 1024 / 1024} MiB`);
 }
 
-/** Nodes translate only the boot files of a host, so a seed must have the result. */
+/**
+ * Adds OpenStack's network_data.json, translated from network-config. Nodes do that by themselves for a host's boot
+ * files, but not for a seed.
+ */
 function withNetworkData(files: BootFiles): BootFiles {
   const config = files.content.get('network-config');
   if (config === undefined || files.content.has('network_data.json')) return files;
@@ -86,13 +92,16 @@ function seedPathOf({ name }: Host): string {
   return `${dataPathOf(name ?? '')}${SEED_KEY}`;
 }
 
-/** With new files, adds the key of the seed below feature level 3, and removes it from then on. */
+/**
+ * Adjusts a grant to new boot files. Below feature level 3, it adds the mapping key of the seed. From level 3 on, it
+ * removes that key.
+ */
 export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): Grant {
   const [path, present] = [seedPathOf(host), grant.mapping.get(SEED_KEY)];
   if (files === null) return grant;
   if (!host.isEarlier) return present === path ? editGrant(grant, { path: [[SEED_KEY, null]] }) : grant;
   if (present !== undefined) return grant;
-  // The rule of a new host allows all its data.
+  // A new host needs only the key, because its rule already allows all its data.
   if (!exists(host)) return { ...grant, mapping: new Map([...grant.mapping, [SEED_KEY, path]]) };
   return editGrant(grant, { path: [[SEED_KEY, path]] });
 }
@@ -149,7 +158,7 @@ export function summaryOf(bytes: Uint8Array): string {
   return `${bytes.length} bytes, sha256 ${hash('sha256', bytes).slice(0, 16)}`;
 }
 
-/** The default instance id is the name, so that metadctl 0.2.0 keeps it. */
+/** Builds the seed for the files. The default instance id is the host's name, so that metadctl 0.2.0 keeps it. */
 function seedOf({ folder, content }: BootFiles, host: Host, instanceId: string | undefined): MetadataTree {
   const texts = [...content].map(([name, bytes]) => {
     if (isUtf8(bytes)) return [name, bytes.toString()];

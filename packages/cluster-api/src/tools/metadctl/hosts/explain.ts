@@ -38,7 +38,10 @@ export function explainCommand(options: ProgramOptions): Command {
     );
 }
 
-/** The address whose answer `get --as` shows. Warns if the host gets that answer only with a session token. */
+/**
+ * Resolves the argument of `get --as` to an address. Warns if the host needs a session token to get the answer that the
+ * command shows.
+ */
 export async function addressToAsk(text: string, session: ManageSession): Promise<string | undefined> {
   const { client, signal, warn } = session;
   const ip = await findAddress(text, session);
@@ -67,10 +70,11 @@ function expectAddress(named: Named): Named {
   );
 }
 
+/** What one address of the host sees. */
 interface View {
   readonly name: string | null;
   readonly address: string;
-  /** The range that serves the address, which then has the grant of the range. */
+  /** The range that serves the address, if any. `grant` is then the grant of the range. */
   readonly range: string | null;
   readonly grant: Grant;
   readonly explanations: readonly Explanation[];
@@ -183,7 +187,7 @@ function rowsIn(branches: readonly ExplainedBranch[]): string[][] {
   );
 }
 
-/** One row for each value of the layers of one key. The candidates for a path follow each other. */
+/** Returns one row for each value in the layers of one key. The values that compete for one path are adjacent. */
 function layerRows(layers: readonly ExplainedBranch[]): string[][] {
   const values = layers.flatMap(({ layer = 0, leaves }) => leaves.map((leaf) => ({ ...leaf, layer })));
   const rows = values

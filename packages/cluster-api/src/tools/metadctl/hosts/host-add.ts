@@ -61,7 +61,8 @@ async function planAddition(
     ...before.clients.map((client) => ({ address: client.address, ...edit(client) })),
     ...wanted.map((address) => ({ address, ...edit(start ?? grantForNext(before, networkNameOf(address))) })),
   ];
-  // Without the list, the host would move out of the networks in which its addresses are released.
+  // The networks are stated explicitly here. Otherwise the host would leave the networks in which it has no address at
+  // present.
   const keeps =
     flags.network !== undefined || (wanted.length > 0 && waitingNetworks(before, before.clients).length > 0);
   const network = keeps && [...(flags.network ?? []), ...(before.record?.networks ?? [])];
@@ -79,7 +80,10 @@ async function planAddition(
   return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
 }
 
-/** Names are shared by all tenants. Two that choose the same one would get one host, and each other's secrets. */
+/**
+ * Refuses to add to a host of another tenant. All tenants share one space of names, so two that choose the same name
+ * would get one host, and each other's secrets.
+ */
 function expectSameTenant({ tenant }: HostFlags, { record }: Host): void {
   if (tenant === undefined || record?.tenant === undefined || record.tenant === tenant) return;
   const name = printable(record.name);

@@ -78,13 +78,14 @@ async function planEdit(
   };
 }
 
+/** Returns the grant that `--like` asks to copy. */
 function modelOf({ host }: Named, address: string | undefined): Grant | undefined {
   const model = host.clients.find((client) => client.address === address);
   if (address === undefined || model !== undefined) return model;
   throw new CommandError(`--like: ${address} is not an address of this host`, EXIT.usage);
 }
 
-/** Null if the address stays. */
+/** Checks `--address`, and returns the new address. Null if the address stays. */
 function newAddress({ host, clients }: Named, address: string | undefined): string | null {
   if (address === undefined) return null;
   if (clients.length > 1)

@@ -20,8 +20,9 @@ export interface HostFlags extends WriteFlags, GrantFlags {
   readonly tenant?: string;
   readonly session?: SessionMode | 'default';
   readonly network?: readonly string[];
+  /** The JWT audiences for which the host may get identity tokens. */
   readonly audience?: readonly string[];
-  /** Each is `NAME=VALUE`. */
+  /** Further JWT claims of the host's identity tokens, each as `NAME=VALUE`. */
   readonly claim?: readonly string[];
   readonly remove_identity?: true;
   readonly take_over?: true;
@@ -70,7 +71,10 @@ function parseClaim(text: string): string {
   return text;
 }
 
-/** Undefined: the identity stays. Sorted like the cluster's, so that an equal one is no change. */
+/**
+ * Returns the host's new settings for identity tokens: null removes them, and undefined keeps them. The audiences are
+ * sorted as in the cluster, so that an equal list is no change.
+ */
 function identityOf(
   { audience, claim, remove_identity }: HostFlags,
   record: ManagedHost | null,
@@ -87,7 +91,10 @@ function identityOf(
   return { audiences: [...new Set(audiences)].sort(), claims };
 }
 
-/** `clients` are the addresses after the change. A host is always in their networks. */
+/**
+ * Turns the flags into the settings of a host. `clients` are its addresses after the change, and the host is always in
+ * their networks.
+ */
 export function settingsOf(flags: HostFlags, clients: readonly Client[], { record }: Host): Settings {
   const { instance_id: instanceId, tenant, session, network } = flags;
   const own = clients.map(({ address }) => networkNameOf(address));
@@ -101,7 +108,10 @@ export function settingsOf(flags: HostFlags, clients: readonly Client[], { recor
   };
 }
 
-/** Throws a CommandError if an option needs a host record, and there can be none. */
+/**
+ * Throws a CommandError if a flag needs a host record and there can be none: below feature level 3, or for an address
+ * without a host.
+ */
 export function expectUsable(flags: HostFlags, { name, isEarlier, clients }: Host): void {
   const flag = (
     [

@@ -18,7 +18,10 @@ import { collect, parseNetwork } from '../grants/names.ts';
 import { readMappings } from './host-record.ts';
 import { documentsOf } from './host-show.ts';
 
-/** Hosts come first, and then the clients without a name. Each list has its own cursors. */
+/**
+ * The value of `--cursor`. The output joins two lists of the API: the hosts, and then the addresses without a host.
+ * Each list has its own cursors.
+ */
 interface Position {
   readonly list: 'hosts' | 'clients';
   readonly cursor: string | null;
@@ -84,7 +87,8 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
   const { format, column, network } = flags;
   if (format !== undefined) {
     const printer = await (await import('./host-printers.ts')).hostPrinter(format, column ?? [], session);
-    // Apply would release the addresses that a table omits.
+    // A CSV table lists all addresses of a host, even with `--network`, because `apply` would release those that it
+    // omits.
     const only = format === 'csv' ? undefined : network;
     const listed = ({ name, clients }: Host) =>
       name === null ? [] : [{ name, addresses: inNetwork(clients, only).map(({ address }) => address) }];
@@ -130,7 +134,10 @@ async function readPage(
   return { hosts, next: hasUnnamed ? { list: 'clients', cursor: null } : null };
 }
 
-/** Below feature level 3, all clients are read at once. */
+/**
+ * Lists the hosts of a cluster below feature level 3, which has no host records. All mappings and rules are read at
+ * once.
+ */
 async function readEarlierHosts(flags: ListFlags, session: ManageSession): Promise<Host[]> {
   const flag = (['instance_id', 'limit', 'cursor'] as const).find((one) => flags[one] !== undefined);
   if (flag !== undefined) throw needsUpgrade(`--${flag}`);
@@ -157,7 +164,7 @@ function inNetwork(clients: readonly Client[], network: string | undefined): rea
   return clients.filter(({ address }) => network === undefined || networkNameOf(address) === network);
 }
 
-/** One entry for each address. */
+/** Returns one list entry for each address of a host, or a single entry if it has no address. */
 function entriesOf(host: Host, { network }: ListFlags) {
   const clients = inNetwork(host.clients, network);
   return documentsOf(host, clients).map((document, at) => {

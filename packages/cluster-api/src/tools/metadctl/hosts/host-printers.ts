@@ -8,6 +8,8 @@ import { withoutControls } from '../command/output.ts';
 import { isHostName } from '../grants/names.ts';
 import { cellText, keyOf } from '../tables/cells.ts';
 
+// The formats of `host list --format`: a CSV table that `apply` can read back, and an Ansible inventory.
+
 /** A host with the addresses to list. */
 export interface ListedHost {
   readonly name: string;
@@ -20,10 +22,13 @@ export interface HostPrinter {
   end(): void;
 }
 
-/** By host, then by column. */
+/** The values for `--column`: by host, then by column. */
 type Cells = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
-/** `columns` are paths below `/nodes/NAME`, without the first slash. */
+/**
+ * Reads the values of the columns, and returns the printer. `columns` are paths below `/nodes/NAME`, without the first
+ * slash.
+ */
 export async function hostPrinter(
   format: 'csv' | 'ansible',
   columns: readonly string[],
@@ -80,7 +85,9 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
   };
 }
 
-/** Returns a different name for each text. Ansible allows only ASCII letters, digits and `_` in variables and groups. */
+/**
+ * Turns each text into a unique identifier. Ansible allows only ASCII letters, digits and `_` in variables and groups.
+ */
 function identifiersOf(
   prefix: string,
   texts: readonly string[],
@@ -104,8 +111,9 @@ function identifiersOf(
 }
 
 /**
- * `!unsafe` keeps Ansible from running a template, or taking text for a list. But from ansible-core 2.19 on, it also cancels
- * the quotes, so that `NO` is false. No text with a bracket or `#jinja2` is a YAML number, date or boolean.
+ * Quotes a value for the inventory. The tag `!unsafe` keeps Ansible from running a template, or from taking text for a
+ * list. But from ansible-core 2.19 on, the tag also cancels the quotes, so that `NO` is false. So only texts with a
+ * bracket or `#jinja2` get the tag: none of them is a YAML number, date or boolean.
  */
 function ansibleText(value: string): string {
   const quoted = formatYaml(value, { isQuoted: true }).trimEnd();

@@ -15,7 +15,14 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
 
-/** A host, and those of its clients that an argument names. */
+// Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A client is an
+// address with its grant. Below feature level 3 there are no host records, so a host is put together from the mappings
+// that lead to /nodes/NAME.
+
+/**
+ * The host that an argument refers to. `clients` has only one of its addresses if the argument was an address, and else
+ * all.
+ */
 export interface Named {
   readonly host: Host;
   readonly clients: readonly Client[];
@@ -56,16 +63,21 @@ async function findHost(filter: HostListOptions, { client, signal }: ManageSessi
   return items[0] === undefined ? null : hostOf(items[0], version);
 }
 
+/** Reads a host by its name. For an unknown name, it returns a host for which `exists` is false. */
 export async function readHost(name: string, session: ManageSession): Promise<Host> {
   const { client, signal } = session;
-  // Unlike a read of the name, a list tells a missing host from a node that knows no hosts.
+  // This uses the list of hosts, because a read by name returns 404 both for a missing host and on a node whose release
+  // has no hosts.
   const page = await unlessEarlier(client.hosts.page({ prefix: name, pageSize: 1, signal }));
   if (page === null) return readEarlierHost(name, session);
   const [record] = page.items;
   return record?.name === name ? hostOf(record, page.version) : missingHost(name);
 }
 
-/** Returns the host that has an address, or else the address alone. Below feature level 3, it is always alone. */
+/**
+ * Returns the host that has an address. If there is none, as always below feature level 3, the result has only this
+ * address.
+ */
 export async function readOwner(address: string, session: ManageSession): Promise<Host> {
   const { client, signal } = session;
   const page = await unlessEarlier(client.hosts.page({ address, pageSize: 1, signal }));
@@ -75,6 +87,7 @@ export async function readOwner(address: string, session: ManageSession): Promis
   return readAlone(address, { isEarlier: page === null }, session);
 }
 
+/** Puts a host together from its mappings, for a cluster below feature level 3. */
 async function readEarlierHost(name: string, session: ManageSession): Promise<Host> {
   const parts: Host[] = [];
   for (const [address, mapping] of await readMappings(session))

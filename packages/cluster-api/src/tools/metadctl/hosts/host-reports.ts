@@ -20,7 +20,7 @@ import { HOST_ARGUMENT, readExisting } from './host-record.ts';
 
 const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
 
-/** The commands of `host` that concern what guests report back. */
+/** The `host` commands for reports: the SSH host keys and the Windows password that a guest posts after its boot. */
 export const REPORT_COMMANDS = [waitCommand, reportCommand, knownHostsCommand, passwordCommand, resetCommand];
 
 function waitCommand(options: ProgramOptions): Command {
@@ -128,8 +128,9 @@ interface KnownHost {
 }
 
 /**
- * Uses only what the operator chose: with its own hostname, a guest could pose as any machine. Addresses come from one
- * network, as another tenant may have the same ones.
+ * Returns the known_hosts entries of a report. They use only the name and the addresses that the operator chose: with
+ * its self-reported hostname, a guest could pose as any machine. The addresses come from one network, as another tenant
+ * may have the same ones.
  */
 function knownHostsOf({ name, addresses, boot }: HostReport, network: string | undefined): KnownHost[] {
   const own = addresses.filter((one) => networkNameOf(one) === (network ?? DEFAULT_NETWORK)).map(addressOf);

@@ -37,14 +37,19 @@ export function showCommand(options: ProgramOptions): Command {
     );
 }
 
-/** Lists have no warnings, and hosts are found through lists. */
+/**
+ * Reads the node's warnings on a host's boot files. That takes another request: the host was found through a list,
+ * which has no warnings.
+ */
 async function readWarnings({ record }: Host, { client, signal }: ManageSession): Promise<readonly string[]> {
   if (record === null || record.files.length === 0) return [];
   const state = await client.hosts.get(record.name, { signal });
   return (state.found && state.value.warnings) || [];
 }
 
-/** One document for each of these clients, or one without an address if there is none. */
+/**
+ * Returns the JSON output of a host: one document for each of `clients`, or one without an address if there is none.
+ */
 export function documentsOf(host: Host, clients: readonly Client[]): object[] {
   const { name, record } = host;
   const shared = record && {

@@ -125,11 +125,12 @@ async function report(
   );
 }
 
+/** Turns a 404 or 409 of `bind` or `release` into a CommandError that says what to do. */
 function withAdvice<T>(command: string, asking: Promise<T>, session: ManageSession): Promise<T> {
   return asking.catch(async (error: unknown) => {
     const status = statusOf(error);
     if (!(error instanceof Error) || (status !== 404 && status !== 409)) throw error;
-    // Below feature level 3 the statuses are the same.
+    // A cluster below feature level 3 answers with the same statuses, so that cause is checked first.
     await expectLevel(command, session).catch((other: unknown) => {
       if (statusOf(other) !== 403) throw other;
     });

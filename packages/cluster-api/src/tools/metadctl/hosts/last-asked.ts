@@ -4,17 +4,20 @@ import { ago } from '../../shared/text.ts';
 import { statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 
-/** An open request may be older than many others. */
+/** Many requests are read, because an open long poll may be older than many finished requests. */
 const MAX_REQUESTS = 500;
 
-/** What `host show` knows of a host's requests. */
+/** The line "last asked" of `host show`, from the request log. An open request takes precedence over the latest one. */
 export interface LastAsked {
   readonly request: GuestRequest | null;
-  /** Whether a node is silent or has lost requests. */
+  /** Whether requests may be missing, because a node is unreachable or has lost some. */
   readonly hasGaps: boolean;
 }
 
-/** Null if the node runs an older release, or if the host has several addresses and no record, as below feature level 3. */
+/**
+ * Reads a host's last request. Returns null if the node's release has no request log, or if the host has several
+ * addresses and no record, as below feature level 3.
+ */
 export async function readLastAsked(
   { record, clients }: Host,
   session: ManageSession,

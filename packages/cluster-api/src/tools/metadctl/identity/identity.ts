@@ -106,7 +106,8 @@ function rotateCommand(options: ProgramOptions): Command {
       withClient(command, options, async (session) => {
         const { settings, keys } = await readEnabled(session);
         const { version } = await session.client.identity.rotate({ after, signal: session.signal });
-        // The keys of a later rotation are not made yet.
+        // The voters make their new keys only shortly before these must sign. So the command waits for them only if
+        // that is soon.
         if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation })) await untilKeys(session, keys);
         showDone(
           version,
@@ -143,7 +144,10 @@ function withdrawCommand(options: ProgramOptions): Command {
     );
 }
 
-/** Whether `key` can't take the place of `gone`, a key of the same node and algorithm. */
+/**
+ * Whether `key` has the node and the algorithm of the withdrawn key `gone`, and stops signing no later. Such a key does
+ * not count as its replacement.
+ */
 function signsNoLonger(key: ManagedKey, gone: ManagedKey): boolean {
   return key.node === gone.node && key.algorithm === gone.algorithm && key.signsUntil <= gone.signsUntil;
 }
@@ -159,7 +163,7 @@ function offCommand(options: ProgramOptions): Command {
   );
 }
 
-/** Shows the keys, and asks the user. False for a dry run. */
+/** Shows the keys and asks the user, unless `--yes` is given. Returns false for a dry run. */
 async function mayWithdraw(
   keys: readonly ManagedKey[],
   flags: WriteFlags,

@@ -12,7 +12,8 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
 
-// These commands use only the public documents, so they need no token.
+// `identity export` and `identity verify` use only the public OpenID configuration and key set (JWKS). So they need no
+// credential.
 
 export const IDENTITY_OFF = 'identity is off; turn it on with metadctl identity setup --issuer URL';
 
@@ -52,7 +53,7 @@ function publish(file: string, document: object): string {
   }
 }
 
-/** `identity verify`: judges a token as a verifier would. */
+/** `identity verify`: checks an identity token as a verifier would. */
 export function verifyCommand(options: ProgramOptions): Command {
   return manageCommand(
     'verify',
@@ -101,7 +102,7 @@ async function verify(
   }
 }
 
-/** The token's signature is valid. */
+/** Says which JWT claim is wrong, in a token whose signature is valid. */
 function describeClaim(
   { claim, payload }: JoseErrors.JWTClaimValidationFailed,
   expected: JWTVerifyOptions,

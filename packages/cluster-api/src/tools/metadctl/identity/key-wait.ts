@@ -5,8 +5,9 @@ import type { ManageSession } from '../command/manage-command.ts';
 const KEY_WAIT = { totalMs: 20_000, pauseMs: 200 };
 
 /**
- * Waits until each voter has a key of each algorithm, besides the keys `replaced`. So the next command of a script can get a
- * token, or export the whole key set. It does not wait for voters that are down, and warns of those that have no key in the end.
+ * Waits until each voter has published a signing key for each algorithm, not counting the keys in `replaced`. So the
+ * next command of a script can get a token, or export the whole key set. It does not wait for voters that are down, and
+ * warns of those that have no key in the end.
  */
 export async function untilKeys(session: ManageSession, replaced: readonly ManagedKey[] = []): Promise<void> {
   const { client, signal, warn } = session;

@@ -5,7 +5,12 @@ import { readUserBytes } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 
-/** The files for an https:// source. They are never those of the cluster, whose credentials must not go elsewhere. */
+// The HTTP client with which `metadctl import` reads its source: etcd, or the original Metad.
+
+/**
+ * The TLS files for an https:// source. They are separate from those for the cluster, whose credentials must not go
+ * elsewhere.
+ */
 export interface SourceFlags {
   readonly source_ca?: string;
   readonly source_cert?: string;
@@ -115,6 +120,7 @@ export async function bytesOf(response: AsyncIterable<Buffer>): Promise<Buffer> 
   return Buffer.concat(chunks);
 }
 
+/** Builds the error for a response that does not have the expected form. */
 export function unexpected(source: string, expected: string): CommandError {
   return new CommandError(`${source} did not answer with ${expected}; check the address and the port`);
 }

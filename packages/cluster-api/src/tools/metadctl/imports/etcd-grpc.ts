@@ -9,16 +9,18 @@ import {
   withinTime,
 } from './download.ts';
 
-// etcd takes the common name of a client certificate for the user, but only over gRPC: its JSON gateway refuses such a
-// certificate. The import needs only two unary calls with a dozen fields, so it does without a gRPC library.
+// A minimal gRPC client for etcd, used if its JSON gateway refuses the request or is off. etcd takes the common name of
+// a client certificate for the user, but only over gRPC: the gateway refuses such a certificate. The import needs only
+// two unary calls with a dozen fields, so it does without a gRPC library.
 
+/** A decoded protobuf message: the values by field number. */
 type Fields = ReadonlyMap<number, readonly (Buffer | bigint)[]>;
 
 interface Call {
   readonly method: string;
   /** The field number and the type of each member of the gateway's request, as in etcd's rpc.proto. */
   readonly request: Readonly<Record<string, readonly [number, 'base64' | 'utf8' | 'number']>>;
-  /** Returns the gateway's document. */
+  /** Converts the response into the JSON document that the gateway would return. */
   readonly answer: (fields: Fields) => object;
 }
 
@@ -49,11 +51,12 @@ const CALLS: Readonly<Record<string, Call>> = {
   },
 };
 
-/** A flag for compression, and the length. */
+/** The size of the prefix of a gRPC message: a flag for compression, and the length. */
 const FRAME_BYTES = 5;
+/** The wire types of protobuf that these calls use. */
 const [VARINT, BYTES] = [0, 2];
 
-/** Answers like the JSON gateway of the etcd at `source`. */
+/** Returns a `Downloader` that takes and returns the documents of etcd's JSON gateway, but speaks gRPC to `source`. */
 export function grpcDownloaderFor(source: URL, flags: SourceFlags, signal: AbortSignal): Downloader {
   const tls = tlsOptionsOf(source, flags);
   return async (path, { body = {}, headers } = {}) => {
@@ -108,7 +111,7 @@ function varint(value: number | string | boolean): Buffer {
   return Buffer.from([...bytes, Number(rest)]);
 }
 
-/** Fields with their default value are absent. */
+/** Decodes a protobuf message. Fields with their default value are absent. */
 function decode(message: Buffer | bigint | undefined): Fields {
   const bytes = typeof message === 'object' ? message : Buffer.alloc(0);
   const fields = new Map<number, (Buffer | bigint)[]>();
@@ -134,7 +137,7 @@ function decode(message: Buffer | bigint | undefined): Fields {
   return fields;
 }
 
-/** The gateway writes bytes as base64, and numbers as text. */
+/** Formats a field as the gateway does: bytes as base64, and numbers as text. */
 function textOf(fields: Fields, field: number): string | undefined {
   const [value] = fields.get(field) ?? [];
   return typeof value === 'object' ? value.toString('base64') : value?.toString();

@@ -6,7 +6,10 @@ import { showProgress } from '../command/progress.ts';
 import { type Downloader, OversizeResponse, Refusal, unexpected } from './download.ts';
 import type { Cargo } from './import-buffer.ts';
 
-/** The first page fits a response even with values of 1.5 MiB, etcd's default limit. Later ones aim at `PAGE_BYTES`. */
+/**
+ * The number of keys in a page. The first page fits a response even with values of 1.5 MiB, etcd's default limit. Later
+ * pages aim at `PAGE_BYTES`.
+ */
 const PAGE_KEYS = { first: 64, max: 2000 };
 const PAGE_BYTES = 16 * 1024 * 1024;
 
@@ -27,15 +30,15 @@ const CODE = { invalid: 3, denied: 7, precondition: 9, outOfRange: 11, unauthent
 
 type Login = { readonly name: string; readonly password: string };
 
-/** The user may not read a range. */
+/** The etcd user may not read a range of keys. */
 export class Denied extends CommandError {}
 
-/** Reads one revision of etcd 3.4 or later. */
+/** Reads keys from etcd 3.4 or later, all at one revision. It tries the JSON gateway first, and falls back to gRPC. */
 export class Etcd {
   readonly #grpc: Downloader;
   #download: Downloader;
   #headers: Readonly<Record<string, string>> = {};
-  /** The first response fixes it. */
+  /** The revision of the first response, at which all later pages are read. */
   #revision: string | undefined;
   #keys = 0;
 
@@ -88,7 +91,7 @@ export class Etcd {
     }
   }
 
-  /** Returns null if the user may not count all keys. */
+  /** Counts the keys that `below` has not listed. Returns null if the user may not count all keys. */
   async countUnread(): Promise<number | null> {
     const all = Buffer.alloc(1);
     try {
@@ -99,7 +102,10 @@ export class Etcd {
     }
   }
 
-  /** After many small values, large ones can overflow a page. */
+  /**
+   * Reads a page, and retries with fewer keys if the response is too large. That happens when large values follow many
+   * small ones.
+   */
   async #page(from: Buffer, to: Buffer, limit: number, name: string): Promise<z.output<typeof PAGE>> {
     try {
       return await this.#range(from, to, { limit }, name);
@@ -132,7 +138,7 @@ export class Etcd {
     return page.data;
   }
 
-  /** `advice` is by status code. */
+  /** Sends one request. `advice` has, by gRPC status code, the text to add to an error. */
   async #call(path: string, body: object, advice: Readonly<Record<number, string>>): Promise<unknown> {
     try {
       return await this.#download(path, { body, headers: this.#headers });
@@ -159,7 +165,7 @@ export class Etcd {
   }
 }
 
-/** Returns a text for invalid JSON. */
+/** Parses JSON. For invalid JSON it returns a string, which the callers' schemas refuse. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

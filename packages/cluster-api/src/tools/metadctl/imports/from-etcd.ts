@@ -6,8 +6,9 @@ import { hideProgress } from '../command/progress.ts';
 import { Denied, type Etcd, parseJson } from './etcd.ts';
 import type { Cargo } from './import-buffer.ts';
 
-// The original Metad keeps its data at PREFIX/path. Its mappings are at /_metad/mapping/GROUP/ADDRESS/key, and its rules at
-// /_metad/rule/GROUP/ADDRESS, whatever the prefix is.
+// The original Metad, the Go program that metad replaces, stores everything in etcd. It keeps its data at PREFIX/path.
+// Its mappings are at /_metad/mapping/GROUP/ADDRESS/key, and its rules at /_metad/rule/GROUP/ADDRESS, whatever the
+// prefix is. Each of its groups becomes a network here.
 
 export interface EtcdOptions {
   /** A canonical path. */
@@ -54,7 +55,7 @@ export async function readEtcd(etcd: Etcd, cargo: Cargo, { prefix, groups }: Etc
     );
 }
 
-/** Returns the number of keys in each group. */
+/** Reads the mappings and rules of the wanted groups. Returns the number of keys in each group, wanted or not. */
 async function readGroups(
   etcd: Etcd,
   cargo: Cargo,

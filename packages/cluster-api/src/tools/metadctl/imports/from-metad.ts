@@ -19,7 +19,9 @@ export async function readMetad(download: Downloader, cargo: Cargo, network: str
     );
 }
 
-/** Needs no recursion, as the source sets the depth. */
+/**
+ * Yields the values of a tree. It avoids recursion, because the source could nest deeply enough to overflow the stack.
+ */
 function* leavesIn(tree: object): Iterable<readonly [path: string, value: string]> {
   const open: [path: string, part: unknown][] = [['', tree]];
   for (const [path, part] of open) {

@@ -11,7 +11,9 @@ import { Definition } from '../definition/definition.ts';
 const MAX_KEYS = 2_000_000;
 const MAX_BYTES = 1024 ** 3;
 
-/** Go reads member names in either case, and a missing member as its zero. */
+/**
+ * The original Metad's rules. As in Go's JSON decoder, member names may have either case, and a missing member is zero.
+ */
 const RULES = z
   .array(
     z.preprocess(
@@ -24,7 +26,10 @@ const RULES = z
   )
   .nullable();
 
-/** Collects the content of another store, and says what can't be carried over. */
+/**
+ * Collects the values, mappings and rules that `metadctl import` reads from another store. Anything that metad can't
+ * store is left out with a warning. `finish` returns the rest as a desired state, which `apply` writes.
+ */
 export class Cargo {
   readonly #values = new Map<string, string>();
   readonly #mappings = new Map<string, Map<string, string>>();
@@ -42,6 +47,7 @@ export class Cargo {
     this.note(`left out ${what.length > 200 ? `${what.slice(0, 200)}…` : what}: ${reason}`);
   }
 
+  /** Adds a warning. */
   note(text: string): void {
     this.#definition.warnings.push(text);
   }
@@ -54,7 +60,7 @@ export class Cargo {
     else this.#values.set(path, value.toString());
   }
 
-  /** `path` is `/ADDRESS/KEY…`. */
+  /** Adds one key of a mapping. `path` is `/ADDRESS/KEY…`, and `target` is the path in the data that it leads to. */
   addTarget(network: string, path: string, target: string): void {
     this.#count(path.length + target.length);
     const [address = '', ...names] = segmentsOf(path);
@@ -103,6 +109,7 @@ export class Cargo {
     return this.#definition;
   }
 
+  /** Drops each value whose path also has values below it. No read would show it. */
   #withoutHidden(values: Map<string, string>, prefix: string): Map<string, string> {
     for (const path of branchesAbove(values.keys()))
       if (values.delete(path))
@@ -126,7 +133,10 @@ export class Cargo {
 
 const NO_ADDRESS = 'that is not an IP address as a client would have it';
 
-/** The original compares addresses as text, so another spelling never matched a client. */
+/**
+ * Returns the client for an address in a network, or null unless the address is spelled canonically. The original Metad
+ * compares addresses as text, so another spelling never matched a client.
+ */
 function clientIn(network: string, address: string): string | null {
   if (address.includes('@') || canonicalClient(address) !== address) return null;
   return network === DEFAULT_NETWORK ? address : `${address}@${network}`;
@@ -141,8 +151,8 @@ function findPathProblem(path: string): string | null {
 }
 
 /**
- * Returns rules that decide as these do in the original, or null if there are none. There, the last rule for a path counts.
- * Mode -1 forbids, unless rules below it exist: then it inherits.
+ * Converts the original Metad's rules into rules that decide the same here. Returns null if a path is invalid. In the
+ * original, the last rule for a path counts. Its mode -1 forbids, unless rules below it exist: then it inherits.
  */
 function convertRules(
   given: readonly { readonly path: string; readonly mode: -1 | 0 | 1 }[],

@@ -8,7 +8,7 @@ import { type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { parseNetwork } from '../grants/names.ts';
 import type { ImportFlags, Source } from './import.ts';
 
-/** `import`: copies the content of another store. The work is loaded on demand. */
+/** `import`: copies the content of another store. Its code is loaded only when the command runs. */
 export function importCommand(options: ProgramOptions): Command {
   const run = async (source: Source, flags: ImportFlags, command: Command): Promise<void> => {
     const { importFrom } = await import('./import.ts');

@@ -9,6 +9,7 @@ export interface ProxyFlags {
   readonly remove_proxies?: readonly string[];
 }
 
+/** The flags of `network set` for the proxies that are trusted to send requests on behalf of the network's clients. */
 export function proxyOptions(): Option[] {
   const edit = (flags: string, description: string): Option =>
     new Option(flags, description).argParser(collectProxies).conflicts('proxies');
@@ -22,7 +23,10 @@ export function proxyOptions(): Option[] {
   ];
 }
 
-/** The list after the flags. Throws if a proxy to take off would stay trusted. */
+/**
+ * Returns the list of proxies after the flags are applied. Throws if a removed proxy would stay trusted through an
+ * overlapping entry.
+ */
 export function editProxies(before: readonly string[], flags: ProxyFlags): readonly string[] {
   const { proxies, add_proxies: added = [], remove_proxies: removed = [] } = flags;
   if (proxies !== undefined) return proxies;

@@ -21,7 +21,7 @@ const RANGE = ['<range>', 'Such as 10.0.8.0/24, or 10.0.8.0/24@red', parseRange]
 
 type RangeFlags = WriteFlags & GrantFlags;
 
-/** `range`: one mapping for the addresses of a prefix that have nothing of their own. */
+/** `range`: one mapping and its rules for all addresses of a prefix that have no mapping or rules of their own. */
 export function rangeCommand(options: ProgramOptions): Command {
   const writing = (command: Command, change: (range: Range, flags: RangeFlags) => Grant | null) =>
     command.argument(...RANGE).action((range: string, flags: RangeFlags) =>

@@ -70,8 +70,8 @@ export interface WriteOptions {
 }
 
 /**
- * Writes both files, each whole or not at all, and on disk when it returns. The unfinished key is also a lock: two
- * commands at once would leave the key of one with the certificate of the other. Throws a CommandError.
+ * Writes a certificate and its key, each whole or not at all, and syncs them. The temporary key file is also a lock:
+ * two commands at once would leave the key of one with the certificate of the other. Throws a CommandError.
  */
 export function writeCredentials(
   { certificate, key }: Credentials,

@@ -3,14 +3,18 @@ import { printable } from '../../shared/text.ts';
 import { ContextFile } from '../command/context-file.ts';
 import { type ManageSession, manageCommand, withClient } from '../command/manage-command.ts';
 
-/** The shell completes names of files itself. */
+// Finds the candidates for tab completion. The shell scripts in completion.ts get them through the hidden command
+// `metadctl complete`. Commands and options come from the program, and paths, hosts, ranges and networks from the
+// cluster.
+
+/** This answer tells the shell script to complete file names by itself. */
 const FILES = ':files';
 
 /** Longer than a node on another continent needs, and short enough for a user who waits at the prompt. */
 const TIME_LIMIT_MS = 1_500;
 const MAX_NAMES = 1_000;
 
-/** Returns the words that can stand in place of the last one, or only `:files`. */
+/** Returns the completions of the last word of a command line, or only `:files`. */
 export async function complete(program: Command, words: readonly string[]): Promise<readonly string[]> {
   const current = words.at(-1) ?? '';
   const earlier = words.slice(0, -1);
@@ -37,6 +41,7 @@ export async function complete(program: Command, words: readonly string[]): Prom
   return found[0] === FILES ? found : found.filter((word) => word.startsWith(current));
 }
 
+/** Where the word to complete stands in the command line. */
 interface Position {
   readonly command: Command;
   /** Number of arguments before the current word. */
@@ -68,7 +73,7 @@ function takesEndpoints({ options }: Command): boolean {
   return options.some(({ long }) => long === '--endpoints');
 }
 
-/** Finds out from the description of an argument or an option which names it takes. */
+/** Returns the local candidates for an argument or an option, by its name: the contexts, `:files`, or nothing. */
 function namesFor(description: string): readonly string[] {
   if (/^context$/i.test(description)) return [...new ContextFile().contexts.keys()];
   return /path|file|dir|folder/i.test(description) ? [FILES] : [];
@@ -87,7 +92,7 @@ function storedNames(
     const page = await (kind === 'host'
       ? client.hosts.page({ ...options, prefix })
       : client.networks.page(options));
-    // A mapping can give a host any name.
+    // A mapping can give a host any name, also one with control characters.
     return page.items.map(({ name }) => name).filter((name) => name === printable(name));
   });
 }
@@ -105,7 +110,7 @@ function pathsFrom(current: string, earlier: readonly string[]): Promise<readonl
   });
 }
 
-/** Uses the connection that the earlier words describe. */
+/** Runs `read` against the cluster that the earlier words of the command line, the variables or the context name. */
 async function ask(
   earlier: readonly string[],
   read: (session: ManageSession) => Promise<readonly string[]>,

@@ -1,6 +1,7 @@
 import { Argument, Command } from 'commander';
 import type { ProgramOptions } from '../command/manage-command.ts';
 
+/** `completion`: prints the script for tab completion in bash, zsh or fish. */
 export function completionCommand({ print }: ProgramOptions): Command {
   return new Command('completion')
     .description('Print a script that completes commands, options, paths and hosts.')

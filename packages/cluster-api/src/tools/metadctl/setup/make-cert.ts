@@ -4,6 +4,9 @@ import { issueAuthority, issueClient, issueNode } from '../../../common/certific
 import type { Credentials } from '../../../common/certificates/sign.ts';
 import { type CredentialFiles, filesOf, readAuthority, writeCredentials } from './cert-files.ts';
 
+// The actions of `metadctl cert ca`, `cert node` and `cert client`. cert.ts declares the commands, and loads this file
+// only when one of them runs.
+
 interface CommonFlags {
   readonly dir: string;
   readonly days: number;
@@ -58,7 +61,7 @@ export async function makeClient(flags: ClientFlags, print: Print): Promise<void
   curl --cert ${files.certificate} --key ${files.key} --cacert ${filesOf(flags.dir, 'ca').certificate} https://HOST:PORT/`);
 }
 
-/** Writes what an authority has signed, and says until when it is good. */
+/** Writes a signed certificate and its key, and prints when the certificate expires. */
 function save(
   credentials: Credentials,
   name: string,

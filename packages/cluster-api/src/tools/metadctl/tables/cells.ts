@@ -3,9 +3,11 @@ import { InvalidArgumentError } from 'commander';
 import { unguarded } from '../../shared/formulas.ts';
 import { parseAddress } from '../grants/names.ts';
 
+// Interprets single cells of a CSV table of hosts, as spreadsheets and inventory tools write them.
+
 /** Inventories write these for a machine without an address. */
 const NO_ADDRESS = /^(?:[-–—?]+|#?n\/?a|none|null|unknown|dhcp|0\.0\.0\.0)$/i;
-/** PowerShell and Python put brackets around a list. */
+/** One item of a cell that lists several addresses. PowerShell and Python put brackets around a list. */
 const ITEM = /[^\s,;|[\]{}']+/g;
 const WITH_LENGTH = /^([^/@]+)\/(\d{1,3}|\d{1,3}(?:\.\d{1,3}){3})(@.*)?$/;
 
@@ -19,7 +21,7 @@ export function keyOf(heading: string): string {
   return cellText(heading).replace(/\s+/g, ' ').toLowerCase();
 }
 
-/** The items of a cell with addresses, unchecked. */
+/** Splits a cell into the texts that should be addresses, without checking them. Drops placeholders such as "n/a". */
 export function addressTexts(cell = ''): string[] {
   return (cellText(cell).match(ITEM) ?? []).filter((text) => !NO_ADDRESS.test(text));
 }
@@ -28,7 +30,7 @@ export function hasAddress(cell = ''): boolean {
   return /[.:]/.test(cell) && addressTexts(cell).some((text) => canonicalClient(bare(text)) !== null);
 }
 
-/** Without a prefix length or a netmask. */
+/** Removes the prefix length or the netmask from an address. */
 export function bare(text: string): string {
   return text.replace(WITH_LENGTH, '$1$3');
 }
@@ -48,7 +50,7 @@ export function parseInterfaceAddress(text: string): string {
   return address;
 }
 
-/** NaN for an invalid netmask. */
+/** Converts a prefix length or a netmask into a number of bits. NaN for an invalid netmask. */
 function bitsOf(length: string): number {
   if (!length.includes('.')) return Number(length);
   const digits = length.split('.').map((byte) => Number(byte).toString(2).padStart(8, '0'));

@@ -3,6 +3,9 @@ import { FileError } from '../../../common/files/file-error.ts';
 import { isHostName } from '../grants/names.ts';
 import { addressTexts, bare, cellText, hasAddress, keyOf } from './cells.ts';
 
+// `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
+// columns hold the names, the addresses and the data.
+
 /** The headings that the user has chosen. */
 export interface ColumnFlags {
   readonly name_column?: string;
@@ -22,24 +25,27 @@ export interface Table {
   readonly rows: readonly Row[];
 }
 
-/** Positions in a row. */
+/** The role of each column, as indexes into a row. */
 export interface Columns {
   readonly name: number;
-  /** Their cells come before the name. */
+  /** The columns of `--name-prefix-column`. Their cells are put before the name. */
   readonly prefixes: readonly number[];
   readonly addresses: readonly number[];
   readonly data: readonly number[];
-  /** Those of `data` that have addresses under a heading for addresses, although the user has not chosen so. */
+  /**
+   * The data columns that look like further address columns, by their heading and their cells. They cause a warning,
+   * unless the user has chosen the columns.
+   */
   readonly doubtful: readonly number[];
 }
 
 // Headings are compared by their letters and digits only.
 
-/** Beside these, `Host` is the hypervisor. */
+/** Headings for the name of a virtual machine. In a table with one of these, the column `Host` is the hypervisor. */
 const GUEST = /^(?:(?:vm|virtualmachine|guest)(?:name)?|instancename)$/;
-/** A column `VM` may only say whether the machine is one. */
+/** A yes or no. A column `VM` with only such cells says whether the machine is virtual, and holds no names. */
 const SWITCH = /^(?:yes|no|true|false|[ynx01])$/i;
-/** The first kind that a table has counts. */
+/** Headings for the name of a host, in order of preference. */
 const NAMES = [
   /^name$/,
   new RegExp(`^hostname$|${GUEST.source}`),
@@ -47,14 +53,15 @@ const NAMES = [
   /^(?:dnsname|fqdn)$/,
 ];
 const HOST = /^host$/;
-/** Our own heading. Other columns beside it are data, as in the output of `host list`. */
+/** The heading that `host list` writes. Other columns beside it are data, even if they hold addresses. */
 const OWN_ADDRESS = /^address(?:es)?$/;
 const ADDRESS = /^(?:primary|guest|vm|server)?ip(?:s|addr|addr?ess?(?:es?)?)?$/;
-/** Columns that add to the others: one for each IP version, or numbered ones. */
+/** Headings of address columns that complement each other: one for each IP version, or numbered ones. */
 const MORE_ADDRESSES = /^(?:(?:primary|secondary)?ip(?:v[46])?(?:addr|address(?:es)?)?|address)\d{0,2}$/;
 
 const MAX_LISTED = 40;
 
+/** Reduces a heading to its letters and digits, in lower case. */
 export function wordOf(heading: string): string {
   return heading.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '');
 }
@@ -155,7 +162,10 @@ class Chooser {
     );
   }
 
-  /** Its rows get their own errors. */
+  /**
+   * The fallback if no column has valid names: the first filled column with a heading for names. Its rows then get
+   * their own errors.
+   */
   #onlyNameHeading(): number {
     const [only] = candidatesIn(this.#headings, {}).names.filter((at) => this.#isFilled(at));
     return (
@@ -171,7 +181,7 @@ class Chooser {
     return this.#rows.every((row) => isSameName(textAt(row, short), textAt(row, long)));
   }
 
-  /** Whether several guests have one host. */
+  /** Whether one value of the column `host` occurs with different guests. That column then names hypervisors. */
   #isShared(host: number, guest: number): boolean {
     const guests = new Map<string, string>();
     return this.#rows.some((row) => {

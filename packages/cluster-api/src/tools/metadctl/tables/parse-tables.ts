@@ -4,6 +4,9 @@ import { isHostName } from '../grants/names.ts';
 import { addressTexts, cellText, hasAddress, keyOf } from './cells.ts';
 import { type ColumnFlags, candidatesIn, type Row, type Table } from './columns.ts';
 
+// Parses the CSV that spreadsheets and inventory tools export. It detects the delimiter, skips title lines above the
+// header, and accepts several tables in one file.
+
 const DELIMITERS = [',', ';', '\t', '|'];
 const MAX_TITLE_LINES = 20;
 const MAX_COLUMNS = 1000;
@@ -60,7 +63,7 @@ export function parseTables(text: string, flags: ColumnFlags, file: string): Tab
   return tables.all;
 }
 
-/** Counts before the parser spends time and memory. */
+/** Refuses a file with too many lines or cells, before the parser spends time and memory on it. */
 function expectModest(text: string, file: string): void {
   const breaks = new RegExp(BREAK);
   for (let lines = 0; breaks.test(text); lines += 1)
@@ -70,7 +73,10 @@ function expectModest(text: string, file: string): void {
     if (count === MAX_CELLS) throw new FileError(`${file} has more than 4,000,000 cells; split it`);
 }
 
-/** Without a complete header, the likeliest one is returned, so that the error can list its headings. */
+/**
+ * Finds the first header and its delimiter. If no line has headings for both names and addresses, it returns the
+ * likeliest header, so that the error can list its headings.
+ */
 function findStart(text: string, flags: ColumnFlags, file: string): Start {
   const breaks = new RegExp(BREAK);
   let likeliest: Start | undefined;
@@ -110,7 +116,10 @@ function filled(cells: readonly string[]): number {
   return cells.filter((cell) => cell.trim() !== '').length;
 }
 
-/** A sheet may have several tables below each other, and a report repeats its header on each page. */
+/**
+ * Divides rows into tables. A sheet may have several tables below each other, and a report repeats its header on each
+ * page.
+ */
 class Tables {
   readonly all: { readonly header: Row; readonly rows: Row[] }[] = [];
   readonly #flags: ColumnFlags;
@@ -151,7 +160,7 @@ class Tables {
     );
   }
 
-  /** Most rows have an address or nothing in its place, which is quick to see. */
+  /** Whether a row is a new header. The cheap tests come first: most rows have an address, or an empty address cell. */
   #startsTable(cells: readonly string[]): boolean {
     const { addresses } = this.#candidates;
     if (addresses.some((at) => hasAddress(cells[at]))) return false;

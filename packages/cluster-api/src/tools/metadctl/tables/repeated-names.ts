@@ -3,10 +3,11 @@ import { keyOf } from './cells.ts';
 import { textAt, wordOf } from './columns.ts';
 import { type NamedRow, namePartsOf } from './row-names.ts';
 
-// A name in several rows can be one machine with several addresses. But inventories also give one name to machines of different
-// tenants or sites, and as one host they would read each other's data. So all columns are compared, stored or not.
+// Decides what it means if several rows of a CSV table have the same name. They can be one machine with several
+// addresses. But inventories also give one name to machines of different tenants or sites, and as one host these would
+// read each other's data. So all columns are compared, whether they are stored or not.
 
-/** A machine has one value of each: its owner, its place, or its identity. */
+/** Headings of columns in which a machine has only one value: its owner, its location, or its identity. */
 const OF_MACHINE = new RegExp(
   `^(?:${[
     'tenant|customer|project|account|subscription|namespace|organi[sz]ation|resourcegroup',
@@ -14,17 +15,20 @@ const OF_MACHINE = new RegExp(
     'parent|vm|virtualmachine|guest|instance|(?:vm|bios|smbios|instance)?uuid|serial(?:number)?|assettag',
   ].join('|')})(?:name|id)?$`,
 );
-/** Rows that all have one value here are one machine for certain. */
+/** Headings of UUID columns. Rows with the same UUID are certainly one machine. */
 const UUID = /^(?:vm|instance)uuid$/;
 const INTERFACE = /^(?:interface|nic|niclabel)(?:name)?$/;
-/** An interface has one value of each. NetBox's `Assigned` is its id. */
+/** Headings of columns in which a network interface has only one value. NetBox's `Assigned` is the interface's id. */
 const OF_INTERFACE = /^(?:vrf|assigned|mac(?:address)?)$/;
 
 const TWO_MACHINES =
   'so these look like two machines; give each its own name, as with --name-prefix-column HEADING';
 const MAX_LISTED = 5;
 
-/** The result for the rows of one name. `line` is that of the row which shows it. */
+/**
+ * The decision on the rows of one name: they conflict, or they are merged with a warning. `line` is the row that the
+ * message points to.
+ */
 export type Repetition =
   | { readonly type: 'conflict'; readonly line: number; readonly cause: string }
   | { readonly type: 'merge'; readonly line: number; readonly warning: string; readonly isPlain: boolean };
@@ -78,7 +82,9 @@ function readHeadings({ header, columns }: Pick<NamedRow, 'header' | 'columns'>)
   });
 }
 
-/** Different texts can give one name after they are joined or fixed. */
+/**
+ * Finds rows whose cells differ, but give the same name after they are joined with prefixes or fixed by `--fix-names`.
+ */
 function findCollision(group: readonly NamedRow[]): Repetition | null {
   const [first, ...others] = group.map((row) => ({
     row,
@@ -92,6 +98,7 @@ function findCollision(group: readonly NamedRow[]): Repetition | null {
   return { type: 'conflict', line, cause };
 }
 
+/** Compares the rows of one name, column by column. Returns null if they are certainly one machine. */
 function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Heading[]): Repetition | null {
   const [first, second] = group;
   if (first === undefined || second === undefined) return null;

@@ -18,14 +18,18 @@ export function namePartsOf(row: Row, { prefixes, name }: Columns): string[] {
   return [...prefixes, name].map((at) => textAt(row, at)).filter((part) => part !== '');
 }
 
-/** Tells the machines of a table apart. All devices without a name count as one. Empty if the row has no machine. */
+/**
+ * Returns a key that tells the machines of a table apart. All of NetBox's unnamed devices count as one. Empty if the
+ * row has no machine.
+ */
 export function machineOf(row: NamedRow): string {
   return textAt(row, row.columns.name) === UNNAMED ? UNNAMED : row.name;
 }
 
 /**
- * Drops accents, and puts hyphens for spaces and punctuation. Returns the text unchanged if it is a valid name, or if that
- * makes none. Other letters are never dropped, as the rest would not tell the machine.
+ * Makes a valid host name for `--fix-names`: drops accents, and replaces spaces and punctuation with hyphens. Returns
+ * the text unchanged if it is valid already, or if the result would be invalid. Other letters are never dropped,
+ * because the rest would not identify the machine.
  */
 export function fixName(text: string): string {
   if (isHostName(text)) return text;
