@@ -30,7 +30,7 @@ const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
 const PROBE_TIMEOUT_MS = 3_000;
 /** A node copies its whole state before it answers. */
 const COPY_TIMEOUT_MS = 30 * 60_000;
-const SILENCE_TIMEOUT_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 const MAX_ANSWER_BYTES = 8 * 1024 * 1024;
 const MAX_REASON_BYTES = 400;
 const CLUSTER_PORT_FLAGS = ['endpoint', 'token_file', 'force', 'local', 'insecure'];
@@ -101,7 +101,7 @@ async function usesClusterPort(command: Command): Promise<boolean> {
   const status = await probe(manage, '/v1/cluster/status', [null]);
   // Nothing listens, or the port needs TLS, has another token, or belongs to 0.1.0.
   const isUnusable = [null, 400, 401, 404].includes(status);
-  return isUnusable && (await probe(cluster, '/metrics', waysTo(cluster))) === 200;
+  return isUnusable && (await probe(cluster, '/metrics', tlsModesFor(cluster))) === 200;
 }
 
 /** Returns the status of the answer, or null if there is none. */
@@ -126,7 +126,7 @@ function portOf(command: Command, signal: AbortSignal): Port {
  * Returns the TLS modes to try, in order; null is plain text. The cluster token encrypts the connection, as between
  * nodes. So the token can reach other machines without a certificate.
  */
-function waysTo({ address, isHttps, token, insecure }: Port): Ways {
+function tlsModesFor({ address, isHttps, token, insecure }: Port): Ways {
   if (isHttps) return [{ type: 'certificate', ca: null, certificate: null }];
   if (token === null) return [null];
   const encrypted = { type: 'sharedKey', sharedKey: sharedKeyOf(token) } as const;
@@ -137,7 +137,7 @@ function originOf({ address, isHttps }: Endpoint): string {
   return `${isHttps ? 'https' : 'http'}://${formatAddress(address)}`;
 }
 
-interface Question {
+interface PortRequest {
   readonly path: string;
   readonly method?: 'GET' | 'HEAD' | 'POST';
   readonly headersTimeoutMs?: number;
@@ -145,17 +145,17 @@ interface Question {
 }
 
 /** Throws a CommandError if there is no answer. */
-async function send(port: Port, { path, tlsModes, ...question }: Question): Promise<IncomingMessage> {
+async function send(port: Port, { path, tlsModes, ...request }: PortRequest): Promise<IncomingMessage> {
   try {
     // The TLS modes decide on encryption, not the scheme. A URL with http: would lose the port 80.
     return await sendRequest(new URL(path, `https://${formatAddress(port.address)}`), {
       method: 'GET',
       headers: port.token === null ? {} : { authorization: `Bearer ${port.token}` },
       headersTimeoutMs: PROBE_TIMEOUT_MS,
-      silenceTimeoutMs: SILENCE_TIMEOUT_MS,
+      silenceTimeoutMs: IDLE_TIMEOUT_MS,
       signal: port.signal,
-      ways: tlsModes ?? waysTo(port),
-      ...question,
+      ways: tlsModes ?? tlsModesFor(port),
+      ...request,
     });
   } catch (error) {
     const reason =
@@ -167,8 +167,8 @@ async function send(port: Port, { path, tlsModes, ...question }: Question): Prom
 }
 
 /** Like `send`, but also throws a CommandError unless the status is 200. */
-async function ask(port: Port, question: Question): Promise<IncomingMessage> {
-  const answer = await send(port, question);
+async function ask(port: Port, request: PortRequest): Promise<IncomingMessage> {
+  const answer = await send(port, request);
   if (answer.statusCode === 200) return answer;
   const text = await readStart(answer, MAX_REASON_BYTES).catch(reasonOf);
   const reason = String(answer.headers['x-metad-error'] ?? text)
@@ -178,8 +178,8 @@ async function ask(port: Port, question: Question): Promise<IncomingMessage> {
   throw new CommandError(`${originOf(port)} answers ${answer.statusCode}: ${reason}${advice}`);
 }
 
-async function askFor<T>(schema: z.ZodType<T>, port: Port, question: Question): Promise<T> {
-  const answer = await ask(port, question);
+async function askFor<T>(schema: z.ZodType<T>, port: Port, request: PortRequest): Promise<T> {
+  const answer = await ask(port, request);
   try {
     return schema.parse(JSON.parse(await readStart(answer, MAX_ANSWER_BYTES)).Ok);
   } catch {
@@ -193,8 +193,8 @@ async function takeSnapshot(port: Port, print: Print): Promise<void> {
     version: z.number(),
     bytes: z.number(),
   });
-  const question = { method: 'POST', path: '/snapshot', headersTimeoutMs: COPY_TIMEOUT_MS } as const;
-  const { log_id, version, bytes } = await askFor(schema, port, question);
+  const request = { method: 'POST', path: '/snapshot', headersTimeoutMs: COPY_TIMEOUT_MS } as const;
+  const { log_id, version, bytes } = await askFor(schema, port, request);
   print(`took a snapshot up to log index ${log_id.index}: version ${version}, ${formatBytes(bytes)}`);
 }
 

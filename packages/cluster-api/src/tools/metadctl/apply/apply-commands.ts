@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
-import type { ApplyFlags, SourceFlags } from './apply.ts';
+import type { ApplyFlags, InputFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 
 // This file only declares the commands. Their code is imported when they run, so that other commands start no slower.
@@ -86,12 +86,12 @@ export function applyCommand(options: ProgramOptions): Command {
       new Option('--skip_invalid', 'Leave out the invalid rows of a table, with warnings').conflicts('prune'),
     )
     .addHelpText('after', APPLY_NOTES)
-    .action(async (source: string, flags: ApplyFlags & SourceFlags, command: Command) => {
+    .action(async (source: string, flags: ApplyFlags & InputFlags, command: Command) => {
       if (flags.exit_code && !flags.dry_run)
         throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
       const { apply, readDefinition } = await import('./apply.ts');
-      const definition = readDefinition(source, flags);
-      await withClient(command, options, (session) => apply(definition, flags, session));
+      const desired = readDefinition(source, flags);
+      await withClient(command, options, (session) => apply(desired, flags, session));
     });
 }
 

@@ -9,15 +9,15 @@ import { formatDifferences, printedChanges } from '../command/changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { formatForecast } from '../command/reach.ts';
+import { formatReachReport } from '../command/reach.ts';
 import { joinWarnings, undoAdvice, type WriteFlags } from '../command/write.ts';
-import { CLOUD_INIT, Definition } from '../definition/definition.ts';
+import { CLOUD_INIT, DesiredState } from '../definition/definition.ts';
 import { readFolder } from '../definition/read-folder.ts';
 import { addSections } from '../definition/read-sections.ts';
 import { addTable, type TableFlags } from '../definition/read-table.ts';
 import { makePlan, type Plan } from './plan.ts';
 import { previewPlan } from './preview-plan.ts';
-import { explain, writeParts } from './write-parts.ts';
+import { explainFailure, writeParts } from './write-parts.ts';
 
 // `metadctl apply` has four stages. It reads the files into a desired state, compares that with the cluster (plan.ts),
 // lets the cluster preview the plan (preview-plan.ts), and writes it (write-parts.ts). `metadctl import` uses the last
@@ -30,7 +30,7 @@ export interface ApplyFlags extends WriteFlags {
 }
 
 /** The flags that say how to read the input. */
-export interface SourceFlags extends TableFlags {
+export interface InputFlags extends TableFlags {
   readonly format?: 'json' | 'yaml' | 'csv';
 }
 
@@ -49,28 +49,28 @@ const MAX_SHOWN = { beforeWrite: 100, dryRun: 10_000 };
  * Reads the desired state from a folder, a YAML or JSON file, or a CSV table. `-` is standard input. Throws a
  * FileError.
  */
-export function readDefinition(source: string, flags: SourceFlags = {}): Definition {
+export function readDefinition(source: string, flags: InputFlags = {}): DesiredState {
   const { format } = flags;
   const name = nameOfFile(source);
   const isFolder = source !== '-' && isDirectory(source);
-  const definition = isFolder ? readFolder(source, flags) : new Definition();
+  const desired = isFolder ? readFolder(source, flags) : new DesiredState();
   if (!isFolder) {
     const text = readUserText(source);
-    definition.isTable = format === undefined ? /\.(?:csv|tsv|txt)$/i.test(source) : format === 'csv';
-    if (definition.isTable) {
-      addTable(definition, { text, file: name }, flags);
-      definition.exclude.push(CLOUD_INIT);
-    } else addSections(definition, parseTree(text, name, { isJson: format === 'json' }));
+    desired.isTable = format === undefined ? /\.(?:csv|tsv|txt)$/i.test(source) : format === 'csv';
+    if (desired.isTable) {
+      addTable(desired, { text, file: name }, flags);
+      desired.exclude.push(CLOUD_INIT);
+    } else addSections(desired, parseTree(text, name, { isJson: format === 'json' }));
   }
   const flag = TABLE_FLAGS.find((one) => flags[one] !== undefined);
-  if (flag !== undefined && definition.columns.length === 0)
+  if (flag !== undefined && desired.columns.length === 0)
     throw new CommandError(`--${flag.replaceAll('_', '-')} is for tables, and ${name} has none`, EXIT.usage);
   // With --prune, a wrong folder or a truncated file would remove everything.
-  if (definition.isEmpty) {
-    const causes = definition.warnings.slice(0, 1).map((warning) => `; ${warning}`);
+  if (desired.isEmpty) {
+    const causes = desired.warnings.slice(0, 1).map((warning) => `; ${warning}`);
     throw new FileError(`${name} defines no data, host, address, range or network${causes.join()}`);
   }
-  return definition;
+  return desired;
 }
 
 function isDirectory(path: string): boolean {
@@ -83,44 +83,44 @@ function isDirectory(path: string): boolean {
 
 /** Shows the plan, asks the user, and writes. Returns whether the cluster has the desired state afterwards. */
 export async function apply(
-  definition: Definition,
+  desired: DesiredState,
   flags: ApplyFlags,
   session: ManageSession,
 ): Promise<boolean> {
   const options = { prune: flags.prune ?? [], takesOver: flags.take_over ?? false };
-  definition.warnings.forEach(session.warn);
-  const plan = await makePlan(definition, options, session);
+  desired.warnings.forEach(session.warn);
+  const plan = await makePlan(desired, options, session);
   const {
     changes,
-    warnings: foreseen,
+    warnings: previewWarnings,
     reported,
-    forecast,
-  } = await previewPlan(plan, definition, flags).catch((error: unknown) => {
-    throw explain(error, [], session.signal.aborted);
+    reachReport,
+  } = await previewPlan(plan, desired, flags).catch((error: unknown) => {
+    throw explainFailure(error, [], session.signal.aborted);
   });
-  const { columns, fixedNames } = definition;
-  const describe = () =>
-    [...describeTables(definition, flags), describePlan(plan, changes, flags)].join('\n');
+  const { columns, fixedNames } = desired;
+  const describe = () => [...describeTables(desired, flags), describePlan(plan, changes, flags)].join('\n');
   if (session.output === 'table' && changes.length > 0) session.print(describe());
-  if (session.output === 'table' && forecast.reach !== undefined) session.print(formatForecast(forecast));
+  if (session.output === 'table' && reachReport.reach !== undefined)
+    session.print(formatReachReport(reachReport));
   warnOf(plan.warnings, session);
-  warnOf(foreseen, session);
+  warnOf(previewWarnings, session);
   const writes = changes.length > 0 && !flags.dry_run;
   if (writes && !flags.yes) {
     if (session.output !== 'table') process.stderr.write(`${describe()}\n`);
     await confirm(`Make ${plural(changes.length, 'change')}?`, session.signal);
   }
-  const results = writes ? await writeParts(plan, () => makePlan(definition, options, session), session) : [];
+  const results = writes ? await writeParts(plan, () => makePlan(desired, options, session), session) : [];
   const versions = results.map(({ version }) => version);
-  const late = joinWarnings(reported, results).slice(reported.length);
-  warnOf(late, session);
-  const warnings = [...definition.warnings, ...plan.warnings, ...foreseen, ...late];
+  const writeWarnings = joinWarnings(reported, results).slice(reported.length);
+  warnOf(writeWarnings, session);
+  const warnings = [...desired.warnings, ...plan.warnings, ...previewWarnings, ...writeWarnings];
   session.show(
     {
       version: versions.at(-1) ?? null,
       versions,
       changes: printedChanges(changes),
-      ...forecast,
+      ...reachReport,
       warnings,
       ...(columns.length > 0 && { columns }),
       ...(fixedNames.length > 0 && { fixedNames }),
@@ -144,7 +144,7 @@ function warnOf(warnings: readonly string[], { warn }: ManageSession): void {
   if (left > 0) warn(`… and ${plural(left, 'more warning')}; --dry-run -o json lists all`);
 }
 
-function describeTables({ columns, fixedNames }: Definition, flags: ApplyFlags): string[] {
+function describeTables({ columns, fixedNames }: DesiredState, flags: ApplyFlags): string[] {
   const shown = fixedNames.slice(0, flags.dry_run ? MAX_SHOWN.dryRun : MAX_SHOWN.beforeWrite);
   const left = fixedNames.length - shown.length;
   const rest = left > 0 ? [`  … and ${plural(left, 'more name')}; --dry-run -o json lists all`] : [];

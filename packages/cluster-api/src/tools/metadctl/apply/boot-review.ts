@@ -1,8 +1,8 @@
 import { bootWarningsByFile, finish, readMetaData } from '@metad/metad-api/internal';
-import { CLOUD_INIT, type Definition } from '../definition/definition.ts';
+import { CLOUD_INIT, type DesiredState } from '../definition/definition.ts';
 import type { Plan } from './plan.ts';
 
-export interface BootReview {
+export interface BootFileFindings {
   readonly refusals: readonly string[];
   readonly warnings: readonly string[];
   /** Whether a warning from the node repeats one of `warnings`. */
@@ -13,7 +13,7 @@ export interface BootReview {
  * Checks the boot files (a host's files for cloud-init) that a plan writes. A node runs the same checks, but it does
  * not know the names of the user's files, and it lists only a few warnings.
  */
-export function reviewBootFiles({ hosts, origins }: Definition, { parts }: Plan): BootReview {
+export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Plan): BootFileFindings {
   const changed = new Set(
     parts.flatMap(({ differences }) => differences.flatMap(({ file }) => file?.host ?? [])),
   );
@@ -22,7 +22,7 @@ export function reviewBootFiles({ hosts, origins }: Definition, { parts }: Plan)
   for (const host of changed) {
     const files: ReadonlyMap<string, Buffer> = hosts.get(host)?.cloudInit ?? new Map();
     const locate = (name: string, text: string) =>
-      origins.locateFile({ folder: `${CLOUD_INIT}/${host}`, name }, text);
+      locations.locateFile({ folder: `${CLOUD_INIT}/${host}`, name }, text);
     const read = readMetaData(files.get('meta-data') ?? Buffer.alloc(0));
     if (read.type === 'problem') refusals.push(locate('meta-data', read.problem.message));
     for (const [name, texts] of finish(bootWarningsByFile((file) => files.get(file)))) {

@@ -1,7 +1,7 @@
 import { parentOf } from '@metad/kv-store';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { matcherOf } from '../data/selection.ts';
-import type { Definition } from '../definition/definition.ts';
+import type { DesiredState } from '../definition/definition.ts';
 
 // `export --exclude` can leave a value inside a list item out of the files, such as /users/0/password. A list item is
 // stored under its index, and `apply` never touches an excluded value. So if the files reorder the list, the password
@@ -19,13 +19,13 @@ const NAMING_KEY = /^\/(?:name|id|user|user_?name|login)$/i;
  * Throws a CommandError if the files remove, move or replace a list item that has an excluded value. Returns a warning
  * for each new item that gets an existing excluded value.
  */
-export function checkExcludedItems({ data, exclude, origins }: Definition, present: Values): string[] {
+export function checkExcludedItems({ data, exclude, locations }: DesiredState, actual: Values): string[] {
   if (exclude.length === 0 || data.lists.size === 0) return [];
   const isExcluded = matcherOf(exclude);
   const isKept = (path: string) => isExcluded(path) && !data.values.has(path);
-  const holders = itemsOf(present, data.lists, isKept);
+  const holders = itemsOf(actual, data.lists, isKept);
   const lists = new Set(holders.keys());
-  const before = itemsOf(present, lists, (path) => !isKept(path));
+  const before = itemsOf(actual, lists, (path) => !isKept(path));
   const after = itemsOf(data.values, lists, () => true);
   const warnings: string[] = [];
   for (const [list, items] of holders) {
@@ -38,7 +38,7 @@ export function checkExcludedItems({ data, exclude, origins }: Definition, prese
         if (to.size > 0) warnings.push(`a new item of ${list} gets the excluded value at ${value}`);
       } else if (!isSameItem(from, to, isUnique))
         throw new CommandError(
-          origins.locate(
+          locations.locate(
             list,
             `the files remove, move or replace item ${position} of the list ${list}, but its excluded value ${value} would stay in place; change the list with metadctl edit ${list}, and export it again`,
           ),

@@ -9,12 +9,12 @@ import { plural, printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
-import { CLOUD_INIT, Definition } from '../definition/definition.ts';
+import { CLOUD_INIT, DesiredState } from '../definition/definition.ts';
 import { listFolder, UNFINISHED } from '../definition/folder.ts';
 import { addSection } from '../definition/read-sections.ts';
 import { unknownMembers } from '../definition/settings.ts';
-import { type Files, filesOf } from './layout.ts';
-import { type Present, readPresent } from './present.ts';
+import { type FolderContent, filesOf } from './layout.ts';
+import { type ActualState, readActualState } from './present.ts';
 
 export interface ExportFlags {
   readonly exclude?: readonly string[];
@@ -38,27 +38,27 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     );
   const exclude = [...new Set([...earlierExclusions(folder, old), ...(flags.exclude ?? [])])];
   const wantsBootFiles = () => !exclude.includes(CLOUD_INIT);
-  const present = await readPresent(
+  const actual = await readActualState(
     { roots: [ROOT], hosts: true, ranges: true, networks: true, wantsBootFiles },
     session,
   );
-  expectKnownMembers(present);
-  const files = filesOf(present, exclude);
+  expectKnownMembers(actual);
+  const files = filesOf(actual, exclude);
   guarded(folder, () => replaceFiles(folder, files, old));
   guarded(folder, () => protectLineEnds(folder, files, session));
 
-  const { version } = present;
+  const { version } = actual;
   if (session.client.version !== version)
     session.warn(
       'the cluster changed during the export, so the files may mix versions; metadctl backup saves exactly one',
     );
-  const waiting = [...present.hosts.values()].find(({ next }) => next !== undefined);
+  const waiting = [...actual.hosts.values()].find(({ next }) => next !== undefined);
   if (waiting !== undefined)
     session.warn(
       `the files lack what released addresses could see, as in metadctl host show ${waiting.name}; in another cluster, a new address may see more`,
     );
   for (const pattern of flags.exclude ?? [])
-    if (pattern !== CLOUD_INIT && ![...present.values.keys()].some(matcherOf([pattern])))
+    if (pattern !== CLOUD_INIT && ![...actual.values.keys()].some(matcherOf([pattern])))
       session.warn(`--exclude ${pattern} matches nothing`);
   const text = [
     `Wrote ${plural(files.size, 'file')} to ${printable(folder)}, from version ${version}.`,
@@ -82,14 +82,14 @@ function isExported(file: string): boolean {
  * out.
  */
 function earlierExclusions(folder: string, files: readonly string[]): string[] {
-  const definition = new Definition();
+  const desired = new DesiredState();
   for (const file of files.filter((name) => name.startsWith('exclude')).map((name) => join(folder, name)))
-    addSection(definition, 'exclude', parseTree(readUserText(file), file));
-  return definition.exclude;
+    addSection(desired, 'exclude', parseTree(readUserText(file), file));
+  return desired.exclude;
 }
 
 /** Throws a CommandError if a newer node reports a setting that this metadctl can't write to the files. */
-function expectKnownMembers({ hosts, ranges, networks }: Present): void {
+function expectKnownMembers({ hosts, ranges, networks }: ActualState): void {
   for (const [kind, items] of [
     ['host', hosts],
     ['range', ranges],
@@ -104,7 +104,7 @@ function expectKnownMembers({ hosts, ranges, networks }: Present): void {
     }
 }
 
-function replaceFiles(folder: string, files: Files, old: readonly string[]): void {
+function replaceFiles(folder: string, files: FolderContent, old: readonly string[]): void {
   const marker = join(folder, UNFINISHED);
   const create = (file: string, content: string | Uint8Array): void => {
     // Removing the file first ensures that it gets the private mode, and that the write follows no symbolic link.
@@ -127,7 +127,7 @@ function replaceFiles(folder: string, files: Files, old: readonly string[]): voi
  * Marks the boot files as binary in `.gitattributes`. Otherwise Git on Windows checks out scripts with CRLF, and no
  * guest can run them.
  */
-function protectLineEnds(folder: string, files: Files, { warn }: ManageSession): void {
+function protectLineEnds(folder: string, files: FolderContent, { warn }: ManageSession): void {
   const [file, line] = [join(folder, '.gitattributes'), `${CLOUD_INIT}/** -text`];
   const found = lstatSync(file, { throwIfNoEntry: false });
   if (found === undefined) writeFileSync(file, `${line}\n`, { mode: 0o600, flag: 'wx' });

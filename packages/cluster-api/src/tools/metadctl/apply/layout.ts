@@ -8,10 +8,10 @@ import { CLOUD_INIT } from '../definition/definition.ts';
 import { isFileName } from '../definition/folder.ts';
 import { settingsOfHost } from '../definition/settings.ts';
 import { isHostName } from '../grants/names.ts';
-import type { Present } from './present.ts';
+import type { ActualState } from './present.ts';
 
 /** The content of each file, by its path in the folder. */
-export type Files = Map<string, string | Uint8Array>;
+export type FolderContent = Map<string, string | Uint8Array>;
 
 type Entry<Value = unknown> = readonly [name: string, value: Value];
 
@@ -22,21 +22,21 @@ type Entry<Value = unknown> = readonly [name: string, value: Value];
 const MAX_FILE = { marks: 200_000, characters: 4 * 1024 * 1024 };
 
 /** Divides the cluster's state into the files of `metadctl export`. The same state always gives the same bytes. */
-export function filesOf(present: Present, exclude: readonly string[]): Files {
-  const files: Files = new Map();
+export function filesOf(actual: ActualState, exclude: readonly string[]): FolderContent {
+  const files: FolderContent = new Map();
   // This file is written first, so that the run after an interrupted export still finds the exclusions.
   if (exclude.length > 0) files.set('exclude.yaml', formatYaml(exclude));
-  const addresses: Entry[] = [...present.unnamed].map(([address, grant]) => [address, grantMembers(grant)]);
-  const hasFile = fileNamesAmong(present.hosts.keys());
+  const addresses: Entry[] = [...actual.unnamed].map(([address, grant]) => [address, grantMembers(grant)]);
+  const hasFile = fileNamesAmong(actual.hosts.keys());
   const otherHosts: Entry[] = [];
-  for (const host of present.hosts.values()) {
+  for (const host of actual.hosts.values()) {
     const { name, differs } = host;
     // A mapping can create a host with a name that the API would refuse. Such a host is exported as its addresses
     // alone.
     for (const address of isHostName(name) ? Object.keys(differs) : host.addresses)
       addresses.push([address, grantMembers(differs[address] ?? host)]);
     if (!isHostName(name)) continue;
-    const bootFiles = [...(present.bootFiles.get(name) ?? [])];
+    const bootFiles = [...(actual.bootFiles.get(name) ?? [])];
     const inline = hasFile(name)
       ? []
       : bootFiles.map(([file, bytes]) => [file, inlineFile(Buffer.from(bytes))]);
@@ -48,8 +48,8 @@ export function filesOf(present: Present, exclude: readonly string[]): Files {
       for (const [file, bytes] of bootFiles) files.set(`${CLOUD_INIT}/${name}/${file}`, bytes);
     }
   }
-  const ranges = [...present.ranges].map(([range, grant]): Entry => [range, grantMembers(grant)]);
-  const networks = [...present.networks].map(([name, { name: _, ...settings }]): Entry => [name, settings]);
+  const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantMembers(grant)]);
+  const networks = [...actual.networks].map(([name, { name: _, ...settings }]): Entry => [name, settings]);
   for (const [name, entries] of Object.entries({ hosts: otherHosts, addresses, ranges, networks }))
     addChunks(
       files,
@@ -61,7 +61,7 @@ export function filesOf(present: Present, exclude: readonly string[]): Files {
   addData(
     files,
     [],
-    [...present.values].filter(([path]) => !isExcluded(path)),
+    [...actual.values].filter(([path]) => !isExcluded(path)),
   );
   return files;
 }
@@ -82,7 +82,7 @@ function inlineFile(bytes: Buffer): unknown {
 }
 
 /** Each branch of the first two levels gets a file. Values, and names that no file can have, stay in the file above. */
-function addData(files: Files, names: readonly string[], values: readonly Entry<string>[]): void {
+function addData(files: FolderContent, names: readonly string[], values: readonly Entry<string>[]): void {
   const base = `/${names.join('/')}`;
   const own: Entry<string>[] = [];
   const branchOf = ([path]: Entry<string>) => segmentsOf(path).slice(0, -1)[names.length] ?? '';
@@ -111,7 +111,7 @@ function fileNamesAmong(names: Iterable<string>): (name: string) => boolean {
 
 /** Writes the entries to NAME.yaml, and continues in NAME~2.yaml and so on if they are too large for one file. */
 function addChunks<Value>(
-  files: Files,
+  files: FolderContent,
   name: string,
   entries: readonly Entry<Value>[],
   nest: (some: readonly Entry<Value>[]) => unknown,

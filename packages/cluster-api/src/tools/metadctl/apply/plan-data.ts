@@ -7,9 +7,9 @@ import { deletionOf, mergeOf } from '../../shared/values.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import { matcherOf } from '../data/selection.ts';
-import type { Definition } from '../definition/definition.ts';
+import type { DesiredState } from '../definition/definition.ts';
 import { checkExcludedItems } from './excluded-items.ts';
-import type { Present } from './present.ts';
+import type { ActualState } from './present.ts';
 import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
 
 // Plans the changes of the data tree for `metadctl apply`. The changes are grouped by their anchor: a branch above
@@ -19,7 +19,7 @@ import { ONE_PART, PHASE, type Step, unchanged } from './steps.ts';
 // reappears when the branch becomes empty. So a plan that empties a branch also deletes its hidden values.
 
 /** The changes at and below one path, such as the data of one host. */
-interface Group {
+interface ChangeGroup {
   /** Removals that `--prune` asks for. They can go first. */
   readonly pruned: Difference[];
   /** Removals of values that are in the way of new ones, and of the items that a list in the files no longer has. */
@@ -32,7 +32,7 @@ interface Group {
 const MAX_STEP_DELETIONS = 500;
 
 /** The changes of the whole tree, with the hidden values that its removals would uncover. */
-interface Changes extends Group {
+interface AllChanges extends ChangeGroup {
   readonly uncovered: Uncovered;
 }
 
@@ -41,72 +41,72 @@ interface Changes extends Group {
  * anchor has `depth` segments, if the data and the branches that were read allow that.
  */
 export async function planData(
-  definition: Definition,
-  present: Present,
+  desired: DesiredState,
+  actual: ActualState,
   prune: readonly string[],
   { client, signal, warn }: ManageSession,
 ): Promise<(depth: number) => Map<string, Step[]>> {
-  checkExcludedItems(definition, present.values).forEach(warn);
-  const changes = compare(definition, present, prune);
-  for (const { place } of changes.pruned) definition.expectRead(`/data${place}`, place);
-  const { values, branches, lists } = definition.data;
+  checkExcludedItems(desired, actual.values).forEach(warn);
+  const changes = compare(desired, actual, prune);
+  for (const { place } of changes.pruned) desired.expectRead(`/data${place}`, place);
+  const { values, branches, lists } = desired.data;
   const isStated = (path: string) =>
     path === ROOT ? values.size + lists.size > 0 : values.has(path) || branches.has(path) || lists.has(path);
   for (const path of prune)
     if (!isStated(path) && changes.pruned.some(({ place }) => isAtOrBelow(place, path)))
       warn(`the files have no data at ${path}, so --prune removes all values there`);
   const differences = [...changes.pruned, ...changes.replaced, ...changes.written];
-  const uncovered = await findUncovered(client, { ...present, roots: [...present.roots] }, differences, {
+  const uncovered = await findUncovered(client, { ...actual, roots: [...actual.roots] }, differences, {
     signal,
   });
   uncovered.warnings.forEach(warn);
-  return (depth) => divide({ ...changes, uncovered }, definition, present, depth);
+  return (depth) => divide({ ...changes, uncovered }, desired, actual, depth);
 }
 
-function compare(definition: Definition, present: Present, prune: readonly string[]): Group {
-  const { values, lists, branches } = definition.data;
-  const all: Group = { pruned: [], replaced: [], written: [], kept: [] };
+function compare(desired: DesiredState, actual: ActualState, prune: readonly string[]): ChangeGroup {
+  const { values, lists, branches } = desired.data;
+  const all: ChangeGroup = { pruned: [], replaced: [], written: [], kept: [] };
   for (const [path, to] of values) {
-    const from = present.values.get(path) ?? null;
-    if (from !== to && from !== definition.untrimmed.get(path))
+    const from = actual.values.get(path) ?? null;
+    if (from !== to && from !== desired.untrimmed.get(path))
       all.written.push(dataDifference(path, { from, to }));
   }
-  const isExcluded = matcherOf(definition.exclude);
-  for (const [place, from] of present.values) {
-    const { value, list } = values.has(place) ? NOTHING_ABOVE : findAbove(place, definition);
-    const mayGo = !values.has(place) && !isExcluded(place);
-    const isPruned = mayGo && prune.some((root) => isAtOrBelow(place, root));
+  const isExcluded = matcherOf(desired.exclude);
+  for (const [path, from] of actual.values) {
+    const { value, list } = values.has(path) ? NOTHING_ABOVE : findAbove(path, desired);
+    const mayGo = !values.has(path) && !isExcluded(path);
+    const isPruned = mayGo && prune.some((root) => isAtOrBelow(path, root));
     const isReplaced =
-      branches.has(place) || (mayGo && (list || lists.has(place))) || (isPruned && value !== null);
+      branches.has(path) || (mayGo && (list || lists.has(path))) || (isPruned && value !== null);
     if (isReplaced || isPruned)
-      all[isReplaced ? 'replaced' : 'pruned'].push(dataDifference(place, { from, to: null }));
-    else if (value !== null) throw branchInTheWay(definition, value, mayGo);
-    else all.kept.push(place);
+      all[isReplaced ? 'replaced' : 'pruned'].push(dataDifference(path, { from, to: null }));
+    else if (value !== null) throw branchInTheWay(desired, value, mayGo);
+    else all.kept.push(path);
   }
   return all;
 }
 
 function divide(
-  changes: Changes,
-  { data: { values, lists } }: Definition,
-  present: Present,
+  changes: AllChanges,
+  { data: { values, lists } }: DesiredState,
+  actual: ActualState,
   depth: number,
 ): Map<string, Step[]> {
   const { hidden, branches, conditions } = changes.uncovered;
   const emptied = new Set(branches);
   const isWhole = (path: string) =>
-    values.has(path) || lists.has(path) || present.values.has(path) || hidden.has(path);
+    values.has(path) || lists.has(path) || actual.values.has(path) || hidden.has(path);
   const anchorOf = (path: string): string => {
-    let isRead = present.roots.has(ROOT);
+    let isRead = actual.roots.has(ROOT);
     for (let end = path.indexOf('/', 1), names = 1; end > 0; end = path.indexOf('/', end + 1), names += 1) {
       const above = path.slice(0, end);
-      isRead ||= present.roots.has(above);
+      isRead ||= actual.roots.has(above);
       if (emptied.has(above) || (isRead && (names >= depth || isWhole(above)))) return above;
     }
     return path;
   };
-  const groups = new Map<string, Group>();
-  const groupOf = (path: string): Group => {
+  const groups = new Map<string, ChangeGroup>();
+  const groupOf = (path: string): ChangeGroup => {
     const anchor = anchorOf(path);
     const group = groups.get(anchor) ?? { pruned: [], replaced: [], written: [], kept: [] };
     groups.set(anchor, group);
@@ -128,7 +128,7 @@ const NOTHING_ABOVE = { value: null, list: false };
 /** Looks above a path in the desired data. Returns the path of a value there, and whether there is a list. */
 function findAbove(
   path: string,
-  { data }: Definition,
+  { data }: DesiredState,
 ): { readonly value: string | null; readonly list: boolean } {
   let [value, list]: [string | null, boolean] = [null, false];
   for (let up = parentOf(path); up !== null; up = parentOf(up)) {
@@ -138,23 +138,23 @@ function findAbove(
   return { value, list };
 }
 
-function branchInTheWay({ origins }: Definition, path: string, mayGo: boolean): CommandError {
+function branchInTheWay({ locations }: DesiredState, path: string, mayGo: boolean): CommandError {
   const advice = mayGo
     ? `delete them, or use metadctl apply with --prune ${path}`
     : 'some of them are excluded';
   return new CommandError(
-    origins.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
+    locations.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
     EXIT.conflict,
   );
 }
 
 function stepsOf(
   anchor: string,
-  { pruned, replaced, written, kept }: Group,
+  { pruned, replaced, written, kept }: ChangeGroup,
   { hidden, guards }: { readonly hidden: HiddenValues; readonly guards: readonly BatchCondition[] },
 ): Step[] {
   const steps: Step[] = [];
-  const add = (phase: Step['phase'], exists: boolean, { differences, operations }: Piece) =>
+  const add = (phase: Step['phase'], exists: boolean, { differences, operations }: StepContent) =>
     steps.push({
       phase,
       differences,
@@ -180,7 +180,7 @@ function stepsOf(
   return steps;
 }
 
-type Piece = Pick<Step, 'differences' | 'operations'>;
+type StepContent = Pick<Step, 'differences' | 'operations'>;
 
 /** Deletes the highest branches in which nothing stays. That also removes the values that these branches hide. */
 function deletions(
@@ -188,7 +188,7 @@ function deletions(
   removed: readonly Difference[],
   staying: readonly string[],
   hidden: HiddenValues,
-): Piece[] {
+): StepContent[] {
   if (removed.length === 0) return [];
   const needed = branchesAbove(staying);
   const topOf = ({ place }: Difference): string => {
@@ -197,7 +197,7 @@ function deletions(
     return top;
   };
   const tops = [...Map.groupBy(removed, topOf)];
-  const pieces: Piece[] = [];
+  const pieces: StepContent[] = [];
   for (let at = 0; at < tops.length; at += MAX_STEP_DELETIONS) {
     const some = tops.slice(at, at + MAX_STEP_DELETIONS);
     const differences = some.flatMap(([top, shown]) => [...hiddenAbove(shown, top, hidden), ...shown]);
@@ -209,8 +209,8 @@ function deletions(
 /** Returns the removals of the values that `removed` hides, at and below `top`. */
 function hiddenAbove(removed: readonly Difference[], top: string, hidden: HiddenValues): Difference[] {
   return [...(hidden.size === 0 ? [] : branchesAbove(removed.map(({ place }) => place)))]
-    .filter((place) => hidden.has(place) && isAtOrBelow(place, top))
-    .map((place) => dataDifference(place, { from: hidden.get(place) ?? undefined, to: null }));
+    .filter((path) => hidden.has(path) && isAtOrBelow(path, top))
+    .map((path) => dataDifference(path, { from: hidden.get(path) ?? undefined, to: null }));
 }
 
 /** Splits new values into chunks that each fit one part of a plan. */

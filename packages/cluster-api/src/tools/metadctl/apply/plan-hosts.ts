@@ -9,11 +9,11 @@ import { type BootChange, planChange, planRemoval } from '../../shared/hosts/hos
 import { targetOf } from '../../shared/values.ts';
 import { EXIT } from '../command/command-error.ts';
 import type { PlannedWrite } from '../command/write.ts';
-import { CLOUD_INIT, type Definition, type HostDefinition, withParts } from '../definition/definition.ts';
+import { CLOUD_INIT, type DesiredHost, type DesiredState, mergeGrant } from '../definition/definition.ts';
 import { MAX_REFUSALS, refusalOf } from '../definition/origins.ts';
 import { type HostSettings, settingsOfHost } from '../definition/settings.ts';
 import { summaryOf } from '../hosts/cloud-init.ts';
-import type { Present } from './present.ts';
+import type { ActualState } from './present.ts';
 import { PHASE, type Step, unchanged } from './steps.ts';
 
 export interface HostOptions {
@@ -29,48 +29,48 @@ export interface HostOptions {
 export class HostPlanner {
   /** Complete after `plan`. */
   readonly warnings: string[] = [];
-  readonly #definition: Definition;
-  readonly #present: Present;
+  readonly #desired: DesiredState;
+  readonly #actual: ActualState;
   readonly #options: HostOptions;
   /** By address: the host that has it in the cluster. */
-  readonly #owners = new Map<string, ManagedHost>();
+  readonly #actualOwners = new Map<string, ManagedHost>();
   /** By address: the name of the host that the files give it to. */
-  readonly #claims = new Map<string, string>();
+  readonly #desiredOwners = new Map<string, string>();
   readonly #refusals: string[] = [];
   readonly #isInRange: (address: string) => boolean;
 
-  constructor(definition: Definition, present: Present, options: HostOptions) {
-    this.#definition = definition;
-    this.#present = present;
+  constructor(desired: DesiredState, actual: ActualState, options: HostOptions) {
+    this.#desired = desired;
+    this.#actual = actual;
     this.#options = options;
-    this.#isInRange = rangeMatcherOf([...definition.ranges.keys(), ...present.ranges.keys()]);
-    for (const host of present.hosts.values())
-      for (const address of host.addresses) this.#owners.set(address, host);
-    for (const [name, { addresses = [] }] of definition.hosts)
+    this.#isInRange = rangeMatcherOf([...desired.ranges.keys(), ...actual.ranges.keys()]);
+    for (const host of actual.hosts.values())
+      for (const address of host.addresses) this.#actualOwners.set(address, host);
+    for (const [name, { addresses = [] }] of desired.hosts)
       for (const address of addresses) {
-        const other = this.#claims.get(address);
+        const other = this.#desiredOwners.get(address);
         if (other !== undefined)
           this.#refuse(name, `the files give ${address} to ${other} and to ${name}; keep one`);
-        this.#claims.set(address, name);
+        this.#desiredOwners.set(address, name);
       }
     if (this.#refusals.length > 0) throw refusalOf(this.#refusals, EXIT.failed);
   }
 
   plan(): Step[] {
-    const { hosts, addresses } = this.#definition;
+    const { hosts, addresses } = this.#desired;
     const steps: Step[] = [];
-    for (const host of this.#present.hosts.values())
+    for (const host of this.#actual.hosts.values())
       if (this.#isPruned(host)) {
-        this.#definition.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
+        this.#desired.expectRead(`/hosts/${host.name}`, `the host ${host.name}`);
         steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, 0))));
       }
-    for (const address of this.#present.unnamed.keys())
+    for (const address of this.#actual.unnamed.keys())
       if (this.#isPrunedAddress(address)) {
-        this.#definition.expectRead(`/addresses/${address}`, `the mapping and rules of ${address}`);
-        steps.push(stepOf(PHASE.removal, planChange({ before: this.#alone(address), clients: [] })));
+        this.#desired.expectRead(`/addresses/${address}`, `the mapping and rules of ${address}`);
+        steps.push(stepOf(PHASE.removal, planChange({ before: this.#addressAsHost(address), clients: [] })));
       }
     for (const [name, host] of hosts) {
-      const step = this.#isSettled(name, host) ? null : this.#planHost(name, host);
+      const step = this.#isUnchanged(name, host) ? null : this.#planHost(name, host);
       this.#warnOfMerge(name, host);
       this.#warnOfOtherMachine(name, host);
       if (step !== null && step.differences.length > 0) steps.push({ ...step, subject: `hosts/${name}` });
@@ -87,7 +87,7 @@ export class HostPlanner {
 
   #refuse(host: string, reason: string): void {
     if (this.#refusals.length <= MAX_REFUSALS)
-      this.#refusals.push(this.#definition.origins.locate(`hosts/${host}`, reason));
+      this.#refusals.push(this.#desired.locations.locate(`hosts/${host}`, reason));
   }
 
   /**
@@ -95,8 +95,8 @@ export class HostPlanner {
    * a host its address.
    */
   #checkLeftOutRows(): void {
-    for (const [address, where] of this.#definition.leftOut) {
-      const owner = this.#claims.has(address) ? undefined : this.#owners.get(address);
+    for (const [address, where] of this.#desired.leftOut) {
+      const owner = this.#desiredOwners.has(address) ? undefined : this.#actualOwners.get(address);
       if (owner !== undefined && this.#isReleased(address, owner))
         this.#refusals.push(
           `${where}: this row is left out, so ${owner.name} would lose ${address}; correct or remove it`,
@@ -107,10 +107,10 @@ export class HostPlanner {
   #isPruned({ name, networks, addresses }: ManagedHost): boolean {
     // A mapping whose key `node` leads to /nodes/NAME makes a host, which the files need not list.
     const isImplied = (address: string): boolean => {
-      const wanted = this.#claims.has(address) ? undefined : this.#definition.addresses.get(address);
+      const wanted = this.#desiredOwners.has(address) ? undefined : this.#desired.addresses.get(address);
       return wanted !== undefined && (wanted.mapping === undefined || nameIn(wanted.mapping) === name);
     };
-    return !this.#definition.hosts.has(name) && this.#isInPruned(networks) && !addresses.some(isImplied);
+    return !this.#desired.hosts.has(name) && this.#isInPruned(networks) && !addresses.some(isImplied);
   }
 
   /** Whether the list has networks, and `--prune` names all of them. */
@@ -119,24 +119,23 @@ export class HostPlanner {
   }
 
   #isPrunedAddress(address: string): boolean {
-    const { addresses, isTable } = this.#definition;
+    const { addresses, isTable } = this.#desired;
     return !isTable && !addresses.has(address) && this.#isInPruned([networkNameOf(address)]);
   }
 
   /** Whether the plan takes the address from its present host anyway. */
   #isReleased(address: string, owner: ManagedHost): boolean {
     return (
-      this.#isPruned(owner) || this.#definition.hosts.get(owner.name)?.addresses?.includes(address) === false
+      this.#isPruned(owner) || this.#desired.hosts.get(owner.name)?.addresses?.includes(address) === false
     );
   }
 
   /**
    * Represents one address with its actual grant as a host without a name, so that `planChange` can change it alone.
    */
-  #alone(address: string): Host {
-    const owner = this.#owners.get(address);
-    const found =
-      owner === undefined ? this.#present.unnamed.get(address) : (owner.differs[address] ?? owner);
+  #addressAsHost(address: string): Host {
+    const owner = this.#actualOwners.get(address);
+    const found = owner === undefined ? this.#actual.unnamed.get(address) : (owner.differs[address] ?? owner);
     const grant = found === undefined ? NO_GRANT : grantOf(found);
     const conditions = [
       unchanged('mapping', `/${address}`, grant.mapping.size > 0),
@@ -147,47 +146,48 @@ export class HostPlanner {
 
   /** Returns null if the step of a host covers the address. */
   #planAddress(address: string): Step | null {
-    const owner = this.#owners.get(address);
+    const owner = this.#actualOwners.get(address);
     const isReleased = owner !== undefined && this.#isReleased(address, owner);
-    if (this.#claims.has(address) || (owner && !isReleased && this.#definition.hosts.has(owner.name)))
+    if (this.#desiredOwners.has(address) || (owner && !isReleased && this.#desired.hosts.has(owner.name)))
       return null;
-    const found = this.#alone(address);
+    const found = this.#addressAsHost(address);
     const before = isReleased ? { ...found, clients: [{ address, ...NO_GRANT }], conditions: [] } : found;
-    const grant = withParts(firstGrant(before), this.#definition.addresses.get(address));
+    const grant = mergeGrant(firstGrant(before), this.#desired.addresses.get(address));
     const phase = isEmpty(firstGrant(before)) && !forbids(grant) ? PHASE.addition : PHASE.access;
     return stepOf(phase, planChange({ before, clients: [{ address, ...grant }] }));
   }
 
   /** Whether the files state only the addresses of a host, and it has them. Most rows of a table are like that. */
-  #isSettled(name: string, { addresses, network: _, ...others }: HostDefinition): boolean {
-    const record = this.#present.hosts.get(name);
+  #isUnchanged(name: string, { addresses, network: _, ...others }: DesiredHost): boolean {
+    const record = this.#actual.hosts.get(name);
     return (
       addresses !== undefined &&
       addresses.length > 0 &&
       addresses.join() === record?.addresses.join() &&
       Object.values(others).every((part) => part === undefined) &&
-      !addresses.some((address) => this.#definition.addresses.has(address)) &&
+      !addresses.some((address) => this.#desired.addresses.has(address)) &&
       !this.#isInPruned(record.networks)
     );
   }
 
-  #planHost(name: string, wanted: HostDefinition): Step {
-    const record = this.#present.hosts.get(name) ?? null;
+  #planHost(name: string, wanted: DesiredHost): Step {
+    const record = this.#actual.hosts.get(name) ?? null;
     const before: Host = record
       ? hostOf(record, 0)
       : { name, clients: [], record, isEarlier: false, conditions: [unchanged('host', `/${name}`, false)] };
     const start = record ? undefined : fromStored(unruledGrant(name));
-    const edit = (grant: Grant) => withParts(grant, wanted);
-    const isKept = (address: string) => !this.#claims.has(address) && !this.#definition.shared.has(address);
+    const edit = (grant: Grant) => mergeGrant(grant, wanted);
+    const isKept = (address: string) =>
+      !this.#desiredOwners.has(address) && !this.#desired.shared.has(address);
     const addresses = wanted.addresses ?? record?.addresses.filter(isKept) ?? [];
     const clients = addresses.map((address) => {
-      const present =
+      const actual =
         before.clients.find((one) => one.address === address) ??
         start ??
         grantForNext(before, networkNameOf(address));
       return {
         address,
-        ...withParts(edit(present), this.#definition.addresses.get(address)),
+        ...mergeGrant(edit(actual), this.#desired.addresses.get(address)),
       };
     });
     const { owners, releases } = this.#takeAddresses(name, addresses);
@@ -230,10 +230,10 @@ export class HostPlanner {
    * Warns if several rows of a table become one host. `host list` prints one row for each address, so there is no
    * warning if the rows differ only in addresses that the host already has.
    */
-  #warnOfMerge(name: string, { addresses = [] }: HostDefinition): void {
-    const merge = this.#definition.merges.get(name);
+  #warnOfMerge(name: string, { addresses = [] }: DesiredHost): void {
+    const merge = this.#desired.merges.get(name);
     if (merge === undefined) return;
-    const isKnown = merge.isPlain && addresses.every((one) => this.#owners.get(one)?.name === name);
+    const isKnown = merge.isPlain && addresses.every((one) => this.#actualOwners.get(one)?.name === name);
     if (!isKnown) this.warnings.push(merge.warning);
   }
 
@@ -241,20 +241,20 @@ export class HostPlanner {
    * Warns if a row replaces all addresses of an existing host. Another table, such as another tenant's, may have used
    * this name for another machine.
    */
-  #warnOfOtherMachine(name: string, { addresses }: HostDefinition): void {
-    if (!this.#definition.tableHosts.has(name) || addresses === undefined) return;
-    const present =
-      this.#present.hosts.get(name)?.addresses.filter((one) => !this.#definition.shared.has(one)) ?? [];
-    if (present.length === 0 || present.some((one) => addresses.includes(one))) return;
-    const text = `${name} exists with ${present[0]}, and keeps none of its addresses; if this row is another machine, it would read that host's data, so give it its own name`;
-    this.warnings.push(this.#definition.origins.locate(`hosts/${name}`, text));
+  #warnOfOtherMachine(name: string, { addresses }: DesiredHost): void {
+    if (!this.#desired.tableHosts.has(name) || addresses === undefined) return;
+    const actual =
+      this.#actual.hosts.get(name)?.addresses.filter((one) => !this.#desired.shared.has(one)) ?? [];
+    if (actual.length === 0 || actual.some((one) => addresses.includes(one))) return;
+    const text = `${name} exists with ${actual[0]}, and keeps none of its addresses; if this row is another machine, it would read that host's data, so give it its own name`;
+    this.warnings.push(this.#desired.locations.locate(`hosts/${name}`, text));
   }
 
   /**
    * Returns the settings that put a host into the network of its table. Without `--take-over`, it refuses a host that
    * exists in another network: tenants use the same names, so that host may be another machine.
    */
-  #enterNetwork({ network, addresses }: HostDefinition, record: ManagedHost | null): HostSettings {
+  #enterNetwork({ network, addresses }: DesiredHost, record: ManagedHost | null): HostSettings {
     if (network === undefined) return {};
     const named = new Set([network, ...(addresses ?? []).map(networkNameOf)]);
     if (record?.networks.some((one) => named.has(one))) return {};
@@ -279,14 +279,15 @@ export class HostPlanner {
     const owners = new Map<string, Host>();
     const releases: Step['operations'][number][] = [];
     for (const address of addresses) {
-      const owner = this.#owners.get(address);
+      const owner = this.#actualOwners.get(address);
       if (owner?.name === name) continue;
-      if (owner === undefined && (!this.#present.unnamed.has(address) || this.#isPrunedAddress(address)))
+      if (owner === undefined && (!this.#actual.unnamed.has(address) || this.#isPrunedAddress(address)))
         continue;
       // The release is harmless if an earlier part of the plan has already freed the address.
       if (owner !== undefined && this.#isReleased(address, owner))
         releases.push({ delete: targetOf('/v1/hosts', `/${owner.name}/addresses/${address}`) });
-      else if (this.#options.takesOver) owners.set(address, owner ? hostOf(owner, 0) : this.#alone(address));
+      else if (this.#options.takesOver)
+        owners.set(address, owner ? hostOf(owner, 0) : this.#addressAsHost(address));
       else {
         const holder = owner === undefined ? 'has a mapping or rules already' : `belongs to ${owner.name}`;
         this.#refuse(name, `${address} ${holder}; to give it to ${name}, add --take-over`);
@@ -295,19 +296,18 @@ export class HostPlanner {
     return { owners, releases };
   }
 
-  #planBoot(name: string, { cloudInit }: HostDefinition, record: ManagedHost | null): BootChange | null {
-    const isPruned =
-      !this.#definition.exclude.includes(CLOUD_INIT) && this.#isInPruned(record?.networks ?? []);
+  #planBoot(name: string, { cloudInit }: DesiredHost, record: ManagedHost | null): BootChange | null {
+    const isPruned = !this.#desired.exclude.includes(CLOUD_INIT) && this.#isInPruned(record?.networks ?? []);
     if (cloudInit === undefined && !isPruned) return null;
     const files = [...(cloudInit ?? [])];
     const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
       new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
-    const present = summaries(this.#present.bootFiles.get(name) ?? []);
-    const differences = differencesBetween(present, summaries(files), (file) => fileOf(name, file));
+    const actual = summaries(this.#actual.bootFiles.get(name) ?? []);
+    const differences = differencesBetween(actual, summaries(files), (file) => fileOf(name, file));
     if (differences.length === 0) return null;
     for (const { place, to } of differences)
       if (to === null && cloudInit === undefined)
-        this.#definition.expectRead(`/${CLOUD_INIT}/${name}`, `the ${place}`);
+        this.#desired.expectRead(`/${CLOUD_INIT}/${name}`, `the ${place}`);
     const encoded = files.map(([file, bytes]) => [file, { base64: bytes.toString('base64') }]);
     return { differences, cloudInit: Object.fromEntries(encoded), operations: [], warnings: [] };
   }
@@ -337,10 +337,10 @@ function changedSettings(
   { networks, ...others }: HostSettings,
   { record, addresses }: { readonly record: ManagedHost | null; readonly addresses: readonly string[] },
 ): HostSettings {
-  const present = new Map(Object.entries(settingsOfHost(record)));
+  const actual = new Map(Object.entries(settingsOfHost(record)));
   return {
     ...Object.fromEntries(
-      Object.entries(others).filter(([member, value]) => !isDeepStrictEqual(value, present.get(member))),
+      Object.entries(others).filter(([member, value]) => !isDeepStrictEqual(value, actual.get(member))),
     ),
     ...(networks && { networks: [...new Set([...networks, ...addresses.map(networkNameOf)])].sort() }),
   };

@@ -5,10 +5,10 @@ import { grantOf, NO_GRANT } from '../../shared/grant.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { type Definition, withParts } from '../definition/definition.ts';
+import { type DesiredState, mergeGrant } from '../definition/definition.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
-import { type Present, readPresent, rootsOf } from './present.ts';
+import { type ActualState, readActualState, rootsOf } from './present.ts';
 import { batchOf, fitsOneWrite, followsPart, joined, PHASE, partsOf, type Step } from './steps.ts';
 
 // A plan is the list of writes that take the cluster from its actual state to the desired one. Each write is a part. A
@@ -36,12 +36,12 @@ export interface Part {
    * operation in the batch, or null if the refusal names no operation.
    */
   readonly split: (position: number | null) => {
-    readonly refused: Refused | null;
+    readonly refused: RefusedStep | null;
     readonly rest: Part | null;
   };
 }
 
-export type Refused = Pick<Step, 'differences' | 'subject'>;
+export type RefusedStep = Pick<Step, 'differences' | 'subject'>;
 
 export interface Plan {
   readonly version: number;
@@ -53,16 +53,16 @@ export interface Plan {
  * Reads the cluster, and plans the writes that give it the desired state. Throws a CommandError if the two conflict.
  */
 export async function makePlan(
-  definition: Definition,
+  desired: DesiredState,
   options: PlanOptions,
   session: ManageSession,
 ): Promise<Plan> {
-  const { data, hosts, addresses, ranges, networks, isTable } = definition;
-  expectUsableSessions(definition);
+  const { data, hosts, addresses, ranges, networks, isTable } = desired;
+  expectUsableSessions(desired);
   const paths = options.prune.filter((one) => one.startsWith('/'));
   const pruned = new Set(options.prune.filter((one) => !one.startsWith('/')));
   const prunedRecords = isTable ? new Set<string>() : pruned;
-  const interest = {
+  const scope = {
     roots: rootsOf(function* () {
       yield* data.values.keys();
       yield* data.lists;
@@ -74,10 +74,10 @@ export async function makePlan(
     wantsBootFiles: (name: string) =>
       hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && prunedRecords.size > 0),
   };
-  const present = await readPresent(interest, session);
-  const planner = new HostPlanner(definition, present, { prune: pruned, takesOver: options.takesOver });
-  const records = [...planner.plan(), ...planRanges(definition, present, prunedRecords)];
-  const dataAt = await planData(definition, present, paths, session);
+  const actual = await readActualState(scope, session);
+  const planner = new HostPlanner(desired, actual, { prune: pruned, takesOver: options.takesOver });
+  const records = [...planner.plan(), ...planRanges(desired, actual, prunedRecords)];
+  const dataAt = await planData(desired, actual, paths, session);
   const stepsAt = (depth: number) => withData(records, dataAt(depth));
   let steps = stepsAt(2);
   // Whole top branches need fewer operations and conditions, which may let the plan fit one write.
@@ -88,9 +88,9 @@ export async function makePlan(
   const batches = partsOf(steps).map((part, i, all) =>
     batchPart(part, session, followsPart(all[i - 1] ?? [])),
   );
-  const { written, removed } = planNetworks(definition, present, prunedRecords, session);
+  const { written, removed } = planNetworks(desired, actual, prunedRecords, session);
   return {
-    version: present.version,
+    version: actual.version,
     parts: [...written, ...batches, ...removed],
     warnings: planner.warnings,
   };
@@ -128,12 +128,12 @@ function batchPart(
  * Refuses a host that requires session tokens in a network with Neutron's proxy. The cluster's preview can't find this
  * conflict, because the settings of a network and the hosts are separate writes.
  */
-function expectUsableSessions({ hosts, networks, origins }: Definition): void {
+function expectUsableSessions({ hosts, networks, locations }: DesiredState): void {
   for (const [name, { addresses = [], settings }] of hosts) {
     const network = addresses.map(networkNameOf).find((one) => networks.get(one)?.neutron);
     if (network !== undefined && settings?.session === 'required')
       throw new CommandError(
-        origins.locate(
+        locations.locate(
           `hosts/${name}`,
           `${name} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them`,
         ),
@@ -156,23 +156,23 @@ function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
   return [...[...data.values()].flat(), ...steps];
 }
 
-function planRanges(definition: Definition, present: Present, prune: ReadonlySet<string>): Step[] {
-  const { ranges } = definition;
+function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlySet<string>): Step[] {
+  const { ranges } = desired;
   const names = new Set([
     ...ranges.keys(),
-    ...[...present.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
+    ...[...actual.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
   ]);
   // A longer prefix can exclude a part of a shorter one, so it comes first.
   const bitsOf = (range: string) => Number(range.split(/[/@]/)[1]);
   return [...names]
     .sort((a, b) => bitsOf(b) - bitsOf(a))
     .flatMap((range) => {
-      const [found, wanted] = [present.ranges.get(range), ranges.get(range)];
-      if (wanted === undefined) definition.expectRead(`/ranges/${range}`, `the range ${range}`);
+      const [found, wanted] = [actual.ranges.get(range), ranges.get(range)];
+      if (wanted === undefined) desired.expectRead(`/ranges/${range}`, `the range ${range}`);
       const grant = found === undefined ? null : grantOf(found);
       const plan = planRange(
         { range, grant, version: 0 },
-        wanted ? withParts(grant ?? NO_GRANT, wanted) : null,
+        wanted ? mergeGrant(grant ?? NO_GRANT, wanted) : null,
       );
       // Even a new or a removed range can restrict: it decides which other range serves its addresses.
       const step = { ...stepOf(wanted ? PHASE.access : PHASE.removal, plan), subject: `ranges/${range}` };
@@ -185,20 +185,20 @@ function planRanges(definition: Definition, present: Present, prune: ReadonlySet
 
 /** A batch can't contain the settings of networks, so each is a write of its own. */
 function planNetworks(
-  definition: Definition,
-  present: Present,
+  desired: DesiredState,
+  actual: ActualState,
   prune: ReadonlySet<string>,
   { client, signal }: ManageSession,
 ) {
-  const { networks } = definition;
+  const { networks } = desired;
   const [written, removed]: [Part[], Part[]] = [[], []];
   for (const name of new Set([...networks.keys(), ...prune])) {
-    const [found, wanted] = [present.networks.get(name), networks.get(name)];
+    const [found, wanted] = [actual.networks.get(name), networks.get(name)];
     const { name: _, ...before } = found ?? { name };
     const after = { ...before, ...wanted };
     const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
     if (differences.length === 0) continue;
-    if (wanted === undefined) definition.expectRead(`/networks/${name}`, `the settings of ${name}`);
+    if (wanted === undefined) desired.expectRead(`/networks/${name}`, `the settings of ${name}`);
     const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });
     const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
     const preview = (reach?: boolean) =>

@@ -9,12 +9,12 @@ import type {
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { valueAbove } from '../data/selection.ts';
-import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../grants/level.ts';
 
 /**
  * Which parts of the cluster's state to read. `apply` reads only what its files concern, so it needs no other rights.
  */
-export interface Interest {
+export interface ReadScope {
   /** Paths of the data, none of which is below another. */
   readonly roots: readonly string[];
   readonly hosts: boolean;
@@ -27,7 +27,7 @@ export interface Interest {
  * The state that the cluster has, as far as it was read. `apply` compares it with the files, and `export` writes it
  * out.
  */
-export interface Present {
+export interface ActualState {
   /** The version of the first response. A condition with this version also notices changes made during the reading. */
   readonly version: number;
   /** The paths of the data that were read: the requested roots, and the path of any value found above an empty root. */
@@ -45,7 +45,7 @@ const PARALLEL_READS = 8;
 /** With more roots than this, reading whole top-level branches is quicker. */
 const MAX_ROOTS = 200;
 
-export async function readPresent(interest: Interest, session: ManageSession): Promise<Present> {
+export async function readActualState(scope: ReadScope, session: ManageSession): Promise<ActualState> {
   const { client, signal } = session;
   let version = 0;
   let count = 0;
@@ -68,14 +68,14 @@ export async function readPresent(interest: Interest, session: ManageSession): P
     nameOf: (item: Item) => string,
   ) => {
     const found = new Map<string, Item>();
-    if (isWanted && (await unlessEarlier(each(items, (item) => found.set(nameOf(item), item)))) === null)
+    if (isWanted && (await nullBelowLevel3(each(items, (item) => found.set(nameOf(item), item)))) === null)
       throw needsUpgrade('reading hosts, ranges and networks');
     return found;
   };
   const readData = async () => {
     const values = new Map<string, string>();
-    const roots = new Set(interest.roots);
-    for (const root of interest.roots) {
+    const roots = new Set(scope.roots);
+    for (const root of scope.roots) {
       const { size } = values;
       await each(client.data.leaves(root, { signal }), ([path, value]) => values.set(path, value));
       for (const [path, value] of values.size === size ? await valueAbove(client, root, signal) : [])
@@ -88,12 +88,12 @@ export async function readPresent(interest: Interest, session: ManageSession): P
     return { roots, values };
   };
   const readRecords = async () => {
-    const hosts = await byName(interest.hosts, client.hosts.list({ signal }), ({ name }) => name);
-    const unnamed = await byName(interest.hosts, client.clients.list({ signal }), ({ address }) => address);
-    const ranges = await byName(interest.ranges, client.ranges.list({ signal }), ({ range }) => range);
-    const networks = await byName(interest.networks, client.networks.list({ signal }), ({ name }) => name);
+    const hosts = await byName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
+    const unnamed = await byName(scope.hosts, client.clients.list({ signal }), ({ address }) => address);
+    const ranges = await byName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
+    const networks = await byName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
     const bootFiles = await readBootFiles(
-      [...hosts.values()].filter(({ name }) => interest.wantsBootFiles(name)),
+      [...hosts.values()].filter(({ name }) => scope.wantsBootFiles(name)),
       session,
     );
     return { hosts, unnamed, ranges, networks, bootFiles };
@@ -111,7 +111,7 @@ export async function readPresent(interest: Interest, session: ManageSession): P
 async function readBootFiles(
   hosts: ManagedHost[],
   { client, signal }: ManageSession,
-): Promise<Present['bootFiles']> {
+): Promise<ActualState['bootFiles']> {
   const found = new Map<string, Map<BootFile, Uint8Array>>();
   const work = async (): Promise<void> => {
     for (let host = hosts.pop(); host !== undefined; host = hosts.pop())

@@ -6,21 +6,21 @@ import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../
 import { joinReach } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
 import { EXIT, statusOf } from '../command/command-error.ts';
-import { type Previewed, previewed } from '../command/preview.ts';
+import { awaitPreview, type PreviewResult } from '../command/preview.ts';
 import { hideProgress, partProgress } from '../command/progress.ts';
-import { type Forecast, forecastOf } from '../command/reach.ts';
+import { type ReachReport, reachReportOf } from '../command/reach.ts';
 import { NO_UNDO, type WriteFlags } from '../command/write.ts';
-import { CLOUD_INIT, type Definition } from '../definition/definition.ts';
-import { MAX_REFUSALS, type Origins, refusalOf } from '../definition/origins.ts';
-import { reviewBootFiles } from './boot-review.ts';
-import type { Part, Plan, Refused } from './plan.ts';
+import { CLOUD_INIT, type DesiredState } from '../definition/definition.ts';
+import { MAX_REFUSALS, refusalOf, type SourceLocations } from '../definition/origins.ts';
+import { checkBootFiles } from './boot-review.ts';
+import type { Part, Plan, RefusedStep } from './plan.ts';
 
 export interface PlanPreview {
   readonly changes: readonly Difference[];
   readonly warnings: readonly string[];
   /** The warnings exactly as the node worded them. The writes return them again, and they must not be printed twice. */
   readonly reported: readonly string[];
-  readonly forecast: Forecast;
+  readonly reachReport: ReachReport;
 }
 
 /**
@@ -29,50 +29,50 @@ export interface PlanPreview {
  */
 export async function previewPlan(
   plan: Plan,
-  definition: Definition,
+  desired: DesiredState,
   flags: WriteFlags,
 ): Promise<PlanPreview> {
   const { parts } = plan;
-  const boot = reviewBootFiles(definition, plan);
+  const boot = checkBootFiles(desired, plan);
   const changes = parts.flatMap((part) => part.differences);
-  let places: Set<string> | undefined;
+  let listed: Set<string> | undefined;
   const reported = new Set<string>();
-  const trial = new Trial(definition.origins, flags, boot.refusals);
-  let forecast: Forecast = {};
+  const runner = new PreviewRunner(desired.locations, flags, boot.refusals);
+  let reachReport: ReachReport = {};
   const show = partProgress('checking');
   let early: Promise<WritePreview | null> | undefined;
   try {
     for (const [i, part] of parts.entries()) {
-      if (trial.isOver) break;
+      if (runner.isOver) break;
       show(i, parts.length);
       // Sends the next part early, so that the node can parse it while it previews this one.
-      const [asking, next] = [early ?? trial.ask(part), parts[i + 1]];
-      early = next && markHandled(trial.ask(next));
-      const { preview, warnings } = await trial.run(part, asking, { isFirst: i === 0 });
-      forecast = joinForecasts(forecast, preview ?? {});
-      for (const warning of withoutFilledTargets(preview ?? { warnings }, definition)) reported.add(warning);
+      const [asking, next] = [early ?? runner.ask(part), parts[i + 1]];
+      early = next && markHandled(runner.ask(next));
+      const { preview, warnings } = await runner.run(part, asking, { isFirst: i === 0 });
+      reachReport = joinReachReports(reachReport, preview ?? {});
+      for (const warning of withoutFilledTargets(preview ?? { warnings }, desired)) reported.add(warning);
       if (flags.dry_run && preview?.undo === false) reported.add(NO_UNDO);
       if (preview === null || preview.changes.length + (preview.records?.length ?? 0) === 0) continue;
-      places ??= new Set(changes.map(({ place }) => place));
-      for (const change of unplanned(places, preview)) {
+      listed ??= new Set(changes.map(({ place }) => place));
+      for (const change of unplanned(listed, preview)) {
         changes.push(change);
-        places.add(change.place);
+        listed.add(change.place);
       }
     }
   } finally {
     hideProgress();
   }
-  if (trial.refusals.size > 0) throw refusalOf([...trial.refusals].map(printable), trial.exitCode);
+  if (runner.refusals.size > 0) throw refusalOf([...runner.refusals].map(printable), runner.exitCode);
   const warnings = [...boot.warnings, ...[...reported].filter((warning) => !boot.covers(warning))];
-  return { changes, warnings, reported: [...reported], forecast };
+  return { changes, warnings, reported: [...reported], reachReport };
 }
 
 const MAX_EFFECTS = 20;
 
-function joinForecasts(one: Forecast, other: Forecast): Forecast {
+function joinReachReports(one: ReachReport, other: ReachReport): ReachReport {
   const reach = joinReach(one.reach, other.reach);
   const effects = [...(one.effects ?? []), ...(other.effects ?? [])];
-  return forecastOf({
+  return reachReportOf({
     ...(reach && { reach }),
     effects: effects.slice(0, MAX_EFFECTS),
     effectsTruncated: Boolean(one.effectsTruncated || other.effectsTruncated) || effects.length > MAX_EFFECTS,
@@ -83,7 +83,7 @@ function joinForecasts(one: Forecast, other: Forecast): Forecast {
  * Drops the warnings about empty mapping targets that the plan fills. The node previews each part alone on the present
  * state, so it does not see the data of the other parts.
  */
-function withoutFilledTargets(warned: Warned, { data }: Definition): string[] {
+function withoutFilledTargets(warned: Warned, { data }: DesiredState): string[] {
   const isFilled = (target: string) => [...data.values.keys()].some((path) => isAtOrBelow(path, target));
   return warningsExcept(
     warned,
@@ -91,27 +91,27 @@ function withoutFilledTargets(warned: Warned, { data }: Definition): string[] {
   );
 }
 
-const NO_PREVIEW: Previewed = { preview: null, warnings: [] };
+const NO_PREVIEW: PreviewResult = { preview: null, warnings: [] };
 
 /**
  * Previews parts and collects their refusals. A node names only the first refusal of a write, so the write is previewed
  * again without the refused step.
  */
-class Trial {
+class PreviewRunner {
   readonly refusals: Set<string>;
   exitCode: number = EXIT.failed;
-  readonly #origins: Origins;
+  readonly #locations: SourceLocations;
   readonly #flags: WriteFlags;
-  #refusedTrials = 0;
+  #refusedPreviews = 0;
 
-  constructor(origins: Origins, flags: WriteFlags, refusals: readonly string[]) {
+  constructor(locations: SourceLocations, flags: WriteFlags, refusals: readonly string[]) {
     this.refusals = new Set(refusals);
-    this.#origins = origins;
+    this.#locations = locations;
     this.#flags = flags;
   }
 
   get isOver(): boolean {
-    return this.#refusedTrials > MAX_REFUSALS;
+    return this.#refusedPreviews > MAX_REFUSALS;
   }
 
   ask(part: Part): Promise<WritePreview | null> {
@@ -126,14 +126,14 @@ class Trial {
     part: Part,
     asking: Promise<WritePreview | null>,
     { isFirst }: { readonly isFirst: boolean },
-  ): Promise<Previewed> {
+  ): Promise<PreviewResult> {
     try {
-      return await previewed(asking, this.#flags);
+      return await awaitPreview(asking, this.#flags);
     } catch (error) {
       const status = statusOf(error);
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
       const { refused, rest } = part.split(operationOf(error));
-      const text = refused === null ? withoutOperation(error) : locate(error, refused, this.#origins);
+      const text = refused === null ? withoutOperation(error) : locate(error, refused, this.#locations);
       if (status === 409 && !isFirst)
         return {
           preview: null,
@@ -141,7 +141,7 @@ class Trial {
         };
       if (status === 409) this.exitCode = EXIT.conflict;
       this.refusals.add(text);
-      this.#refusedTrials += 1;
+      this.#refusedPreviews += 1;
       return rest === null || this.isOver
         ? NO_PREVIEW
         : await this.run(rest, this.ask(rest), { isFirst: false });
@@ -150,17 +150,17 @@ class Trial {
 }
 
 /** Prefixes a refusal with the source location of the value, the boot file or the item that it is about. */
-function locate(error: Error, { differences, subject }: Refused, origins: Origins): string {
+function locate(error: Error, { differences, subject }: RefusedStep, locations: SourceLocations): string {
   const reason = withoutOperation(error);
   const { path, file: name } = detailsOf(error) ?? {};
   const written = differences.filter(({ to }) => to !== null);
   for (const { kind, place, file } of written) {
     if (file !== undefined && file.name === name)
-      return origins.locateFile({ folder: `${CLOUD_INIT}/${file.host}`, name }, reason);
-    if (kind === 'data' && place === path) return origins.locate(place, reason);
+      return locations.locateFile({ folder: `${CLOUD_INIT}/${file.host}`, name }, reason);
+    if (kind === 'data' && place === path) return locations.locate(place, reason);
   }
-  if (subject !== undefined) return origins.locate(subject, reason);
+  if (subject !== undefined) return locations.locate(subject, reason);
   // Data are refused only for their size, so the largest value is the likeliest cause.
   const sizeOf = ({ place, to }: Difference) => place.length + (to?.length ?? 0);
-  return origins.locate(written.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.place ?? '', reason);
+  return locations.locate(written.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.place ?? '', reason);
 }

@@ -27,7 +27,7 @@ export interface Step {
   readonly operations: readonly (BatchOperation | BatchPatch)[];
 }
 
-interface Budget {
+interface WriteLimits {
   readonly conditions: number;
   readonly values: number;
   readonly bytes: number;
@@ -36,12 +36,12 @@ interface Budget {
 /** The maximum number of conditions in a batch, and of operations. */
 const MAX_ITEMS = 1000;
 /** The limits for a plan that is a single write: the default limits of a node, with a margin for the conditions. */
-const ONE_WRITE: Budget = { conditions: MAX_ITEMS, values: 100_000, bytes: 7 * 1024 * 1024 };
+const ONE_WRITE: WriteLimits = { conditions: MAX_ITEMS, values: 100_000, bytes: 7 * 1024 * 1024 };
 /**
  * The limits for each part of a larger plan. A part is small enough not to delay other writers, and leaves one
  * condition free for `followsPart`.
  */
-export const ONE_PART: Budget = { conditions: MAX_ITEMS - 1, values: 20_000, bytes: 2 * 1024 * 1024 };
+export const ONE_PART: WriteLimits = { conditions: MAX_ITEMS - 1, values: 20_000, bytes: 2 * 1024 * 1024 };
 
 export function fitsOneWrite(steps: readonly Step[]): boolean {
   return steps.length <= MAX_ITEMS && pack(steps, ONE_WRITE).length <= 1;
@@ -53,7 +53,7 @@ export function partsOf(steps: readonly Step[]): Step[][] {
   return pack(ordered, fitsOneWrite(steps) ? ONE_WRITE : ONE_PART);
 }
 
-function pack(steps: readonly Step[], budget: Budget): Step[][] {
+function pack(steps: readonly Step[], budget: WriteLimits): Step[][] {
   const limits = [budget.conditions, MAX_ITEMS, budget.values, budget.bytes];
   const parts: Step[][] = [];
   let used: number[] = [];

@@ -57,7 +57,7 @@ export async function writeParts(
     }
     return results;
   } catch (error) {
-    throw explain(error, results, signal.aborted);
+    throw explainFailure(error, results, signal.aborted);
   } finally {
     hideProgress();
   }
@@ -81,7 +81,11 @@ function isWithin(plan: Plan, approved: Plan): boolean {
 }
 
 /** Adds to an error how far the plan got. */
-export function explain(error: unknown, results: readonly WriteResult[], isInterrupted: boolean): unknown {
+export function explainFailure(
+  error: unknown,
+  results: readonly WriteResult[],
+  isInterrupted: boolean,
+): unknown {
   if (!(error instanceof Error)) return error;
   const done = `${plural(results.length, 'write')} got through, up to version ${results.at(-1)?.version}; run the command again for the rest`;
   // The write that was under way can still take effect.

@@ -6,7 +6,7 @@ import { StoreError } from '@metad/kv-store';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError } from '../command/command-error.ts';
 
-export interface PlacedFile {
+export interface TargetFile {
   readonly name: string;
   readonly bytes: number;
 }
@@ -17,11 +17,11 @@ export interface PlacedFile {
  *
  * Only metadctl talks to a backup target. So no node holds the key of a bucket, and a slow bucket delays no node.
  */
-export interface Place {
+export interface BackupTarget {
   /** An absolute path or a URL. It ends in `/`. */
   readonly location: string;
   /** Lists the files whose names start with `beginning`. */
-  list(beginning: string): Promise<PlacedFile[]>;
+  list(beginning: string): Promise<TargetFile[]>;
   /**
    * Stores a file, and resolves to its size. The file appears completely and durably, or not at all. Voters rely on
    * that when they back up to one target without a lock.
@@ -65,7 +65,11 @@ export async function syncFolder(folder: string): Promise<void> {
 }
 
 /** Runs `action`, and turns an error of the file system into a CommandError that names `file`. */
-export async function inFile<T>(file: string, action: () => T | Promise<T>, verb = 'write'): Promise<T> {
+export async function withFileErrors<T>(
+  file: string,
+  action: () => T | Promise<T>,
+  verb = 'write',
+): Promise<T> {
   try {
     return await action();
   } catch (error) {

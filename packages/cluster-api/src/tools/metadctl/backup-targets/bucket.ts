@@ -3,8 +3,8 @@ import { PassThrough, type Readable } from 'node:stream';
 import { StoreError } from '@metad/kv-store';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { inFile, type Place, type PlacedFile, writePrivately } from './backup-target.ts';
-import { askS3, documentOf, explain, S3Refusal, textsIn } from './s3-request.ts';
+import { type BackupTarget, type TargetFile, withFileErrors, writePrivately } from './backup-target.ts';
+import { describeConnectionError, documentOf, requestS3, S3Refusal, textsIn } from './s3-request.ts';
 import { readS3Settings, type S3Settings } from './s3-settings.ts';
 
 /** S3's limit for one PUT. There is no multipart upload. */
@@ -16,7 +16,7 @@ const MAX_PAGES = 200;
 const NO_S3 = 'check that AWS_ENDPOINT_URL is an S3 endpoint';
 
 /** A backup target that is a prefix in an S3 bucket. It is treated as a folder, whether or not it ends in `/`. */
-export class Bucket implements Place {
+export class Bucket implements BackupTarget {
   readonly location: string;
   readonly #prefix: string;
   readonly #server: { readonly settings: S3Settings; readonly signal: AbortSignal };
@@ -40,13 +40,13 @@ export class Bucket implements Place {
     this.#server = { settings: readS3Settings(bucket, process.env), signal };
   }
 
-  async list(beginning: string): Promise<PlacedFile[]> {
+  async list(beginning: string): Promise<TargetFile[]> {
     const failure = `cannot list ${this.location}`;
     const first = { 'list-type': '2', prefix: this.#prefix + beginning, delimiter: '/' };
-    const files: PlacedFile[] = [];
+    const files: TargetFile[] = [];
     let query: Readonly<Record<string, string>> = first;
     for (let pages = 0; pages < MAX_PAGES; pages += 1) {
-      const page = await askS3(this.#server, { method: 'GET', key: '', query, failure }, documentOf);
+      const page = await requestS3(this.#server, { method: 'GET', key: '', query, failure }, documentOf);
       if (!page.includes('</ListBucketResult>'))
         throw new CommandError(`${failure}: the answer is no listing; ${NO_S3}`);
       files.push(...this.#filesIn(page, first.prefix));
@@ -60,7 +60,7 @@ export class Bucket implements Place {
     );
   }
 
-  #filesIn(page: string, beginning: string): PlacedFile[] {
+  #filesIn(page: string, beginning: string): TargetFile[] {
     return page
       .split('<Contents>')
       .slice(1)
@@ -91,9 +91,9 @@ export class Bucket implements Place {
       }
     }
     return withTemporaryCopy({ name }, async (file) => {
-      await inFile(file, () => writePrivately(file, measured()));
+      await withFileErrors(file, () => writePrivately(file, measured()));
       const body = { file, bytes, sha256: sha256.digest('hex'), md5: md5.digest('base64') };
-      await askS3(
+      await requestS3(
         this.#server,
         { method: 'PUT', key: this.#prefix + name, body, failure },
         async (response) => {
@@ -110,7 +110,7 @@ export class Bucket implements Place {
   async remove(name: string): Promise<void> {
     const failure = `cannot remove ${this.location}${name}`;
     try {
-      await askS3(this.#server, { method: 'DELETE', key: this.#prefix + name, failure }, documentOf);
+      await requestS3(this.#server, { method: 'DELETE', key: this.#prefix + name, failure }, documentOf);
     } catch (error) {
       if (!(error instanceof S3Refusal && error.code === 'NoSuchKey')) throw error;
     }
@@ -119,10 +119,10 @@ export class Bucket implements Place {
   async read(name: string): Promise<Readable> {
     const failure = `cannot read ${this.location}${name}`;
     const request = { method: 'GET', key: this.#prefix + name, failure } as const;
-    const response = await askS3(this.#server, request, (arrived) => arrived);
+    const response = await requestS3(this.#server, request, (arrived) => arrived);
     const body = new PassThrough().once('close', () => response.destroy());
     response.on('error', (error) =>
-      body.destroy(new StoreError('io', `${failure}: ${explain(error)}; try again`)),
+      body.destroy(new StoreError('io', `${failure}: ${describeConnectionError(error)}; try again`)),
     );
     return response.pipe(body);
   }

@@ -3,10 +3,16 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { createDirectory } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
-import { inFile, type Place, type PlacedFile, syncFolder, writePrivately } from './backup-target.ts';
+import {
+  type BackupTarget,
+  syncFolder,
+  type TargetFile,
+  withFileErrors,
+  writePrivately,
+} from './backup-target.ts';
 
 /** A backup target that is a folder in the file system. A file is written under a temporary name, and then renamed. */
-export class Folder implements Place {
+export class Folder implements BackupTarget {
   readonly location: string;
 
   constructor(path: string) {
@@ -18,7 +24,7 @@ export class Folder implements Place {
     createDirectory(resolve(this.location), 'the folder');
   }
 
-  list(beginning: string): Promise<PlacedFile[]> {
+  list(beginning: string): Promise<TargetFile[]> {
     const read = async () =>
       (await readdir(this.location))
         .filter((name) => name.startsWith(beginning))
@@ -27,13 +33,13 @@ export class Folder implements Place {
           const stats = statSync(this.location + name, { throwIfNoEntry: false });
           return stats?.isFile() ? [{ name, bytes: stats.size }] : [];
         });
-    return inFile(this.location, read, 'list');
+    return withFileErrors(this.location, read, 'list');
   }
 
   store(name: string, content: AsyncIterable<Uint8Array>): Promise<number> {
     const file = this.location + name;
     return withTemporaryCopy({ name, parent: this.location }, (part) =>
-      inFile(file, async () => {
+      withFileErrors(file, async () => {
         await writePrivately(part, content);
         const { size } = statSync(part);
         await rename(part, file);
@@ -45,6 +51,6 @@ export class Folder implements Place {
 
   remove(name: string): Promise<void> {
     const file = this.location + name;
-    return inFile(file, () => rm(file, { force: true }), 'remove');
+    return withFileErrors(file, () => rm(file, { force: true }), 'remove');
   }
 }

@@ -29,7 +29,7 @@ export interface S3Request {
 
 /** The pauses before the second and the third attempt. */
 const RETRY_PAUSES_MS = [500, 2_000];
-const SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 /** How long to wait for `100 Continue` before sending the body anyway. A server need not send it. */
 const CONTINUE_MS = 1_000;
 /** The limit for an XML response. It is larger than a page of 1,000 keys of the greatest length. */
@@ -67,7 +67,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
  * Sends a signed request, and passes a successful response to `take`. Repeats both after a broken connection or a server
  * error. Follows no redirect. Rejects with a CommandError, unless aborted.
  */
-export async function askS3<T>(
+export async function requestS3<T>(
   { settings, signal }: { readonly settings: S3Settings; readonly signal: AbortSignal },
   request: S3Request,
   take: (response: IncomingMessage) => T | Promise<T>,
@@ -80,15 +80,18 @@ export async function askS3<T>(
       throw new S3Refusal(request.failure, response, await documentOf(response));
     } catch (error) {
       signal.throwIfAborted();
-      const pauseMs = isPassing(error) ? RETRY_PAUSES_MS[attempt] : undefined;
+      const pauseMs = isTransient(error) ? RETRY_PAUSES_MS[attempt] : undefined;
       if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
       else if (error instanceof CommandError) throw error;
-      else throw new CommandError(`${request.failure}: ${new URL(settings.base).origin}: ${explain(error)}`);
+      else
+        throw new CommandError(
+          `${request.failure}: ${new URL(settings.base).origin}: ${describeConnectionError(error)}`,
+        );
     }
   }
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (error instanceof S3Refusal)
     return [408, 429, 500, 502, 503, 504].includes(error.status) || error.code === 'RequestTimeout';
   return !(error instanceof CommandError) && !hasUnknownAuthority(error);
@@ -99,7 +102,7 @@ function hasUnknownAuthority(error: unknown): boolean {
 }
 
 /** Describes why a connection has failed. */
-export function explain(error: unknown): string {
+export function describeConnectionError(error: unknown): string {
   if (hasUnknownAuthority(error))
     return 'its certificate is from an unknown authority; name that in AWS_CA_BUNDLE';
   const { code } = Object(error);
@@ -133,14 +136,14 @@ async function send(settings: S3Settings, request: S3Request, signal: AbortSigna
   };
   const start = url.protocol === 'https:' ? httpsRequest : httpRequest;
   return new Promise((resolve, reject) => {
-    const outgoing = start(url, { method, headers, signal, ca: settings.ca, timeout: SILENCE_MS });
+    const outgoing = start(url, { method, headers, signal, ca: settings.ca, timeout: IDLE_TIMEOUT_MS });
     let response: IncomingMessage | undefined;
     outgoing.on('error', reject).once('response', (arrived) => {
       response = arrived;
       resolve(arrived);
     });
     outgoing.once('timeout', () =>
-      (response ?? outgoing).destroy(new Error(`no data for ${SILENCE_MS / 1000} s`)),
+      (response ?? outgoing).destroy(new Error(`no data for ${IDLE_TIMEOUT_MS / 1000} s`)),
     );
     if (body === undefined) outgoing.end();
     else sendBody(outgoing, body.file);

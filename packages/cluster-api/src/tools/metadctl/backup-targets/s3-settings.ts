@@ -21,16 +21,16 @@ const MAX_CA_BYTES = 1024 * 1024;
  * address may be metad itself, or a service with somebody else's keys.
  */
 export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settings {
-  const accessKeyId = word(env, 'AWS_ACCESS_KEY_ID');
-  const secretAccessKey = word(env, 'AWS_SECRET_ACCESS_KEY');
+  const accessKeyId = readVariable(env, 'AWS_ACCESS_KEY_ID');
+  const secretAccessKey = readVariable(env, 'AWS_SECRET_ACCESS_KEY');
   if (accessKeyId === undefined || secretAccessKey === undefined)
     throw invalid(
       'a bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; profiles and instance roles are not used',
     );
-  const region = word(env, 'AWS_REGION') ?? word(env, 'AWS_DEFAULT_REGION') ?? 'us-east-1';
+  const region = readVariable(env, 'AWS_REGION') ?? readVariable(env, 'AWS_DEFAULT_REGION') ?? 'us-east-1';
   if (!/^[\w-]{1,64}$/.test(region))
     throw invalid(`AWS_REGION: expected a name such as eu-central-1, not ${JSON.stringify(region)}`);
-  const sessionToken = word(env, 'AWS_SESSION_TOKEN');
+  const sessionToken = readVariable(env, 'AWS_SESSION_TOKEN');
   return {
     base: baseOf(bucket, region, env),
     region,
@@ -45,14 +45,14 @@ export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settin
  * Reads and trims a variable: a Kubernetes Secret that was made from a file often ends in a line break. The value may
  * be secret, so the error does not repeat it.
  */
-function word(env: NodeJS.ProcessEnv, name: string): string | undefined {
+function readVariable(env: NodeJS.ProcessEnv, name: string): string | undefined {
   const value = env[name]?.trim() || undefined;
   if (value === undefined || /^[!-~]{1,8192}$/.test(value)) return value;
   throw invalid(`${name}: expected up to 8192 visible ASCII characters without spaces`);
 }
 
 function baseOf(bucket: string, region: string, env: NodeJS.ProcessEnv): string {
-  const given = word(env, 'AWS_ENDPOINT_URL_S3') ?? word(env, 'AWS_ENDPOINT_URL');
+  const given = readVariable(env, 'AWS_ENDPOINT_URL_S3') ?? readVariable(env, 'AWS_ENDPOINT_URL');
   // An empty variable is probably a mistake in a template. It must not send the backup to Amazon.
   if (given === undefined && (env.AWS_ENDPOINT_URL ?? env.AWS_ENDPOINT_URL_S3) !== undefined)
     throw invalid('AWS_ENDPOINT_URL is empty; name the endpoint, or unset it for Amazon S3');
@@ -64,7 +64,7 @@ function baseOf(bucket: string, region: string, env: NodeJS.ProcessEnv): string 
   const root = url.pathname.replace(/\/?$/, '/');
   // Amazon's certificate does not cover a bucket name with dots.
   const usual = given === undefined && /^[a-z\d-]+$/.test(bucket) ? 'virtual' : 'path';
-  const style = word(env, 'AWS_S3_ADDRESSING_STYLE') ?? usual;
+  const style = readVariable(env, 'AWS_S3_ADDRESSING_STYLE') ?? usual;
   if (style === 'path') return `${url.origin}${root}${bucket}/`;
   if (style !== 'virtual')
     throw invalid(`AWS_S3_ADDRESSING_STYLE: expected path or virtual, not ${JSON.stringify(style)}`);

@@ -58,11 +58,11 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
   if (identities.length > MAX_IDENTITIES) throw new FileError(`--identity: at most ${MAX_IDENTITIES} keys`);
   const open = () => {
     const decrypter = new Decrypter();
-    for (const { key, place } of identities) {
+    for (const { key, location } of identities) {
       try {
         decrypter.addIdentity(key);
       } catch {
-        throw new FileError(`${place}: ${describeWrongIdentity(key)}`);
+        throw new FileError(`${location}: ${describeWrongIdentity(key)}`);
       }
     }
     return decrypter;
@@ -108,10 +108,10 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
   };
 }
 
-function readIdentities(file: string): { readonly key: string; readonly place: string }[] {
+function readIdentities(file: string): { readonly key: string; readonly location: string }[] {
   const identities = readUserText(file, MAX_IDENTITY_FILE_BYTES)
     .split(/\r\n?|\n/)
-    .map((line, at) => ({ key: line.trim(), place: `${nameOfFile(file)}:${at + 1}` }))
+    .map((line, at) => ({ key: line.trim(), location: `${nameOfFile(file)}:${at + 1}` }))
     // age-keygen writes the public key to the terminal, from where it may be copied with the rest.
     .filter(({ key }) => !/^(?:$|#|Public key: )/.test(key));
   if (identities.length > 0) return identities;

@@ -3,10 +3,10 @@ import { readDuration } from '@metad/metad-api/internal';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { removeAbandonedCopies } from '../../../common/backup-streams/temporary-copy.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
-import { inFile, isDirectory, isUrl } from '../backup-targets/backup-target.ts';
+import { isDirectory, isUrl, withFileErrors } from '../backup-targets/backup-target.ts';
 import { Folder } from '../backup-targets/folder.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -16,8 +16,8 @@ import {
 } from '../command/manage-command.ts';
 import { encrypterFor } from './age.ts';
 import { backUp } from './backup.ts';
-import { backUpToPlace } from './backup-to-target.ts';
-import { OBJECT_URL, placeAt, type SourceFlags } from './choose.ts';
+import { backUpToTarget } from './backup-to-target.ts';
+import { type BackupSourceFlags, OBJECT_URL, targetAt } from './choose.ts';
 import { type ListFlags, list } from './list.ts';
 import { type RestoreFlags, restore } from './restore.ts';
 import { verify } from './verify.ts';
@@ -49,8 +49,8 @@ function backupCommand(options: ProgramOptions): Command {
     )
     .option('--force', 'Replace the file if it exists')
     .option('--local', 'Save the state of this node as it is. This works without a majority')
-    .action((target: string, flags: BackupFlags, command: Command) =>
-      withClient(command, options, (session) => backUpTo(target, flags, session)),
+    .action((destination: string, flags: BackupFlags, command: Command) =>
+      withClient(command, options, (session) => backUpTo(destination, flags, session)),
     )
     .addHelpText('after', `${BACKUP_NOTES}${BUCKET_NOTES}`);
 }
@@ -64,7 +64,7 @@ interface BackupFlags {
   readonly local?: boolean;
 }
 
-async function backUpTo(target: string, flags: BackupFlags, session: ManageSession): Promise<void> {
+async function backUpTo(destination: string, flags: BackupFlags, session: ManageSession): Promise<void> {
   const { recipient, keep = 'all', every: everyMs, force = false, local = false } = flags;
   const {
     client: { cluster },
@@ -74,27 +74,27 @@ async function backUpTo(target: string, flags: BackupFlags, session: ManageSessi
   } = session;
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
-  await inFile(tmpdir(), removeAbandonedCopies, 'clean');
+  await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');
   const encrypt = recipient && (await encrypterFor(recipient));
-  if (!isUrl(target) && !target.endsWith('/') && !isDirectory(target)) {
+  if (!isUrl(destination) && !destination.endsWith('/') && !isDirectory(destination)) {
     if (flags.keep !== undefined || everyMs !== undefined)
       throw new CommandError(
-        `--keep and --every need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(target)}; end a new folder in /`,
+        `--keep and --every need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; end a new folder in /`,
         EXIT.usage,
       );
-    return backUp(cluster, { file: target, replaces: force, local, encrypt, signal, print });
+    return backUp(cluster, { file: destination, replaces: force, local, encrypt, signal, print });
   }
-  if (isUrl(target) && OBJECT_URL.test(target))
+  if (isUrl(destination) && OBJECT_URL.test(destination))
     throw new CommandError(
       'metadctl names the backups in a bucket by itself; pass only s3://BUCKET/PREFIX',
       EXIT.usage,
     );
-  const place = placeAt(target, { interruption: () => signal });
-  if (place instanceof Folder) place.create();
+  const target = targetAt(destination, { interruption: () => signal });
+  if (target instanceof Folder) target.create();
   else if (!encrypt) warn('without --recipient, whoever can read the bucket can read all data');
-  return backUpToPlace({
+  return backUpToTarget({
     cluster,
-    place,
+    target,
     local,
     encrypt,
     keep: keep === 'all' ? null : keep,
@@ -145,7 +145,7 @@ function listCommand(options: ProgramOptions): Command {
     .argument('<place>', 'A folder, or s3://BUCKET/PREFIX')
     .addOption(clusterOption())
     .addOption(outputOption())
-    .action((place: string, flags: ListFlags) => list(place, flags, options))
+    .action((target: string, flags: ListFlags) => list(target, flags, options))
     .addHelpText('after', `${BUCKET_NOTES}\n${EXIT_CODES}`);
 }
 
@@ -153,13 +153,13 @@ function restoreCommand(options: ProgramOptions): Command {
   return new Command('restore')
     .description('Create the data directory of a new cluster from a backup.')
     .argument('<source>', 'A backup, - for standard input, or a folder or s3://BUCKET/PREFIX for its newest')
-    .requiredOption('--data_dir <path>', 'Data directory to create', flagOf(SETTINGS.shape.data_dir))
+    .requiredOption('--data_dir <path>', 'Data directory to create', flagParser(SETTINGS.shape.data_dir))
     .addOption(
-      new Option('--id <id>', 'Number of the new node').argParser(flagOf(SETTINGS.shape.id)).default(1),
+      new Option('--id <id>', 'Number of the new node').argParser(flagParser(SETTINGS.shape.id)).default(1),
     )
     .addOption(
       new Option('--advertise_cluster <address>', 'Address at which other nodes will reach the new node')
-        .argParser(flagOf(SETTINGS.shape.advertise_cluster))
+        .argParser(flagParser(SETTINGS.shape.advertise_cluster))
         .default(DEFAULT_ADDRESS, DEFAULT_ADDRESS),
     )
     .option('--keep_sessions', 'Keep the session modes of a backup from 0.2.0, too')
@@ -178,7 +178,7 @@ function verifyCommand(options: ProgramOptions): Command {
     )
     .addOption(identityOption())
     .addOption(clusterOption())
-    .action((paths: readonly string[], flags: SourceFlags) => verify(paths, flags, options))
+    .action((paths: readonly string[], flags: BackupSourceFlags) => verify(paths, flags, options))
     .addHelpText('after', `${VERIFY_NOTES}${BUCKET_NOTES}\n${EXIT_CODES}`);
 }
 

@@ -2,16 +2,23 @@ import type { Readable } from 'node:stream';
 import type { BackupRecord, ManagedCluster } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatSpan } from '../../shared/text.ts';
-import type { Place } from '../backup-targets/backup-target.ts';
+import type { BackupTarget } from '../backup-targets/backup-target.ts';
 import { CommandError, statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import type { Encrypt } from './age.ts';
-import { findEqual, findExpired, listBackups, MAX_SKEW_MS, nameOf, type StoredBackup } from './catalogue.ts';
+import {
+  backupNameOf,
+  findExpired,
+  findSamePeriod,
+  listBackups,
+  MAX_SKEW_MS,
+  type StoredBackup,
+} from './catalogue.ts';
 import { packed, summary, withVerifiedCopy } from './download.ts';
 
-export interface PlaceOptions extends Pick<ManageSession, 'signal' | 'print' | 'warn'> {
+export interface TargetOptions extends Pick<ManageSession, 'signal' | 'print' | 'warn'> {
   readonly cluster: Pick<ManagedCluster, 'backup' | 'lastBackup' | 'recordBackup'>;
-  readonly place: Place;
+  readonly target: BackupTarget;
   readonly local: boolean;
   readonly encrypt: Encrypt | undefined;
   /** How many backups to keep (`--keep`). Null keeps all. */
@@ -20,7 +27,7 @@ export interface PlaceOptions extends Pick<ManageSession, 'signal' | 'print' | '
   readonly everyMs: number | undefined;
 }
 
-type Planned = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>;
+type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>;
 
 /** Until `--every` has named a period, the cluster expects a backup each day. */
 const USUAL_PERIOD_S = 86_400;
@@ -32,36 +39,36 @@ const USUAL_PERIOD_S = 86_400;
  * Each voter may run this from a timer, and there is no lock between them. They need none: names are unique, files
  * appear atomically, and the backups of one period count as one when pruning.
  */
-export async function backUpToPlace(options: PlaceOptions): Promise<void> {
-  const { place, local, encrypt, everyMs, print } = options;
+export async function backUpToTarget(options: TargetOptions): Promise<void> {
+  const { target, local, encrypt, everyMs, print } = options;
   const startedMs = performance.now();
-  const known = await askCluster(options);
+  const status = await readBackupStatus(options);
   const wanted = {
-    time: Math.floor((known.now ?? Date.now)() / 1000) * 1000,
+    time: Math.floor((status.now ?? Date.now)() / 1000) * 1000,
     isLocal: local,
     isEncrypted: encrypt !== undefined,
   };
   const isDone = periodCheck(options);
-  if (await isDone(known.cluster, wanted)) return;
+  if (await isDone(status.cluster, wanted)) return;
   const { body, isLocal } = await openDownload(options);
   const stored = await withVerifiedCopy(body, async (copy) => {
     const { manifest } = copy;
     const planned = { ...wanted, isLocal };
     // Another voter may have finished meanwhile.
     if (await isDone(manifest.cluster, planned)) return null;
-    const name = nameOf(manifest, planned);
-    const bytes = await place.store(name, packed(copy, options));
+    const name = backupNameOf(manifest, planned);
+    const bytes = await target.store(name, packed(copy, options));
     const verdict = `verified, ${encrypt ? 'encrypted' : 'not encrypted'}`;
-    print(`${summary(place.location + name, { bytes, startedMs, verdict })}\n${copy.lines}`);
+    print(`${summary(target.location + name, { bytes, startedMs, verdict })}\n${copy.lines}`);
     return { ...manifest, ...planned, name, bytes };
   });
   if (stored === null || stored.isLocal || stored.cluster === null) return;
   const { cluster, name, version, checksum, bytes, isEncrypted: encrypted } = stored;
-  const location = place.location + name;
+  const location = target.location + name;
   // A manual backup, without `--every`, must not change the period at which the cluster expects backups.
-  const every_seconds = everyMs === undefined ? (known.periodS ?? USUAL_PERIOD_S) : everyMs / 1000;
+  const every_seconds = everyMs === undefined ? (status.periodS ?? USUAL_PERIOD_S) : everyMs / 1000;
   await record({ cluster, location, version, checksum, bytes, encrypted, every_seconds }, options);
-  await prune({ ...stored, cluster }, known.now, options);
+  await prune({ ...stored, cluster }, status.now, options);
 }
 
 /**
@@ -70,13 +77,13 @@ export async function backUpToPlace(options: PlaceOptions): Promise<void> {
  *
  * If the S3 key may write but not list, the function warns once and returns false.
  */
-function periodCheck({ place, everyMs, print, warn, signal }: PlaceOptions) {
+function periodCheck({ target, everyMs, print, warn, signal }: TargetOptions) {
   let canList = true;
-  return async (cluster: string | null, planned: Planned): Promise<boolean> => {
+  return async (cluster: string | null, planned: PlannedBackup): Promise<boolean> => {
     if (everyMs === undefined || cluster === null || !canList) return false;
     try {
-      const equal = findEqual(await listBackups(place, cluster), planned, everyMs);
-      if (equal !== undefined) print(`skipped: this period has the backup ${place.location}${equal.name}`);
+      const equal = findSamePeriod(await listBackups(target, cluster), planned, everyMs);
+      if (equal !== undefined) print(`skipped: this period has the backup ${target.location}${equal.name}`);
       return equal !== undefined;
     } catch (error) {
       if (signal.aborted || !(error instanceof CommandError)) throw error;
@@ -88,7 +95,7 @@ function periodCheck({ place, everyMs, print, warn, signal }: PlaceOptions) {
 }
 
 /** What the cluster reports before a backup. A node of release 0.4.0 or earlier reports none of this. */
-interface Known {
+interface BackupStatus {
   readonly cluster: string | null;
   /**
    * Returns the cluster's time, which dates and prunes the backups. By its own clock, one machine that is ahead would
@@ -99,11 +106,11 @@ interface Known {
   readonly periodS?: number | undefined;
 }
 
-async function askCluster({ cluster, signal, warn }: PlaceOptions): Promise<Known> {
+async function readBackupStatus({ cluster, signal, warn }: TargetOptions): Promise<BackupStatus> {
   try {
     const answer = await cluster.lastBackup({ signal });
-    const known = { cluster: answer.cluster, periodS: answer.last_backup?.every_seconds };
-    if (answer.now === null) return known;
+    const status = { cluster: answer.cluster, periodS: answer.last_backup?.every_seconds };
+    if (answer.now === null) return status;
     const offset = Date.parse(answer.now) - performance.now();
     const now = (): number => offset + performance.now();
     const skew = Date.now() - now();
@@ -111,7 +118,7 @@ async function askCluster({ cluster, signal, warn }: PlaceOptions): Promise<Know
       warn(
         `this machine's clock is ${formatSpan(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the cluster's time, which dates the backups`,
       );
-    return { ...known, now };
+    return { ...status, now };
   } catch (error) {
     if (statusOf(error) === 404) return { cluster: null };
     throw error;
@@ -127,7 +134,7 @@ async function openDownload({
   local,
   signal,
   warn,
-}: PlaceOptions): Promise<{ readonly body: Readable; readonly isLocal: boolean }> {
+}: TargetOptions): Promise<{ readonly body: Readable; readonly isLocal: boolean }> {
   try {
     return { body: await cluster.backup({ local, signal }), isLocal: local };
   } catch (error) {
@@ -144,7 +151,7 @@ async function openDownload({
  * Writes the last-backup record, which `status` and `check health` show. A restore keeps the record. It then has
  * another cluster's id and counts as overdue, which is right: the backup timers have lost their credential.
  */
-async function record(backup: BackupRecord, { cluster, signal, print, warn }: PlaceOptions): Promise<void> {
+async function record(backup: BackupRecord, { cluster, signal, print, warn }: TargetOptions): Promise<void> {
   try {
     await cluster.recordBackup(backup, { signal });
     print('recorded it in the cluster');
@@ -160,18 +167,18 @@ async function record(backup: BackupRecord, { cluster, signal, print, warn }: Pl
 /** Removes this cluster's backups beyond `keep`. */
 async function prune(
   stored: Pick<StoredBackup, 'cluster' | 'name' | 'time'>,
-  now: Known['now'],
-  { place, keep, everyMs, signal, print, warn }: PlaceOptions,
+  now: BackupStatus['now'],
+  { target, keep, everyMs, signal, print, warn }: TargetOptions,
 ): Promise<void> {
   if (keep === null) return;
   if (now === undefined)
     return warn("the backup is stored, but older ones remain: the node has not told the cluster's time");
   let removed = 0;
   try {
-    const backups = await listBackups(place, stored.cluster);
+    const backups = await listBackups(target, stored.cluster);
     for (const { name } of findExpired(backups, { keep, everyMs, stored, now: now() })) {
       signal.throwIfAborted();
-      await place.remove(name);
+      await target.remove(name);
       removed += 1;
     }
   } catch (error) {

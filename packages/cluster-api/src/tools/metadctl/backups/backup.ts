@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import type { ManagedCluster } from '@metad/metad-api/client';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
-import { inFile, syncFolder } from '../backup-targets/backup-target.ts';
+import { syncFolder, withFileErrors } from '../backup-targets/backup-target.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { backupLines } from '../command/describe.ts';
 import type { Encrypt } from './age.ts';
@@ -33,7 +33,7 @@ type BackupSource = Pick<ManagedCluster, 'backup'>;
  * data.
  */
 export async function backUp(cluster: BackupSource, options: BackUpOptions): Promise<void> {
-  const isPiped = await inFile(options.file, () => isStream(options.file));
+  const isPiped = await withFileErrors(options.file, () => isStream(options.file));
   await (isPiped ? backUpToStream : backUpToFile)(cluster, options);
 }
 
@@ -59,7 +59,7 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
       ? await withVerifiedCopy(body, takeEncrypted)
       : backupLines(part, await download(body, part));
     const { size: bytes } = statSync(part);
-    await inFile(file, async () => {
+    await withFileErrors(file, async () => {
       renameSync(part, file);
       await syncFolder(dirname(file));
     });
@@ -77,12 +77,12 @@ async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Pr
   const { file, local, encrypt, signal } = options;
   const name = file === '-' ? 'standard output' : file;
   // Opened first, so that the reader of a FIFO sees its end if the download fails.
-  const fd = await inFile(name, () => openOutput(file, signal));
+  const fd = await withFileErrors(name, () => openOutput(file, signal));
   if (isatty(fd)) {
     const advice = 'redirect it, as in metadctl backup - | gzip > metad.backup.gz';
     throw new CommandError(`${name} is a terminal, and a backup is binary; ${advice}`, EXIT.usage);
   }
-  const output = await inFile(name, () => writerOf(fd));
+  const output = await withFileErrors(name, () => writerOf(fd));
   const startedMs = performance.now();
   let bytes = 0;
   async function* counted(copy: VerifiedCopy): AsyncIterable<Uint8Array> {
@@ -93,7 +93,7 @@ async function backUpToStream(cluster: BackupSource, options: BackUpOptions): Pr
   }
   try {
     await withVerifiedCopy(await cluster.backup({ local, signal }), async (copy) => {
-      await inFile(name, () => pipeline(counted(copy), output, { signal }));
+      await withFileErrors(name, () => pipeline(counted(copy), output, { signal }));
       const done = summary(name, { bytes, startedMs, verdict: encrypt ? ENCRYPTED : 'verified' });
       // Standard output may carry the backup, also through a process substitution.
       process.stderr.write(`${done}\n${copy.lines}\n`);

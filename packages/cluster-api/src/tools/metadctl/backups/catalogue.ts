@@ -1,12 +1,12 @@
 import type { SnapshotManifest } from '@metad/kv-store';
-import type { Place, PlacedFile } from '../backup-targets/backup-target.ts';
+import type { BackupTarget, TargetFile } from '../backup-targets/backup-target.ts';
 
 // A backup in a folder or a bucket is described by its file name:
 // `metad-CLUSTER-TIME-vVERSION-CHECKSUM[-local].backup.gz[.age]`. This file builds and parses these names, and decides
 // from them which backup is the newest, whether one is due, and which to prune. No decision needs a decryption key or a
 // download.
 
-export interface StoredBackup extends PlacedFile {
+export interface StoredBackup extends TargetFile {
   readonly cluster: string;
   /** When the backup began, in ms since 1970, rounded down to seconds. It is the cluster's time if that was known. */
   readonly time: number;
@@ -30,7 +30,7 @@ export const MAX_SKEW_MS = 5 * 60_000;
  * Builds the file name of a backup. The start of the checksum tells apart the backups that several voters make in the
  * same second.
  */
-export function nameOf(
+export function backupNameOf(
   {
     cluster,
     version,
@@ -44,7 +44,7 @@ export function nameOf(
 }
 
 /** Parses the name of a backup. Returns null for any other file. */
-export function readName(file: PlacedFile): StoredBackup | null {
+export function parseBackupName(file: TargetFile): StoredBackup | null {
   const [, cluster, year, month, day, hour, minute, second, version, local, age] = NAME.exec(file.name) ?? [];
   const time = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
   if (cluster === undefined || Number.isNaN(time)) return null;
@@ -59,10 +59,13 @@ export function readName(file: PlacedFile): StoredBackup | null {
 }
 
 /** Lists the backups in a target, the oldest first. `cluster` is a whole id; without it, all clusters count. */
-export async function listBackups(place: Pick<Place, 'list'>, cluster?: string): Promise<StoredBackup[]> {
-  const files = await place.list(cluster === undefined ? BEGINNING : `${BEGINNING}${cluster}-`);
+export async function listBackups(
+  target: Pick<BackupTarget, 'list'>,
+  cluster?: string,
+): Promise<StoredBackup[]> {
+  const files = await target.list(cluster === undefined ? BEGINNING : `${BEGINNING}${cluster}-`);
   return files
-    .flatMap((file) => readName(file) ?? [])
+    .flatMap((file) => parseBackupName(file) ?? [])
     .filter((backup) => cluster === undefined || backup.cluster === cluster)
     .sort((a, b) => a.time - b.time || a.version - b.version || (a.name < b.name ? -1 : 1));
 }
@@ -92,7 +95,7 @@ function periodOf(time: number, everyMs: number): number {
 }
 
 /** Returns a backup of the same period that makes the planned one needless. */
-export function findEqual(
+export function findSamePeriod(
   backups: readonly StoredBackup[],
   planned: Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted'>,
   everyMs: number,

@@ -2,19 +2,19 @@ import { readdirSync } from 'node:fs';
 import type { BackupInput } from '../../../common/backup-streams/backup-input.ts';
 import { QUARANTINE_FILE } from '../../../server/for-tools.ts';
 import { shortTime } from '../../shared/text.ts';
-import { isDirectory, isUrl, type Place } from '../backup-targets/backup-target.ts';
+import { type BackupTarget, isDirectory, isUrl } from '../backup-targets/backup-target.ts';
 import { Bucket } from '../backup-targets/bucket.ts';
 import { Folder } from '../backup-targets/folder.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
 import { decrypterFor } from './age.ts';
-import { isFuture, listBackups, newestOf, readName, type StoredBackup } from './catalogue.ts';
+import { isFuture, listBackups, newestOf, parseBackupName, type StoredBackup } from './catalogue.ts';
 
 // Resolves the arguments of `restore`, `verify` and `backups`. An argument names either one backup, or a backup target
 // (a folder or an S3 prefix). For `restore` and `verify`, a target stands for its newest backup.
 
 /** The flags of the commands that read backups. */
-export interface SourceFlags {
+export interface BackupSourceFlags {
   /** Files with private keys of age. */
   readonly identity?: readonly string[];
   /** The id of a cluster, or its beginning. */
@@ -24,7 +24,7 @@ export interface SourceFlags {
 /** A URL that ends like this names an object. Any other names a prefix. */
 export const OBJECT_URL = /^(.+:\/\/.+\/)([^/]+\.(?:backup|gz|age))$/;
 
-export function placeAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): Place {
+export function targetAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): BackupTarget {
   return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
 }
 
@@ -32,12 +32,15 @@ export function placeAt(text: string, { interruption }: Pick<ProgramOptions, 'in
  * Whether a directory is a folder of backups, and not a node's data directory. With any database or quarantine file of
  * a node, it is a data directory, however damaged it is.
  */
-export function isBackupFolder(path: string, { identity, cluster }: SourceFlags): boolean {
+export function isBackupFolder(path: string, { identity, cluster }: BackupSourceFlags): boolean {
   try {
     const names = readdirSync(path);
     const isOfNode = (name: string) => name === QUARANTINE_FILE || /^(?:log|state(?:-\d+)?)\.db/.test(name);
     if (names.some(isOfNode)) return false;
-    return (identity ?? cluster) !== undefined || names.some((name) => readName({ name, bytes: 0 }) !== null);
+    return (
+      (identity ?? cluster) !== undefined ||
+      names.some((name) => parseBackupName({ name, bytes: 0 }) !== null)
+    );
   } catch {
     return false;
   }
@@ -46,7 +49,7 @@ export function isBackupFolder(path: string, { identity, cluster }: SourceFlags)
 /** Reads the private keys, and returns a function that finds the backup which an argument stands for. */
 export async function inputFinder(
   sources: readonly string[],
-  { identity = [], cluster }: SourceFlags,
+  { identity = [], cluster }: BackupSourceFlags,
   options: ProgramOptions,
 ): Promise<(source: string) => Promise<BackupInput>> {
   if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
@@ -57,19 +60,24 @@ export async function inputFinder(
   const common = { decrypt, interruption: options.interruption };
   return async (source) => {
     const [, parent, object] = (isUrl(source) && OBJECT_URL.exec(source)) || [];
-    const isPlace = isUrl(source) ? object === undefined : isDirectory(source);
-    if (!isPlace && cluster !== undefined)
+    const isTarget = isUrl(source) ? object === undefined : isDirectory(source);
+    if (!isTarget && cluster !== undefined)
       throw new CommandError(
         `--cluster chooses in a folder or a prefix, and ${source} is neither`,
         EXIT.usage,
       );
-    if (!isPlace && !isUrl(source)) return { ...common, path: source };
-    const place = placeAt(parent ?? source, options);
-    const name = object ?? choose(await listBackups(place), place, cluster).name;
+    if (!isTarget && !isUrl(source)) return { ...common, path: source };
+    const target = targetAt(parent ?? source, options);
+    const name = object ?? chooseNewest(await listBackups(target), target, cluster).name;
     // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
     // plant an unencrypted one, even without the public key.
-    const mustBeEncrypted = isPlace && decrypt !== undefined;
-    return { ...common, mustBeEncrypted, path: place.location + name, open: place.read?.bind(place, name) };
+    const mustBeEncrypted = isTarget && decrypt !== undefined;
+    return {
+      ...common,
+      mustBeEncrypted,
+      path: target.location + name,
+      open: target.read?.bind(target, name),
+    };
   };
 }
 
@@ -80,9 +88,9 @@ export function ofCluster(backups: readonly StoredBackup[], beginning = ''): Sto
 
 const MAX_LISTED_CLUSTERS = 10;
 
-function choose(
+function chooseNewest(
   all: readonly StoredBackup[],
-  { location }: Place,
+  { location }: BackupTarget,
   cluster: string | undefined,
 ): StoredBackup {
   const now = Date.now();

@@ -5,7 +5,7 @@ import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatBytes } from '../../shared/text.ts';
-import { inFile, writePrivately } from '../backup-targets/backup-target.ts';
+import { withFileErrors, writePrivately } from '../backup-targets/backup-target.ts';
 import { CommandError } from '../command/command-error.ts';
 import { backupLines } from '../command/describe.ts';
 import type { Encrypt } from './age.ts';
@@ -34,7 +34,7 @@ export async function download(body: Readable, file: string): Promise<SnapshotMa
  * file of another user.
  */
 export function writeAnew(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-  return inFile(file, async () => {
+  return withFileErrors(file, async () => {
     await rm(file, { force: true });
     await writePrivately(file, content);
   });

@@ -2,9 +2,9 @@ import { formatBytes, shortTime } from '../../shared/text.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
 import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
 import { isFuture, listBackups, newestOf } from './catalogue.ts';
-import { ofCluster, placeAt, type SourceFlags } from './choose.ts';
+import { type BackupSourceFlags, ofCluster, targetAt } from './choose.ts';
 
-export interface ListFlags extends Pick<SourceFlags, 'cluster'> {
+export interface ListFlags extends Pick<BackupSourceFlags, 'cluster'> {
   readonly output: OutputForm;
 }
 
@@ -14,15 +14,15 @@ export async function list(
   { cluster, output }: ListFlags,
   options: ProgramOptions,
 ): Promise<void> {
-  const place = placeAt(text, options);
-  const backups = ofCluster(await listBackups(place), cluster);
+  const target = targetAt(text, options);
+  const backups = ofCluster(await listBackups(target), cluster);
   const now = Date.now();
   const newest = new Set(
     [...Map.groupBy(backups, (one) => one.cluster).values()].map((own) => newestOf(own, now)),
   );
   const items = backups.map((backup) => ({
     name: backup.name,
-    location: place.location + backup.name,
+    location: target.location + backup.name,
     cluster: backup.cluster,
     time: new Date(backup.time).toISOString(),
     version: backup.version,
@@ -42,7 +42,7 @@ export async function list(
   const formatted = formatDocument(items, output, {
     table: () =>
       rows.length === 0
-        ? `${place.location} has no backups${cluster === undefined ? '' : ' of this cluster'}`
+        ? `${target.location} has no backups${cluster === undefined ? '' : ' of this cluster'}`
         : formatTable([['TIME', 'VERSION', 'SIZE', 'NAME', ''], ...rows]).replace(/ +$/gm, ''),
     value: () => items.map(({ location }) => location).join('\n'),
   });

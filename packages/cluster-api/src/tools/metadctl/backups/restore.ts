@@ -2,9 +2,9 @@ import type { NodeId } from '@metad/raft-core';
 import { inputName } from '../../../common/backup-streams/backup-input.ts';
 import { ONE_RESTORE_ADVICE, restoreFrom } from '../../../server/for-tools.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
-import { inputFinder, type SourceFlags } from './choose.ts';
+import { type BackupSourceFlags, inputFinder } from './choose.ts';
 
-export interface RestoreFlags extends SourceFlags {
+export interface RestoreFlags extends BackupSourceFlags {
   readonly data_dir: string;
   readonly id: NodeId;
   readonly advertise_cluster: string;

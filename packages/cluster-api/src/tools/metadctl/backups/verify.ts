@@ -14,7 +14,7 @@ import {
   table,
 } from '../command/describe.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
-import { inputFinder, isBackupFolder, type SourceFlags } from './choose.ts';
+import { type BackupSourceFlags, inputFinder, isBackupFolder } from './choose.ts';
 
 /**
  * Reads backups or one data directory completely, and prints what they contain. Several backups must be of the same cluster
@@ -22,7 +22,7 @@ import { inputFinder, isBackupFolder, type SourceFlags } from './choose.ts';
  */
 export async function verify(
   paths: readonly string[],
-  flags: SourceFlags,
+  flags: BackupSourceFlags,
   options: ProgramOptions,
 ): Promise<void> {
   const { print } = options;

@@ -2,7 +2,7 @@ import { type CallOptions, type ManagedCluster, MetadError } from '@metad/metad-
 import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
 import { CommandError } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import type { Split } from '../command/one-cluster.ts';
+import type { ClusterSplit } from '../command/one-cluster.ts';
 
 /** Reading the status takes a moment. An operator should not wait longer to learn that no node answers. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -33,7 +33,7 @@ export async function readCluster(cluster: ManagedCluster, options: CallOptions)
 
 export interface EndpointsView extends ClusterView {
   /** Set if other endpoints belong to other clusters. */
-  readonly split: Split | null;
+  readonly split: ClusterSplit | null;
 }
 
 /**

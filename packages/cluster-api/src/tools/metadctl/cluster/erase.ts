@@ -7,7 +7,7 @@ import { isInvited, listNodes, type Member } from '../../shared/cluster-view.ts'
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -39,7 +39,7 @@ export function eraseCommand(options: ProgramOptions): Command {
     .option('--dry_run', 'Show what would be erased, and change nothing')
     .addOption(
       new Option('--timeout <time>', 'How long to wait for the nodes')
-        .argParser(flagOf(duration(WAIT_MS)))
+        .argParser(flagParser(duration(WAIT_MS)))
         .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
     )
     .action((given: string | undefined, flags: EraseFlags, command: Command) => {

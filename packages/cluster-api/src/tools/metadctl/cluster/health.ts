@@ -6,7 +6,10 @@ import { manageCommand, type ProgramOptions, withClient } from '../command/manag
 import { formatTable } from '../command/output.ts';
 import { readEndpoints } from './cluster-view.ts';
 
-/** `check health`: tests the cluster, and names a remedy for each failed test. */
+/**
+ * `check health`: tests the cluster, and names a remedy for each failed test. The tests are in shared/health.ts, so
+ * that the console comes to the same results. This file only prints them.
+ */
 export function checkCommand(options: ProgramOptions): Command {
   const health = manageCommand('health', 'Test the cluster, and say what to do about each problem.').action(
     (_: unknown, command: Command) =>

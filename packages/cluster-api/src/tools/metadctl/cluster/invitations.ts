@@ -48,8 +48,8 @@ export function invitationCommands(options: ProgramOptions): Command[] {
           reports: flags.reports ?? false,
           tokens: flags.tokens ?? false,
         };
-        const made = await client.cluster.invite(terms, { signal }).catch(explainOldNode);
-        show(made, { table: () => describeMade(made), value: () => made.invitation });
+        const created = await client.cluster.invite(terms, { signal }).catch(explainOldNode);
+        show(created, { table: () => describeCreated(created), value: () => created.invitation });
       }),
     );
 
@@ -131,7 +131,7 @@ function explainOldNode(error: unknown): never {
   );
 }
 
-function describeMade({ id, invitation, uses, expires, addresses }: NewInvitation): string {
+function describeCreated({ id, invitation, uses, expires, addresses }: NewInvitation): string {
   const learners =
     uses === null ? 'any number of learners' : `${uses} ${uses === 1 ? 'learner' : 'learners'}`;
   const end = expires === null ? 'It never expires' : `It expires at ${shortTime(expires)}`;

@@ -42,20 +42,20 @@ export class MemberChanges {
 
   async add({ id, address, votes }: NewMember): Promise<void> {
     const { client, signal } = this.#session;
-    await this.#settled();
+    await this.#waitUntilStable();
     showProgress(`adding node ${id} at ${address}`);
     await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS });
     if (votes) return this.promote(id);
-    const hasAll = await this.#caughtUp(id);
+    const hasAll = await this.#waitUntilCaughtUp(id);
     this.#say(`node ${id} is a learner${hasAll ? ' and has all data' : ''}`);
   }
 
   async promote(id: number): Promise<void> {
-    const view = await this.#settled();
+    const view = await this.#waitUntilStable();
     refuseInvited(view.asked, id, "can't vote; start a node with --standby, and run metadctl member add");
     const { isVoter } = expectMember(view, id);
     if (!isVoter) {
-      await this.#caughtUp(id);
+      await this.#waitUntilCaughtUp(id);
       await this.#setVoters((voters) => [...voters, id]);
     }
     this.#say(`node ${id} votes`);
@@ -63,7 +63,7 @@ export class MemberChanges {
   }
 
   async demote(id: number): Promise<void> {
-    const view = await this.#settled();
+    const view = await this.#waitUntilStable();
     const { isVoter, isConnected, address } = expectMember(view, id);
     if (isVoter) {
       if (view.asked.id === id)
@@ -78,9 +78,9 @@ export class MemberChanges {
   }
 
   async remove(id: number): Promise<void> {
-    const member = await this.#takeOut(id);
+    const member = await this.#removeMember(id);
     if (member !== undefined) this.#say(`removed node ${id}`);
-    else if (await this.#deletePass(id))
+    else if (await this.#deleteRejoinRecord(id))
       this.#say(`node ${id} had left already; now it can't return without a valid invitation`);
     else this.#say(`node ${id} is not a member`);
     if (member !== undefined && isInvited(member) && member.admits)
@@ -92,7 +92,7 @@ export class MemberChanges {
 
   /** Puts a new node in place of an old one. A node that has lost its data replaces itself. */
   async replace(old: number, { id, address, votes }: NewMember): Promise<void> {
-    const view = await this.#settled();
+    const view = await this.#waitUntilStable();
     refuseInvited(
       view.asked,
       old,
@@ -102,19 +102,19 @@ export class MemberChanges {
     const member = findMember(view, old);
     // Two members can't share an id or an address, so the old one must leave first.
     const isInTheWay = old === id || (member?.status === null && member.address === readNodeAddress(address));
-    if (isInTheWay && member?.isConnected === false) await this.#takeOut(old);
+    if (isInTheWay && member?.isConnected === false) await this.#removeMember(old);
     if (old === id) return this.add({ id, address, votes });
     await this.add({ id, address, votes: false });
     if (votes) await this.#setVoters((voters) => [...without(voters, old), id]);
-    await this.#takeOut(old);
+    await this.#removeMember(old);
     this.#say(`node ${id} has replaced node ${old}`);
     await this.#report(old);
   }
 
   /** Removes a voter or a learner. Returns the member, or undefined if the node was none. */
-  async #takeOut(id: number): Promise<Member | undefined> {
+  async #removeMember(id: number): Promise<Member | undefined> {
     const { client, signal } = this.#session;
-    const member = findMember(await this.#settled(), id);
+    const member = findMember(await this.#waitUntilStable(), id);
     showProgress(`removing node ${id}`);
     if (member?.isVoter) await this.#setVoters((voters) => without(voters, id));
     else if (member !== undefined) await client.cluster.removeLearner(id, { signal });
@@ -125,7 +125,7 @@ export class MemberChanges {
    * Deletes the rejoin record of an invited learner, and returns whether there was one. With this record, a learner
    * that has left, or was removed for absence, can return without a valid invitation.
    */
-  async #deletePass(id: number): Promise<boolean> {
+  async #deleteRejoinRecord(id: number): Promise<boolean> {
     const { client, signal } = this.#session;
     try {
       await client.cluster.removeLearner(id, { signal });
@@ -154,13 +154,13 @@ export class MemberChanges {
    */
   async #setVoters(choose: (voters: readonly number[]) => readonly number[]): Promise<void> {
     const { client, signal } = this.#session;
-    const { voters: present, members } = await this.#settled();
+    const { voters: present, members } = await this.#waitUntilStable();
     const voters = choose(present);
     if (voters.length === 0)
       throw new CommandError('this is the only voter; add another one first, with metadctl member add');
-    const silent = members.filter(({ id, isConnected }) => voters.includes(id) && !isConnected);
-    if (2 * silent.length >= voters.length) {
-      const reason = `the other voters need ${listNodes(silent)}, which can't be reached`;
+    const unreachable = members.filter(({ id, isConnected }) => voters.includes(id) && !isConnected);
+    if (2 * unreachable.length >= voters.length) {
+      const reason = `the other voters need ${listNodes(unreachable)}, which can't be reached`;
       throw new CommandError(`this would stop the cluster, because ${reason}; start or replace that first`);
     }
     const leaving = members.filter(({ id }) => present.includes(id) && !voters.includes(id));
@@ -180,11 +180,11 @@ export class MemberChanges {
    * Waits until a new member has nearly all log entries. This takes long if there is much data. Returns false if the node that
    * answers can't know. The leader itself waits for the last entries before a node gets a vote.
    */
-  async #caughtUp(id: number): Promise<boolean> {
+  async #waitUntilCaughtUp(id: number): Promise<boolean> {
     let progressAt = performance.now();
     const last = await this.#until((view) => {
       const member = expectMember(view, id);
-      if (hasCaughtUp(member) || isUnknowable(view)) return null;
+      if (hasCaughtUp(member) || isLeaderStatusHidden(view)) return null;
       const { isConnected, lag, status } = member;
       const isBlocked = isStuck(member) || status?.sync_fault || status?.disk_short;
       if (isConnected && !isBlocked) progressAt = performance.now();
@@ -194,21 +194,21 @@ export class MemberChanges {
       const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
       throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
     });
-    const closed = isUnknowable(last) ? diagnose(CLOSED, last) : null;
+    const closed = isLeaderStatusHidden(last) ? diagnose(CLOSED, last) : null;
     if (closed !== null)
       this.#session.warn(`it is unknown whether node ${id} has all data: ${closed.fault}; ${closed.remedy}`);
     return closed === null;
   }
 
   /** Waits until there is a leader, and no other change in progress. */
-  #settled(): Promise<ClusterView> {
+  #waitUntilStable(): Promise<ClusterView> {
     const startedAt = performance.now();
     return this.#until((view) => {
       const { asked, leader, isChanging } = view;
       const outside = findOutsider(view);
       if (outside !== null) throw new CommandError(`${outside.fault}; name another node with --endpoints`);
       // A node that is cut off may see the leader's status, but can't send it a change.
-      if (asked.current_leader !== null && (leader !== null || isUnknowable(view)))
+      if (asked.current_leader !== null && (leader !== null || isLeaderStatusHidden(view)))
         return isChanging ? 'waiting for the end of another change' : null;
       if (performance.now() - startedAt < PATIENCE_MS) return 'waiting for a leader';
       throw new CommandError(
@@ -232,7 +232,7 @@ export class MemberChanges {
    */
   async #report(removed?: number): Promise<void> {
     const { asked } = await readCluster(this.#session.client.cluster, this.#session);
-    if (asked.id !== removed) this.#say(describeTolerance(await this.#settled()));
+    if (asked.id !== removed) this.#say(describeTolerance(await this.#waitUntilStable()));
   }
 
   #say(text: string): void {
@@ -242,7 +242,7 @@ export class MemberChanges {
 }
 
 /** Whether the node that answers follows a leader whose status it may not read. */
-function isUnknowable({ members }: ClusterView): boolean {
+function isLeaderStatusHidden({ members }: ClusterView): boolean {
   return members.some((member) => member.role === 'leader' && isClosed(member));
 }
 

@@ -25,8 +25,8 @@ export function moveCommand(options: ProgramOptions): Command {
     .action((words: readonly string[], _: unknown, command: Command) => {
       const addresses = newAddresses(words, command);
       return withClient(command, options, async (session) => {
-        await tell(addresses, session);
-        await recorded(addresses, session);
+        await tellEachNode(addresses, session);
+        await waitUntilRecorded(addresses, session);
         session.print('the cluster has recorded the new addresses');
       });
     });
@@ -37,7 +37,7 @@ This works without a leader. If all nodes have moved, name the manage ports of a
 of them in --endpoints: each one is told, and the next leader records the addresses.`;
 
 /** Tells every node in `--endpoints`. Each remembers the addresses until they are recorded. */
-async function tell(addresses: Addresses, { eachNode, signal, print }: ManageSession): Promise<void> {
+async function tellEachNode(addresses: Addresses, { eachNode, signal, print }: ManageSession): Promise<void> {
   const nodes = eachNode();
   const outcomes = await Promise.allSettled(
     nodes.map(async ({ client }) => {
@@ -60,7 +60,7 @@ async function tell(addresses: Addresses, { eachNode, signal, print }: ManageSes
   );
 }
 
-async function recorded(addresses: Addresses, { client, signal }: ManageSession): Promise<void> {
+async function waitUntilRecorded(addresses: Addresses, { client, signal }: ManageSession): Promise<void> {
   await waitUntil(
     () => client.cluster.status({ signal }),
     ({ membership_config: { membership } }) =>

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { formatBytes } from '../../shared/text.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { hideProgress } from '../command/progress.ts';
 import { invitationCommands } from './invitations.ts';
@@ -83,7 +83,7 @@ export function memberCommand(options: ProgramOptions): Command {
   return member.addHelpText('after', NOTES);
 }
 
-const parseId = flagOf(SETTINGS.shape.id);
+const parseId = flagParser(SETTINGS.shape.id);
 
 const START_IT_FIRST = `
 Start the new node first, with an empty data directory and --standby.`;

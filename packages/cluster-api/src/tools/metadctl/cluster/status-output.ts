@@ -10,7 +10,7 @@ import { describeBackup, lastBackupOf } from '../../shared/last-backup.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
 import { formatDocument, formatTable, type OutputForm } from '../command/output.ts';
 
-interface Layout {
+interface StatusOptions {
   readonly output: OutputForm;
   /** Whether the table has a row for each invited learner, however many there are. */
   readonly showsAll: boolean;
@@ -21,7 +21,7 @@ interface Layout {
 const HEADINGS = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL', 'RELEASE', 'FREE', ''];
 
 /** Formats the output of `metadctl status`. */
-export function formatStatus(view: ClusterView, layout: Layout): string {
+export function formatStatus(view: ClusterView, layout: StatusOptions): string {
   const { asked, leader, members, invited, voters, isChanging, faultTolerance } = view;
   const erased = Math.max(...members.map(({ status }) => status?.erased_version ?? 0));
   const all = [...members, ...invited];
@@ -40,7 +40,7 @@ export function formatStatus(view: ClusterView, layout: Layout): string {
   });
 }
 
-function tableOf(view: ClusterView, erased: number, { showsAll, isWorking }: Layout): string {
+function tableOf(view: ClusterView, erased: number, { showsAll, isWorking }: StatusOptions): string {
   const { members, invited, isChanging } = view;
   const isErasing = ({ status }: Member) => status !== null && (status.cleared_version ?? 0) < erased;
   const shown = showsAll ? invited : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one));

@@ -31,7 +31,7 @@ export function statusCommand(options: ProgramOptions): Command {
     .action((flags: { wait?: true; watch?: true; all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         const read = () => readEndpoints(session);
-        const awaited = flags.wait ? await waitUntil(read, explaining(findMissing), session) : null;
+        const awaited = flags.wait ? await waitUntil(read, explaining(findWaitReason), session) : null;
         const format = (view: EndpointsView) =>
           formatStatus(view, {
             output: session.output,
@@ -47,14 +47,14 @@ export function statusCommand(options: ProgramOptions): Command {
     );
 }
 
-interface Missing {
+interface WaitReason {
   /** One short line. */
   readonly what: string;
   readonly why: Fault | null;
 }
 
 /** Returns what `--wait` waits for, or null. */
-function findMissing(view: EndpointsView): Missing | null {
+function findWaitReason(view: EndpointsView): WaitReason | null {
   const { leader, isChanging, members, split } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
   // itself. So the wait ends, and the command fails at once.
@@ -71,13 +71,15 @@ function findMissing(view: EndpointsView): Missing | null {
  * Wraps `find`, and writes each new reason of a longer wait to standard error. Unlike the progress line, that also
  * reaches the log of a script.
  */
-function explaining(find: (view: EndpointsView) => Missing | null): (view: EndpointsView) => string | null {
+function explaining(
+  find: (view: EndpointsView) => WaitReason | null,
+): (view: EndpointsView) => string | null {
   const quietUntil = performance.now() + QUIET_MS;
   let last = '';
   return (view) => {
-    const missing = find(view);
-    if (missing === null) return null;
-    const { what, why } = missing;
+    const reason = find(view);
+    if (reason === null) return null;
+    const { what, why } = reason;
     const text = printable(why === null ? what : `${what}: ${why.fault}. To repair it, ${why.remedy}`);
     if (text !== last && performance.now() > quietUntil) {
       hideProgress();

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { CommandError } from '../command/command-error.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { waitUntil } from '../command/progress.ts';
 
@@ -14,7 +14,7 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
     .argument(
       '[id]',
       'The next leader. Default: the voter with the most complete log',
-      flagOf(SETTINGS.shape.id),
+      flagParser(SETTINGS.shape.id),
     )
     .action((id: number | undefined, _: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, print }) => {

@@ -15,11 +15,15 @@ export function formatDifferences(all: readonly Difference[], max = Number.POSIT
   const lines = shown.length === 0 ? [] : formatTable(rows).split('\n');
   const coloured = lines.map((line) => styleText(COLOURS[line.charAt(0)] ?? 'reset', line.trimEnd()));
   const left = all.slice(shown.length);
-  if (left.length > 0) coloured.push(`  … and ${left.length.toLocaleString('en')} more${whereabouts(left)}`);
+  if (left.length > 0)
+    coloured.push(`  … and ${left.length.toLocaleString('en')} more${describeCommonBranch(left)}`);
   return coloured.join('\n');
 }
 
-/** The differences as `-o json` and `-o yaml` print them. */
+/**
+ * The differences as `-o json` and `-o yaml` print them. `place` is a path of the data, or a label such as
+ * `host web-1`.
+ */
 export function printedChanges(all: readonly Difference[]): Pick<Difference, 'place' | 'from' | 'to'>[] {
   return all.map(({ place, from, to }) => ({ place, from, to }));
 }
@@ -54,7 +58,7 @@ export function contentText(content: Content | undefined): string {
 }
 
 /** Returns " below BRANCH" for the deepest branch that contains all differences, or an empty text if there is none. */
-function whereabouts(differences: readonly Difference[]): string {
+function describeCommonBranch(differences: readonly Difference[]): string {
   let branch = differences[0]?.place ?? '';
   for (const { place } of differences)
     while (branch !== '' && !place.startsWith(`${branch}/`))

@@ -3,7 +3,7 @@ import { formatYaml } from '../../shared/files/format-yaml.ts';
 import type { ManageSession } from './manage-command.ts';
 
 /** One item in each form of output. */
-export interface Entry {
+export interface ListEntry {
   readonly document: unknown;
   readonly cells: readonly string[];
   /** The line for `-o value`. Null leaves the item out. */
@@ -27,7 +27,7 @@ export class Listing {
     this.#headings = headings;
   }
 
-  add(entries: readonly Entry[]): void {
+  add(entries: readonly ListEntry[]): void {
     if (entries.length === 0) return;
     const lines = this.#linesOf(entries);
     this.#isEmpty = false;
@@ -41,7 +41,7 @@ export class Listing {
     else if (output === 'json') print(`${this.#held}\n]`);
   }
 
-  #linesOf(entries: readonly Entry[]): string[] {
+  #linesOf(entries: readonly ListEntry[]): string[] {
     const documents = entries.map(({ document }) => document);
     switch (this.#session.output) {
       case 'value':

@@ -8,7 +8,13 @@ import { readTokenFile } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
-import { type EndpointClient, expectOneCluster, findSplit, probeTimes, type Split } from './one-cluster.ts';
+import {
+  type ClusterSplit,
+  type EndpointClient,
+  expectOneCluster,
+  findSplit,
+  probeTimes,
+} from './one-cluster.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 
 // The base of every command that talks to a node's manage port. `manageCommand` declares the connection options, and
@@ -33,7 +39,7 @@ export interface ManageSession {
   /** Returns a separate client for each endpoint, for a request that every node must get. */
   readonly eachNode: () => EndpointClient[];
   /** Asks whether the endpoints belong to several clusters. The clients do that by themselves before the first write. */
-  readonly findSplit: () => Promise<Split | null>;
+  readonly findSplit: () => Promise<ClusterSplit | null>;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
   readonly output: OutputForm;

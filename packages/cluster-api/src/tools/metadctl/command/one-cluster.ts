@@ -43,7 +43,7 @@ export interface EndpointClient {
 }
 
 /** The endpoints belong to several clusters. */
-export interface Split {
+export interface ClusterSplit {
   readonly fault: string;
   readonly remedy: string;
 }
@@ -56,7 +56,7 @@ const REMEDY =
 export async function findSplit(
   nodes: readonly EndpointClient[],
   options: ProbeOptions,
-): Promise<Split | null> {
+): Promise<ClusterSplit | null> {
   if (nodes.length < 2) return null;
   const answers = await Promise.allSettled(
     nodes.map(async ({ endpoint, client }) => ({
@@ -74,7 +74,7 @@ export async function findSplit(
   return { fault: `the endpoints belong to ${size} different clusters (${list})`, remedy: REMEDY };
 }
 
-export function describeSplit({ fault, remedy }: Split): string {
+export function describeSplit({ fault, remedy }: ClusterSplit): string {
   return `${fault}; ${remedy}`;
 }
 

@@ -3,7 +3,7 @@ import { refusalText } from '../../shared/problems.ts';
 import { statusOf } from './command-error.ts';
 
 /** The node's preview of a write and its warnings. If there is no preview, a dry run gets a warning that says why. */
-export interface Previewed {
+export interface PreviewResult {
   readonly preview: WritePreview | null;
   readonly warnings: readonly string[];
 }
@@ -14,10 +14,10 @@ const UNKNOWN = "so this dry run lacks the cluster's own warnings and refusals";
  * Awaits the node's preview of a write, and throws the error that the write would throw. In a dry run, a 403 becomes a
  * warning, so that a read-only credential can still look for drift.
  */
-export async function previewed(
+export async function awaitPreview(
   asking: Promise<WritePreview | null>,
   { dry_run: isDry }: { readonly dry_run?: true },
-): Promise<Previewed> {
+): Promise<PreviewResult> {
   try {
     const preview = await asking;
     if (preview !== null) return { preview, warnings: preview.warnings };

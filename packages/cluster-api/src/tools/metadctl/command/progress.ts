@@ -31,7 +31,7 @@ export function partProgress(verb: string): (done: number, all: number) => void 
 
 const POLL_MS = 250;
 
-export interface Waiting {
+export interface WaitOptions {
   readonly signal: AbortSignal;
   /** How long to wait. Default: until the user interrupts the command. */
   readonly patienceMs?: number;
@@ -45,7 +45,7 @@ export interface Waiting {
 export async function waitUntil<T>(
   read: () => Promise<T>,
   findObstacle: (found: T) => string | null,
-  { signal, patienceMs = Number.POSITIVE_INFINITY, giveUp = Error }: Waiting,
+  { signal, patienceMs = Number.POSITIVE_INFINITY, giveUp = Error }: WaitOptions,
 ): Promise<T> {
   const deadline = performance.now() + patienceMs;
   try {

@@ -6,14 +6,14 @@ import { printable } from '../../shared/text.ts';
  * The reach of a write: which guests it affects (`reach`), and which values they gain or lose access to (`effects`). A
  * preview has these members only if the request asked for the reach.
  */
-export type Forecast = Pick<WritePreview, 'reach' | 'effects' | 'effectsTruncated'>;
+export type ReachReport = Pick<WritePreview, 'reach' | 'effects' | 'effectsTruncated'>;
 
 const MAX_LISTED = 10;
 
 /**
  * Picks the reach out of a preview, without its empty members. Commands spread the result into their `-o json` output.
  */
-export function forecastOf(preview: Forecast | null | undefined): Forecast {
+export function reachReportOf(preview: ReachReport | null | undefined): ReachReport {
   const { reach, effects = [], effectsTruncated } = preview ?? {};
   return {
     ...(reach && { reach }),
@@ -23,12 +23,12 @@ export function forecastOf(preview: Forecast | null | undefined): Forecast {
 }
 
 /** Formats the gains and losses of access, and then the summary of the reach. Empty if neither is known. */
-export function formatForecast(forecast: Forecast): string {
-  const { reach } = forecast;
-  return [...effectLines(forecast), ...(reach ? [describeReach(reach)] : [])].join('\n');
+export function formatReachReport(reachReport: ReachReport): string {
+  const { reach } = reachReport;
+  return [...effectLines(reachReport), ...(reach ? [describeReach(reach)] : [])].join('\n');
 }
 
-export function effectLines({ effects = [], effectsTruncated }: Forecast): string[] {
+export function effectLines({ effects = [], effectsTruncated }: ReachReport): string[] {
   const lines = effects.flatMap((effect) => [
     ...valueLines(effect, 'gains', effect.gains),
     ...valueLines(effect, 'loses', effect.losses),

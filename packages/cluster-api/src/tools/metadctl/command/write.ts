@@ -10,8 +10,8 @@ import { formatDifferences, printedChanges } from './changes.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
-import { previewed } from './preview.ts';
-import { effectLines, type Forecast, forecastOf, formatForecast } from './reach.ts';
+import { awaitPreview } from './preview.ts';
+import { effectLines, formatReachReport, type ReachReport, reachReportOf } from './reach.ts';
 
 // The common steps of the commands that change data, hosts, ranges and networks. A command reads the cluster and builds
 // a plan: the differences to show, and one write, usually with conditions. This file lets the node preview the plan,
@@ -30,7 +30,7 @@ interface Plan {
   /** The command's own warnings. They are printed together with those of the cluster. */
   readonly warnings?: readonly string[];
   /** The reach of the write. It is requested only for a dry run, and before a question to the user. */
-  readonly forecast?: Forecast;
+  readonly reachReport?: ReachReport;
 }
 
 export interface PlannedWrite extends Plan {
@@ -66,14 +66,14 @@ export async function write(
   flags: WriteFlags,
   session: ManageSession,
 ): Promise<void> {
-  await carryOut(await withAdvice(complete(plan, flags, session)), flags, session);
+  await confirmAndSend(await withAdvice(withPreview(plan, flags, session)), flags, session);
 }
 
 /**
  * Lets the node preview the plan, and adds the changes and warnings that only the cluster knows. Throws the error that
  * the write would throw.
  */
-async function complete(
+async function withPreview(
   plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
   { client, signal }: ManageSession,
@@ -82,12 +82,12 @@ async function complete(
   const reach = flags.dry_run || needsQuestion(plan, flags);
   const asking =
     'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
-  const { preview, warnings } = await previewed(asking, flags);
-  const places = new Set(plan.differences.map(({ place }) => place));
+  const { preview, warnings } = await awaitPreview(asking, flags);
+  const listed = new Set(plan.differences.map(({ place }) => place));
   return {
     ...plan,
-    forecast: forecastOf(preview),
-    differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
+    reachReport: reachReportOf(preview),
+    differences: [...plan.differences, ...(preview === null ? [] : unplanned(listed, preview))],
     warnings: [
       ...(plan.warnings ?? []),
       ...warnings,
@@ -96,7 +96,7 @@ async function complete(
   };
 }
 
-async function carryOut(
+async function confirmAndSend(
   plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
   session: ManageSession,
@@ -107,10 +107,10 @@ async function carryOut(
   const removed = countRemoved(plan);
   const asks = needsQuestion(plan, flags);
   if (asks) {
-    const { forecast = {} } = plan;
-    if (session.output === 'table') for (const line of effectLines(forecast)) session.print(line);
+    const { reachReport = {} } = plan;
+    if (session.output === 'table') for (const line of effectLines(reachReport)) session.print(line);
     plan.warnings?.forEach(session.warn);
-    const reach = forecast.reach === undefined ? '' : `${describeReach(forecast.reach)} `;
+    const reach = reachReport.reach === undefined ? '' : `${describeReach(reachReport.reach)} `;
     await confirm(reach + question(differences.length - removed, removed), session.signal);
   }
   showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
@@ -128,10 +128,10 @@ export async function writeRetrying(
   try {
     for (let attempt = 1; ; attempt += 1) {
       if (attempt === MAX_ATTEMPTS) return await write(await makePlan(), flags, session);
-      const plan = await unlessOvertaken(complete(await makePlan(), flags, session));
+      const plan = await nullIfConditionFails(withPreview(await makePlan(), flags, session));
       if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
-        return await carryOut(plan, flags, session);
-      const result = plan && (await unlessOvertaken(send(plan, session)));
+        return await confirmAndSend(plan, flags, session);
+      const result = plan && (await nullIfConditionFails(send(plan, session)));
       if (plan !== null && result !== null) {
         showDifferences(plan, flags, session);
         return showResult(plan, result, session);
@@ -147,7 +147,7 @@ export async function writeRetrying(
   }
 }
 
-async function unlessOvertaken<T>(asking: Promise<T>): Promise<T | null> {
+async function nullIfConditionFails<T>(asking: Promise<T>): Promise<T | null> {
   try {
     return await asking;
   } catch (error) {
@@ -180,18 +180,24 @@ function showResult(
   { show, warn }: ManageSession,
   shown: readonly string[] = [],
 ): void {
-  const { differences, forecast } = plan;
+  const { differences, reachReport } = plan;
   const warnings = joinWarnings(plan.warnings ?? [], result === null ? [] : [result]);
   for (const warning of warnings) if (!shown.includes(warning)) warn(warning);
   const version = result?.version ?? null;
   show(
-    { version, changes: printedChanges(differences), ...forecast, ...(warnings.length > 0 && { warnings }) },
+    {
+      version,
+      changes: printedChanges(differences),
+      ...reachReport,
+      ...(warnings.length > 0 && { warnings }),
+    },
     { table: () => resultText(plan, result), value: () => String(version ?? '') },
   );
 }
 
-function resultText({ differences, forecast = {} }: Plan, result: WriteResult | null): string {
-  if (result === null) return differences.length === 0 ? 'Nothing to change.' : formatForecast(forecast);
+function resultText({ differences, reachReport = {} }: Plan, result: WriteResult | null): string {
+  if (result === null)
+    return differences.length === 0 ? 'Nothing to change.' : formatReachReport(reachReport);
   // A write that changed nothing has the version of an earlier one.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
   return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;

@@ -26,7 +26,7 @@ import { type Content, valueAbove } from './selection.ts';
 const MAX_OPERATIONS = 1000;
 
 /** Returns a warning for each list that keeps old items after the new ones, because a merge removes nothing. */
-export function describeTails({ lists, values, branches }: Leaves, before: Values): string[] {
+export function describeLeftoverItems({ lists, values, branches }: Leaves, before: Values): string[] {
   const tails = new Set<string>();
   for (const path of lists.size === 0 ? [] : before.keys()) {
     for (let item = path, up = parentOf(item); up !== null; item = up, up = parentOf(up))
@@ -51,8 +51,8 @@ export function merge(before: Values, added: Values): Values {
 }
 
 /** Plans a write for a credential that may not read, so the old values are unknown. */
-export function planUnread(path: string, values: Values): PlannedWrite {
-  const differences = [...values].map(([place, to]) => dataDifference(place, { from: undefined, to }));
+export function planBlindWrite(path: string, values: Values): PlannedWrite {
+  const differences = [...values].map(([leaf, to]) => dataDifference(leaf, { from: undefined, to }));
   return { differences, batch: { do: [mergeOf(path, differences)] } };
 }
 

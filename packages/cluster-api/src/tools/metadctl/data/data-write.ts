@@ -7,7 +7,7 @@ import { CommandError, EXIT, nothingAt } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../command/write.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../files/document-file.ts';
-import { describeTails, merge, planChanges, planUnread } from './data-changes.ts';
+import { describeLeftoverItems, merge, planBlindWrite, planChanges } from './data-changes.ts';
 import { collectFilters, type Filter, isForbidden, select } from './selection.ts';
 
 interface DataFlags extends WriteFlags {
@@ -59,12 +59,17 @@ async function planPut(
     if (canBeUnread && isForbidden(error)) return null;
     throw error;
   });
-  if (found === null) return planUnread(path, valuesAt(path, document));
-  const { content, places, hasWildcard } = found;
-  const changes = [...places].map(([place, before]) => {
-    const leaves = new Leaves().add(place, document);
-    if (replace) return { path: place, before, after: leaves.values, tails: [] };
-    return { path: place, before, after: merge(before, leaves.values), tails: describeTails(leaves, before) };
+  if (found === null) return planBlindWrite(path, valuesAt(path, document));
+  const { content, matches, hasWildcard } = found;
+  const changes = [...matches].map(([match, before]) => {
+    const leaves = new Leaves().add(match, document);
+    if (replace) return { path: match, before, after: leaves.values, tails: [] };
+    return {
+      path: match,
+      before,
+      after: merge(before, leaves.values),
+      tails: describeLeftoverItems(leaves, before),
+    };
   });
   const plan = await planChanges(changes, content, { client, signal }, { isExact: hasWildcard });
   const warnings = [...(plan.warnings ?? []), ...changes.flatMap(({ tails }) => tails)].slice(
@@ -90,10 +95,10 @@ export function deleteCommand(options: ProgramOptions): Command {
     .action((path: string, flags: DataFlags, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, signal } = session;
-        const { content, places, hasWildcard } = await select(client, { path, where: flags.where }, signal);
-        const changes = [...places]
+        const { content, matches, hasWildcard } = await select(client, { path, where: flags.where }, signal);
+        const changes = [...matches]
           .filter(([, before]) => before.size > 0)
-          .map(([place, before]) => ({ path: place, before, after: new Map() }));
+          .map(([match, before]) => ({ path: match, before, after: new Map() }));
         if (changes.length === 0) throw nothingAt(path);
         const plan = await planChanges(changes, content, session);
         await write({ ...plan, needsConsent: hasWildcard }, flags, session);

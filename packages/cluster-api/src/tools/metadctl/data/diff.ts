@@ -90,13 +90,13 @@ function formatComparison({ changes, records, truncated }: Comparison): string {
   return truncated ? `${text}\nThere are more differences. To see others, name a path.` : text;
 }
 
-interface Place {
+interface DataSource {
   readonly client: MetadManageClient;
   readonly path: string;
   readonly signal: AbortSignal;
 }
 
-async function compareWith(other: string, here: Place, flags: FormatFlags): Promise<Comparison> {
+async function compareWith(other: string, here: DataSource, flags: FormatFlags): Promise<Comparison> {
   const { values: ours } = await readContent(here.client, here.path, here.signal);
   const theirs = await readOther(other, here, flags);
   if (ours.size === 0 && theirs.size === 0)
@@ -113,7 +113,7 @@ async function compareWith(other: string, here: Place, flags: FormatFlags): Prom
   return { changes, truncated: false };
 }
 
-async function readOther(name: string, { path, signal }: Place, flags: FormatFlags): Promise<Values> {
+async function readOther(name: string, { path, signal }: DataSource, flags: FormatFlags): Promise<Values> {
   const { contexts } = new ContextFile();
   const context = contexts.get(name);
   if (context === undefined && name !== '-' && !existsSync(name))

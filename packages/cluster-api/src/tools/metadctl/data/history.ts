@@ -13,8 +13,8 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
-import { previewed } from '../command/preview.ts';
-import { forecastOf, formatForecast } from '../command/reach.ts';
+import { awaitPreview } from '../command/preview.ts';
+import { formatReachReport, reachReportOf } from '../command/reach.ts';
 import { joinWarnings, undoAdvice } from '../command/write.ts';
 import { isForbidden } from './selection.ts';
 
@@ -93,17 +93,18 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   const entry = await findEntry(client, version, signal);
   const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
   const asking = client.dryRun.undo(version, { ...how, reach: flags.dry_run || !flags.yes });
-  const { preview, warnings } = await withAdvice(previewed(asking, flags));
-  const forecast = forecastOf(preview);
+  const { preview, warnings } = await withAdvice(awaitPreview(asking, flags));
+  const reachReport = reachReportOf(preview);
   const changes = undoDifferences(entry, preview);
   const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
   const described = describeUndo(version, entry, changes && formatDifferences(changes, max));
-  const text = forecast.reach === undefined ? described : `${described}\n${formatForecast(forecast)}`;
+  const text =
+    reachReport.reach === undefined ? described : `${described}\n${formatReachReport(reachReport)}`;
   if (output === 'table' && !flags.dry_run) print(text);
   warnings.forEach(warn);
   const found = (all: readonly string[]) => ({
     changes: changes && printedChanges(changes),
-    ...forecast,
+    ...reachReport,
     ...(all.length > 0 && { warnings: all }),
   });
   if (flags.dry_run)

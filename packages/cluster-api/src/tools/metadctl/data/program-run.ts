@@ -44,9 +44,9 @@ export async function runProgram(run: ProgramRun): Promise<number | string | nul
     child.stdin.end(run.input);
     const end = await Promise.race([once(child, 'close'), interrupted.promise]);
     if (typeof end !== 'string') return end[1] ?? end[0];
-    const family = new Family(`METAD_RUN=${id}`, child.pid);
-    family.signal(end);
-    await awaitEnd(family, run, () => received.length);
+    const tree = new ProcessTree(`METAD_RUN=${id}`, child.pid);
+    tree.signal(end);
+    await awaitEnd(tree, run, () => received.length);
     child.stdin.destroy();
     child.unref();
     return null;
@@ -56,18 +56,21 @@ export async function runProgram(run: ProgramRun): Promise<number | string | nul
 }
 
 /** Waits for the processes to end. Kills them after the grace time, or when another signal arrives. */
-async function awaitEnd(family: Family, { program, warn }: ProgramRun, signals: () => number): Promise<void> {
+async function awaitEnd(
+  tree: ProcessTree,
+  { program, warn }: ProgramRun,
+  signals: () => number,
+): Promise<void> {
   const killAt = performance.now() + GRACE_MS;
   // `timeout` and a closing terminal send their signal twice. That counts as one.
   await sleep(POLL_MS);
   const counted = signals();
-  if (family.find().length === 0) return;
+  if (tree.find().length === 0) return;
   process.stderr.write(`metadctl: waiting for ${program} to end; a second signal kills it\n`);
-  while (family.find().length > 0 && signals() === counted && performance.now() < killAt)
-    await sleep(POLL_MS);
+  while (tree.find().length > 0 && signals() === counted && performance.now() < killAt) await sleep(POLL_MS);
   const givenUpAt = performance.now() + KILL_WAIT_MS;
-  while (family.signal('SIGKILL') > 0 && performance.now() < givenUpAt) await sleep(POLL_MS);
-  const left = family.find();
+  while (tree.signal('SIGKILL') > 0 && performance.now() < givenUpAt) await sleep(POLL_MS);
+  const left = tree.find();
   if (left.length > 0) warn(`cannot end these processes of ${program}: ${left.join(' ')}`);
 }
 
@@ -75,7 +78,7 @@ async function awaitEnd(family: Family, { program, warn }: ProgramRun, signals: 
  * A program and its descendants. A process group would be simpler, but Node.js makes one only with a new session. The program
  * would then lose the terminal, on which sudo and ssh ask their questions.
  */
-class Family {
+class ProcessTree {
   /** An environment variable that all descendants inherit. It identifies those whose parent has ended. */
   readonly #mark: string;
   #members: ReadonlySet<number>;

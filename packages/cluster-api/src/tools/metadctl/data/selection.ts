@@ -21,7 +21,7 @@ export interface Selection {
   /** Everything that was searched. */
   readonly content: Content;
   /** By matching path: the values at and below it. */
-  readonly places: ReadonlyMap<string, Values>;
+  readonly matches: ReadonlyMap<string, Values>;
   readonly hasWildcard: boolean;
 }
 
@@ -40,11 +40,11 @@ export async function select(
     if (where.length > 0)
       throw new CommandError("--where needs a path with *, such as '/nodes/*/ntp'", EXIT.usage);
     const content = await readContent(client, path, signal);
-    return { content, places: new Map([[path, content.values]]), hasWildcard: false };
+    return { content, matches: new Map([[path, content.values]]), hasWildcard: false };
   }
   const content = await readContent(client, `/${names.slice(0, first).join('/')}`, signal);
-  const places = match(content.values, names, where);
-  if (places.size > 0) return { content, places, hasWildcard: true };
+  const matches = match(content.values, names, where);
+  if (matches.size > 0) return { content, matches, hasWildcard: true };
   const filters = where.map(([key, value]) => ` with ${key.slice(1)}=${value}`);
   throw new CommandError(`nothing matches ${path}${filters.join('')}`, EXIT.notFound);
 }
@@ -101,15 +101,15 @@ function match(values: Values, names: readonly string[], where: readonly Filter[
     branches.set(branch, content.set(path, value));
   }
   const rest = `/${names.slice(depth).join('/')}`;
-  const places = new Map<string, Values>();
+  const matches = new Map<string, Values>();
   for (const [branch, content] of branches) {
     if (!where.every(([key, value]) => content.get(joinPath(branch, key)) === value)) continue;
     // A single value has nothing below it.
     if (rest !== '/' && content.has(branch)) continue;
-    const place = joinPath(branch, rest);
-    places.set(place, new Map([...content].filter(([path]) => isAtOrBelow(path, place))));
+    const matched = joinPath(branch, rest);
+    matches.set(matched, new Map([...content].filter(([path]) => isAtOrBelow(path, matched))));
   }
-  return places;
+  return matches;
 }
 
 /**

@@ -4,7 +4,7 @@ import { Leaves } from '../../shared/files/leaves.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { Origins } from './origins.ts';
+import { SourceLocations } from './origins.ts';
 import type { HostSettings, NetworkSettings } from './settings.ts';
 
 /**
@@ -13,7 +13,7 @@ import type { HostSettings, NetworkSettings } from './settings.ts';
  */
 export type PartialGrant = { readonly [Part in keyof Grant]?: Grant[Part] | undefined };
 
-export interface HostDefinition extends PartialGrant {
+export interface DesiredHost extends PartialGrant {
   readonly addresses?: readonly string[] | undefined;
   /** The value of `--network`, if the host comes from a table. */
   readonly network?: string | undefined;
@@ -28,9 +28,9 @@ export const CLOUD_INIT = 'cloud-init';
  * The state that the cluster should have, according to the files of `apply` or the source of `import`. The readers fill
  * it in, and `makePlan` compares it with the cluster. Names and addresses are canonical.
  */
-export class Definition {
+export class DesiredState {
   readonly data = new Leaves();
-  readonly hosts = new Map<string, HostDefinition>();
+  readonly hosts = new Map<string, DesiredHost>();
   /** The grants of addresses that have no host, or that differ from their host. */
   readonly addresses = new Map<string, PartialGrant>();
   readonly ranges = new Map<string, PartialGrant>();
@@ -43,7 +43,7 @@ export class Definition {
    */
   isTable = false;
   readonly warnings: string[] = [];
-  readonly origins = new Origins(this.data);
+  readonly locations = new SourceLocations(this.data);
   /** Lines to print with the plan: how the columns of each table were understood. */
   readonly columns: string[] = [];
   /** The hosts that come from a table, which identifies a machine only by its name. */
@@ -89,6 +89,6 @@ export class Definition {
 }
 
 /** Returns the existing grant, with the mapping and the rules replaced where the files state them. */
-export function withParts(present: Grant, { mapping, rules }: PartialGrant = {}): Grant {
+export function mergeGrant(present: Grant, { mapping, rules }: PartialGrant = {}): Grant {
   return { mapping: mapping ?? present.mapping, rules: rules === undefined ? present.rules : rules };
 }

@@ -36,13 +36,13 @@ export function isFileName(name: string): boolean {
 }
 
 /** Whether `apply` reads an entry with this name at the top of the folder. */
-export function isOurs(name: string): boolean {
+export function isKnownName(name: string): boolean {
   const key = name.replace(EXTENSION, '');
   return name === CLOUD_INIT || TABLE.test(name) || SECTIONS.some((section) => section === key);
 }
 
 /** The content of a folder. Each entry is a relative path, split into its names. */
-interface Listing {
+interface FolderListing {
   /** The files that `apply` reads. */
   readonly files: string[][];
   /** Folders without any such file. */
@@ -52,14 +52,15 @@ interface Listing {
 }
 
 /** Lists the files of a folder that `apply` reads, and the entries that it skips. Throws a FileError. */
-export function listFolder(folder: string): Listing {
-  const { files, empty, hidden }: Listing = { files: [], empty: [], hidden: [] };
+export function listFolder(folder: string): FolderListing {
+  const { files, empty, hidden }: FolderListing = { files: [], empty: [], hidden: [] };
   let entries = 0;
   const walk = (names: readonly string[], inside: string): void => {
     const found = readdirSync(join(folder, ...names), { withFileTypes: true });
     const before = files.length;
     for (const entry of found.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      if (names.length === 0 ? !isOurs(entry.name) : NOTES.test(entry.name) && !entry.isDirectory()) continue;
+      if (names.length === 0 ? !isKnownName(entry.name) : NOTES.test(entry.name) && !entry.isDirectory())
+        continue;
       const path = join(folder, ...names, entry.name);
       if (++entries > MAX_FILES || names.length === MAX_DEPTH)
         throw new FileError(`${folder} has more than 1,000,000 files or ${MAX_DEPTH} levels`);

@@ -9,7 +9,7 @@ type Where = Parsed['where'];
  * Remembers where the files state each item and each value, so that a message can start with `FILE:LINE`. Looking up a
  * location is slow, and meant only for errors and warnings.
  */
-export class Origins {
+export class SourceLocations {
   readonly #data: Leaves;
   readonly #items = new Map<string, Where>();
   /**
@@ -35,8 +35,8 @@ export class Origins {
 
   /** Puts `FILE:LINE` before a message, if the files have this item, or a value at or below this path. */
   locate(subject: string, message: string): string {
-    const place = subject.startsWith('/') ? this.#ofPath(subject) : this.#items.get(subject)?.([]);
-    return place === undefined ? message : `${place}: ${message}`;
+    const location = subject.startsWith('/') ? this.#ofPath(subject) : this.#items.get(subject)?.([]);
+    return location === undefined ? message : `${location}: ${message}`;
   }
 
   /**
@@ -45,8 +45,8 @@ export class Origins {
    */
   locateFile({ folder, name }: Readonly<Record<'folder' | 'name', string>>, message: string): string {
     const item = `${folder}/${name}`;
-    const place = this.#items.get(item)?.([]);
-    return place?.endsWith(item) ? place.slice(0, -name.length) + message : this.locate(item, message);
+    const location = this.#items.get(item)?.([]);
+    return location?.endsWith(item) ? location.slice(0, -name.length) + message : this.locate(item, message);
   }
 
   #ofPath(path: string): string | undefined {

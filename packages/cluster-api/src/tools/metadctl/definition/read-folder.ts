@@ -5,8 +5,8 @@ import type { BootFile } from '@metad/metad-api/client';
 import { FileError } from '../../../common/files/file-error.ts';
 import { readUserBytes, readUserText } from '../../../common/files/user-file.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
-import { CLOUD_INIT, Definition } from './definition.ts';
-import { EXTENSION, isOurs, listFolder, TABLE, UNFINISHED } from './folder.ts';
+import { CLOUD_INIT, DesiredState } from './definition.ts';
+import { EXTENSION, isKnownName, listFolder, TABLE, UNFINISHED } from './folder.ts';
 import { addData, addItem, addSection, SECTIONS } from './read-sections.ts';
 import { addTable, type TableFlags } from './read-table.ts';
 
@@ -14,10 +14,10 @@ const MAX_BYTES = 1024 ** 3;
 const MAX_HIDDEN_WARNINGS = 20;
 
 /** Reads the desired state from a folder with the layout that `export` writes. Throws a FileError. */
-export function readFolder(folder: string, flags: TableFlags): Definition {
+export function readFolder(folder: string, flags: TableFlags): DesiredState {
   if (existsSync(join(folder, UNFINISHED)))
     throw new FileError(`the export to ${folder} did not finish; run it again with --force`);
-  const definition = new Definition();
+  const desired = new DesiredState();
   const { files, empty, hidden } = listFolder(folder);
   const bootFiles = new Map<string, Map<BootFile, Buffer>>();
   let bytes = 0;
@@ -31,34 +31,33 @@ export function readFolder(folder: string, flags: TableFlags): Definition {
       const content = readUserBytes(file);
       bytes += content.length;
       bootFiles.set(host, (bootFiles.get(host) ?? new Map()).set(bootFile, content));
-      definition.origins.note(names.join('/'), () => file);
+      desired.locations.note(names.join('/'), () => file);
     } else {
       const text = readUserText(file);
       bytes += text.length;
-      const { size } = definition.hosts;
-      if (TABLE.test(top)) addTable(definition, { text, file }, flags);
-      else addFile(definition, names, { text, file });
-      if (TABLE.test(top) ? definition.hosts.size === size : text.trim() === '')
-        definition.unread.set(partOf(names), `${file} is empty`);
+      const { size } = desired.hosts;
+      if (TABLE.test(top)) addTable(desired, { text, file }, flags);
+      else addFile(desired, names, { text, file });
+      if (TABLE.test(top) ? desired.hosts.size === size : text.trim() === '')
+        desired.unread.set(partOf(names), `${file} is empty`);
     }
     if (bytes > MAX_BYTES) throw new FileError(`the files in ${folder} have more than 1 GiB`);
   }
-  addBootFiles(definition, bootFiles, folder);
+  addBootFiles(desired, bootFiles, folder);
   // A submodule that was not fetched, or a volume that is not mounted, leaves an empty folder.
-  for (const names of empty)
-    definition.unread.set(`/${names.join('/')}`, `${join(folder, ...names)} is empty`);
+  for (const names of empty) desired.unread.set(`/${names.join('/')}`, `${join(folder, ...names)} is empty`);
   for (const [at, names] of hidden.entries()) {
     const text = `${join(folder, ...names)} is not read, because its name starts with "." or ends with "~"`;
-    definition.unread.set(partOf(names), text);
-    if (at < MAX_HIDDEN_WARNINGS) definition.warnings.push(text);
+    desired.unread.set(partOf(names), text);
+    if (at < MAX_HIDDEN_WARNINGS) desired.warnings.push(text);
   }
   const tops = [...new Set(files.map(([top = '']) => top))];
-  noteMisnamed(definition, folder, tops);
+  noteMisnamed(desired, folder, tops);
   if (tops.some((top) => TABLE.test(top))) {
-    definition.isTable = tops.every((top) => TABLE.test(top) || /^(?:data|exclude|cloud-init)\b/.test(top));
-    if (bootFiles.size === 0) definition.exclude.push(CLOUD_INIT);
+    desired.isTable = tops.every((top) => TABLE.test(top) || /^(?:data|exclude|cloud-init)\b/.test(top));
+    if (bootFiles.size === 0) desired.exclude.push(CLOUD_INIT);
   }
-  return definition;
+  return desired;
 }
 
 /** Returns the part of the desired state that a file defines, such as `/data/roles`. */
@@ -68,17 +67,17 @@ function partOf(names: readonly string[]): string {
 }
 
 function addBootFiles(
-  definition: Definition,
+  desired: DesiredState,
   bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Buffer>>,
   folder: string,
 ): void {
   for (const [name, files] of bootFiles) {
-    const host = definition.hosts.get(name);
+    const host = desired.hosts.get(name);
     if (host === undefined)
       throw new FileError(`${join(folder, CLOUD_INIT, name)}: the files define no such host`);
     if (host.cloudInit?.size)
       throw new FileError(`${join(folder, CLOUD_INIT, name)}: the host also has cloudInit; keep one`);
-    definition.hosts.set(name, { ...host, cloudInit: files });
+    desired.hosts.set(name, { ...host, cloudInit: files });
   }
 }
 
@@ -86,7 +85,7 @@ function addBootFiles(
  * Warns of top-level names that look like mistakes, such as `Hosts`, `hosts.xlsx` or `cloud_init`, and marks their
  * section as unread. Otherwise `--prune` would remove what the skipped file was meant to keep.
  */
-function noteMisnamed({ warnings, unread }: Definition, folder: string, read: readonly string[]): void {
+function noteMisnamed({ warnings, unread }: DesiredState, folder: string, read: readonly string[]): void {
   const stemOf = (text: string) =>
     text
       .toLowerCase()
@@ -94,7 +93,7 @@ function noteMisnamed({ warnings, unread }: Definition, folder: string, read: re
       .replace(/[-_ ]|[es]+$/g, '');
   const known = [...SECTIONS, CLOUD_INIT];
   for (const name of readdirSync(folder)) {
-    if (isOurs(name) || /^\.|~$/.test(name)) continue;
+    if (isKnownName(name) || /^\.|~$/.test(name)) continue;
     const meant = known.find((one) => stemOf(one) === stemOf(name));
     if (meant === undefined && !EXTENSION.test(name) && !/\.[ct]sv$/i.test(name)) continue;
     const text = `${join(folder, name)} is not read`;
@@ -105,7 +104,7 @@ function noteMisnamed({ warnings, unread }: Definition, folder: string, read: re
 }
 
 function addFile(
-  definition: Definition,
+  desired: DesiredState,
   names: readonly string[],
   { text, file }: { readonly text: string; readonly file: string },
 ): void {
@@ -118,10 +117,10 @@ function addFile(
   if (section === 'data' && keys.length > 0) {
     if (parsed.form === 'words' && text.trim().includes('\n'))
       throw new FileError(`${file}:1: expected lines such as "key: value", with a space after the colon`);
-    if (parsed.form !== 'empty') addData(definition, `/${keys.join('/')}`, parsed);
-  } else if (section !== undefined && keys.length === 0) addSection(definition, section, parsed);
+    if (parsed.form !== 'empty') addData(desired, `/${keys.join('/')}`, parsed);
+  } else if (section !== undefined && keys.length === 0) addSection(desired, section, parsed);
   else if ((section === 'hosts' || section === 'networks') && keys.length === 1)
-    addItem(definition, section, keys[0] ?? '', parsed);
+    addItem(desired, section, keys[0] ?? '', parsed);
   else
     throw new FileError(`${file}: only data/ can have folders, and only data/, hosts/ and networks/ files`);
 }

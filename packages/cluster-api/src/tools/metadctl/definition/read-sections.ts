@@ -7,7 +7,7 @@ import { FileError } from '../../../common/files/file-error.ts';
 import { isMembers, type Parsed, partOf, type Tree } from '../../shared/files/tree.ts';
 import { grantOf } from '../../shared/grant.ts';
 import { parseAddress, parseListedHostName, parseNetwork, parseRange } from '../grants/names.ts';
-import { CLOUD_INIT, type Definition, type PartialGrant } from './definition.ts';
+import { CLOUD_INIT, type DesiredState, type PartialGrant } from './definition.ts';
 import { HOST_SETTINGS, listOf, NETWORK_SETTINGS } from './settings.ts';
 
 // Validates the YAML and JSON files of `apply`, and adds their content to the desired state. A section is a top-level
@@ -61,31 +61,31 @@ function membersOf<Shape extends z.ZodRawShape>(shape: Shape) {
 }
 
 /** Adds a document whose keys are sections. Throws a FileError, like all functions here. */
-export function addSections(definition: Definition, document: Parsed): void {
+export function addSections(desired: DesiredState, document: Parsed): void {
   const advice = `expected ${SECTIONS.join(', ')} at the top; for plain data, use metadctl put PATH -f FILE`;
   if (!isMembers(document.tree)) fail(document, advice);
   for (const key of Object.keys(document.tree)) {
     const part = partOf(document, key);
-    addSection(definition, SECTIONS.find((one) => one === key) ?? fail(part, advice), part);
+    addSection(desired, SECTIONS.find((one) => one === key) ?? fail(part, advice), part);
   }
 }
 
-export function addSection(definition: Definition, section: Section, part: Parsed): void {
+export function addSection(desired: DesiredState, section: Section, part: Parsed): void {
   if (part.tree === '') return;
-  if (section === 'exclude') definition.exclude.push(...check(EXCLUDE, part));
+  if (section === 'exclude') desired.exclude.push(...check(EXCLUDE, part));
   else if (!isMembers(part.tree)) fail(part, `${section}: expected lines such as "NAME: …"`);
-  else if (section === 'data') addData(definition, ROOT, part);
-  else for (const name of Object.keys(part.tree)) addItem(definition, section, name, partOf(part, name));
+  else if (section === 'data') addData(desired, ROOT, part);
+  else for (const name of Object.keys(part.tree)) addItem(desired, section, name, partOf(part, name));
 }
 
-export function addData({ data, origins }: Definition, base: string, part: Parsed): void {
+export function addData({ data, locations }: DesiredState, base: string, part: Parsed): void {
   data.add(base, part);
-  origins.noteValues(base, part.where);
+  locations.noteValues(base, part.where);
 }
 
 /** Adds one host, address, range or network. `written` is its name as the file spells it. */
 export function addItem(
-  definition: Definition,
+  desired: DesiredState,
   section: Exclude<Section, 'data' | 'exclude'>,
   written: string,
   part: Parsed,
@@ -94,13 +94,13 @@ export function addItem(
     const name = parseName(parse, written, () => part.where([]));
     if (items.has(name)) fail(part, `${name} occurs twice in ${section}; keep one`);
     items.set(name, item);
-    definition.origins.note(`${section}/${name}`, part.where);
+    desired.locations.note(`${section}/${name}`, part.where);
   };
-  if (section === 'networks') add(definition.networks, parseNetwork, check(NETWORK, part));
+  if (section === 'networks') add(desired.networks, parseNetwork, check(NETWORK, part));
   else if (section === 'hosts') {
     const { addresses, mapping: _, rules: __, cloudInit, data, ...settings } = check(HOST, part);
     const where = (at: number) => () => part.where(['addresses', at]);
-    add(definition.hosts, parseListedHostName, {
+    add(desired.hosts, parseListedHostName, {
       addresses: addresses && [
         ...new Set(addresses.map((one, at) => parseName(parseAddress, one, where(at)))),
       ],
@@ -109,14 +109,14 @@ export function addItem(
       cloudInit: cloudInit && new Map(Object.entries(cloudInit) as [BootFile, Buffer][]),
     });
     for (const file of Object.keys(cloudInit ?? {}))
-      definition.origins.note(
+      desired.locations.note(
         `${CLOUD_INIT}/${written}/${file}`,
         partOf(partOf(part, 'cloudInit'), file).where,
       );
-    if (data) addData(definition, dataPathOf(written), partOf(part, 'data'));
+    if (data) addData(desired, dataPathOf(written), partOf(part, 'data'));
   } else {
     check(ONLY_GRANT, part);
-    add(definition[section], section === 'ranges' ? parseRange : parseAddress, readGrant(part));
+    add(desired[section], section === 'ranges' ? parseRange : parseAddress, readGrant(part));
   }
 }
 

@@ -9,7 +9,7 @@ import { type ColumnFlags, type Columns, chooseColumns, listOf, type Row } from 
 import { parseTables } from '../tables/parse-tables.ts';
 import { findRepetitions, type Repetition } from '../tables/repeated-names.ts';
 import { fixName, machineOf, type NamedRow, namePartsOf } from '../tables/row-names.ts';
-import type { Definition } from './definition.ts';
+import type { DesiredState } from './definition.ts';
 import { parseName } from './read-sections.ts';
 
 export interface TableFlags extends ColumnFlags {
@@ -27,7 +27,7 @@ const DITTO = /^(?:["“”〃]|''|-"-)$/;
 
 /** Adds the hosts of a CSV file. Rows of the same machine give one host several addresses. Throws a FileError. */
 export function addTable(
-  definition: Definition,
+  desired: DesiredState,
   { text, file }: { readonly text: string; readonly file: string },
   flags: TableFlags,
 ): void {
@@ -40,7 +40,7 @@ export function addTable(
     });
     return { header, columns, rows };
   });
-  const reader = new RowReader(definition, file, flags, findRepetitions(tables.flatMap(({ rows }) => rows)));
+  const reader = new RowReader(desired, file, flags, findRepetitions(tables.flatMap(({ rows }) => rows)));
   for (const { header, columns, rows } of tables) {
     reader.begin(header, columns);
     for (const row of rows) reader.add(row);
@@ -52,7 +52,7 @@ export function addTable(
  * Returns a function that formats a source location. It is made here so that the closure, which is kept, does not hold
  * on to the row.
  */
-function placeOf(file: string, line: number): () => string {
+function locationOf(file: string, line: number): () => string {
   return () => `${file}:${line}`;
 }
 
@@ -61,24 +61,24 @@ function placeOf(file: string, line: number): () => string {
  * takes a row, and `finish` adds the hosts.
  */
 class RowReader {
-  readonly #definition: Definition;
+  readonly #desired: DesiredState;
   readonly #file: string;
   readonly #flags: TableFlags;
   readonly #repetitions: ReadonlyMap<string, Repetition>;
   readonly #hosts = new Map<string, { readonly line: number; readonly addresses: readonly string[] }>();
   /** By address: the first row that lists it. */
-  readonly #claims = new Map<string, { readonly line: number; readonly name: string }>();
+  readonly #firstRows = new Map<string, { readonly line: number; readonly name: string }>();
   readonly #warnings = new Map<string, number>();
   #keys: readonly string[] = [];
   #columns: Columns = { name: 0, prefixes: [], addresses: [], data: [], doubtful: [] };
 
   constructor(
-    definition: Definition,
+    desired: DesiredState,
     file: string,
     flags: TableFlags,
     repetitions: ReadonlyMap<string, Repetition>,
   ) {
-    this.#definition = definition;
+    this.#desired = desired;
     this.#file = file;
     this.#flags = flags;
     this.#repetitions = repetitions;
@@ -89,12 +89,12 @@ class RowReader {
     this.#columns = columns;
     const { name, prefixes, addresses, data, doubtful } = columns;
     const where = `${this.#file}:${line}`;
-    this.#definition.columns.push(
+    this.#desired.columns.push(
       `${where}: names from ${listOf(cells, [...prefixes, name])}; addresses from ${listOf(cells, addresses)}; ` +
         (data.length === 0 ? 'no data' : `data from ${listOf(cells, data)}`),
     );
     if (doubtful.length > 0)
-      this.#definition.warnings.push(
+      this.#desired.warnings.push(
         `${where}: the addresses in ${listOf(cells, doubtful)} are only data; choose with --address-column HEADING`,
       );
   }
@@ -106,9 +106,9 @@ class RowReader {
       .map((text) => this.#inNetwork(text));
     const addresses = this.#checkOrSkip(row, texts);
     const listed = texts.flatMap((text) => canonicalClient(bare(text)) ?? []);
-    this.#claim(row, listed);
+    this.#checkSharedAddresses(row, listed);
     if (addresses === null) {
-      for (const address of listed) this.#definition.leftOut.set(address, `${this.#file}:${line}`);
+      for (const address of listed) this.#desired.leftOut.set(address, `${this.#file}:${line}`);
       return;
     }
     const earlier = this.#hosts.get(name);
@@ -121,12 +121,12 @@ class RowReader {
     const { name, line, columns } = row;
     const written = namePartsOf(row, columns).join('-');
     if (written !== name)
-      this.#definition.fixedNames.push(
+      this.#desired.fixedNames.push(
         `${this.#file}:${line}: ${JSON.stringify(written.slice(0, 80))} becomes ${name}`,
       );
     const repetition = this.#repetitions.get(name);
     if (repetition?.type === 'merge')
-      this.#definition.merges.set(name, {
+      this.#desired.merges.set(name, {
         warning: `${this.#file}:${repetition.line}: ${repetition.warning}`,
         isPlain: repetition.isPlain,
       });
@@ -148,14 +148,14 @@ class RowReader {
   /** Returns all addresses of the host so far, or null for a row that is no host. Changes nothing but the warnings. */
   #check(row: NamedRow, texts: readonly string[]): string[] | null {
     const { line, cells, name } = row;
-    const where = placeOf(this.#file, line);
+    const where = locationOf(this.#file, line);
     if (cells.length <= Math.max(this.#columns.name, Math.min(...this.#columns.addresses)))
       this.#fail(line, 'this row has fewer cells than the header; fill or remove it');
-    const stray = cells.findIndex((cell, at) => !this.#keys[at] && cell.trim() !== '');
-    if (stray >= 0 && (stray >= this.#keys.length || this.#flags.data_column === undefined))
+    const withoutHeading = cells.findIndex((cell, at) => !this.#keys[at] && cell.trim() !== '');
+    if (withoutHeading >= 0 && (withoutHeading >= this.#keys.length || this.#flags.data_column === undefined))
       this.#fail(
         line,
-        `column ${stray + 1} has no heading; add one, or put quotes around a cell with a separator`,
+        `column ${withoutHeading + 1} has no heading; add one, or put quotes around a cell with a separator`,
       );
     // Inventories also list gateways and free addresses, or patch panels and templates.
     if (name === '' || (texts.length === 0 && !isHostName(name))) {
@@ -167,7 +167,7 @@ class RowReader {
       return null;
     }
     this.#parseName(row);
-    if (this.#definition.hosts.has(name)) this.#fail(line, `another file defines ${name}, too; keep one`);
+    if (this.#desired.hosts.has(name)) this.#fail(line, `another file defines ${name}, too; keep one`);
     // If the rows of a name conflict, none of them is used: the first row need not be the machine that has this host in
     // the cluster.
     const repetition = this.#repetitions.get(name);
@@ -186,7 +186,7 @@ class RowReader {
 
   #parseName({ name, line }: NamedRow): void {
     try {
-      parseName(parseListedHostName, name, placeOf(this.#file, line));
+      parseName(parseListedHostName, name, locationOf(this.#file, line));
     } catch (error) {
       if (!(error instanceof FileError) || fixName(name) === name) throw error;
       throw new FileError(`${error.message} With --fix-names, it becomes ${fixName(name)}`);
@@ -197,12 +197,12 @@ class RowReader {
    * Finds the addresses that the table lists for several machines, also in invalid rows. Any of these machines could
    * send requests from such an address, so it must not identify one of them.
    */
-  #claim(row: NamedRow, addresses: readonly string[]): void {
+  #checkSharedAddresses(row: NamedRow, addresses: readonly string[]): void {
     const [name, line] = [machineOf(row), row.line];
-    const { shared } = this.#definition;
+    const { shared } = this.#desired;
     for (const address of name === '' ? [] : addresses) {
-      const first = this.#claims.get(address) ?? { name, line };
-      this.#claims.set(address, first);
+      const first = this.#firstRows.get(address) ?? { name, line };
+      this.#firstRows.set(address, first);
       if (first.name === name || shared.has(address)) continue;
       const cause = `the address ${address} is also in line ${first.line}`;
       if (!this.#flags.skip_invalid)
@@ -218,7 +218,7 @@ class RowReader {
   }
 
   #addData(name: string, { line, cells }: Row): void {
-    const { data, untrimmed, origins } = this.#definition;
+    const { data, untrimmed, locations } = this.#desired;
     for (const at of this.#columns.data) {
       const cell = cells[at] ?? '';
       const value = cellText(cell);
@@ -233,20 +233,20 @@ class RowReader {
           `${this.#file}:${line}: ${value} is stored as it is, not as the value above`,
         );
     }
-    origins.noteValues(ROOT, placeOf(this.#file, line));
+    locations.noteValues(ROOT, locationOf(this.#file, line));
     if (data.values.size > MAX_VALUES) this.#fail(line, 'a table can have 2,000,000 values; split it');
   }
 
   /** Adds the hosts. A host without an address in the table keeps the addresses that a DHCP hook has bound. */
   finish(): void {
-    const { hosts, warnings, origins, shared, leftOut } = this.#definition;
+    const { hosts, warnings, locations, shared, leftOut } = this.#desired;
     const file = this.#file;
     for (const address of shared) leftOut.delete(address);
     for (const [name, { line, addresses: listed }] of this.#hosts) {
       const addresses = listed.filter((address) => !shared.has(address));
       hosts.set(name, { network: this.#flags.network, ...(addresses.length > 0 && { addresses }) });
-      this.#definition.tableHosts.add(name);
-      origins.note(`hosts/${name}`, placeOf(file, line));
+      this.#desired.tableHosts.add(name);
+      locations.note(`hosts/${name}`, locationOf(file, line));
       if (addresses.length > 0) continue;
       if (listed.length === 0 && /^(?:totals?|sum|count)$/i.test(name))
         this.#fail(line, `"${name}" has no address, and looks like a summary; remove the row`);
@@ -263,7 +263,7 @@ class RowReader {
   #warn(kind: string, text: string): void {
     const count = (this.#warnings.get(kind) ?? 0) + 1;
     this.#warnings.set(kind, count);
-    if (count <= MAX_WARNINGS) this.#definition.warnings.push(text);
+    if (count <= MAX_WARNINGS) this.#desired.warnings.push(text);
   }
 
   #fail(line: number, cause: string): never {

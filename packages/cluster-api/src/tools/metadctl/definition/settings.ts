@@ -70,11 +70,11 @@ export const NETWORK_SETTINGS = {
   reports: SWITCH,
 } satisfies Schemas<ManagedNetwork, 'network'>;
 
-type Given<Shape extends Record<string, z.ZodType>> = {
+type OptionalSettings<Shape extends Record<string, z.ZodType>> = {
   readonly [Member in keyof Shape]?: z.output<Shape[Member]> | undefined;
 };
-export type HostSettings = Given<typeof HOST_SETTINGS>;
-export type NetworkSettings = Given<typeof NETWORK_SETTINGS>;
+export type HostSettings = OptionalSettings<typeof HOST_SETTINGS>;
+export type NetworkSettings = OptionalSettings<typeof NETWORK_SETTINGS>;
 
 /** All settings of a host, also those that the API leaves out because they are unset. */
 export function settingsOfHost(host: ManagedHost | null) {

@@ -2,7 +2,7 @@ import { canonicalPath } from '@metad/kv-store';
 import type { Reader } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { printable } from '../../shared/text.ts';
-import { type Entry, Listing, parseLimit } from '../command/listing.ts';
+import { type ListEntry, Listing, parseLimit } from '../command/listing.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 
 const MAX_PAGE_READERS = 1000;
@@ -34,7 +34,7 @@ export function readersCommand(options: ProgramOptions): Command {
     );
 }
 
-function entryOf(reader: Reader): Entry {
+function entryOf(reader: Reader): ListEntry {
   const { host, address, range, keys, rule, value, bootFiles } = reader;
   const files = bootFiles.length === 0 ? [] : [`boot files: ${bootFiles.join(' ')}`];
   const cells = [

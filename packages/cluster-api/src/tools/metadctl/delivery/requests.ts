@@ -10,7 +10,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { readNamed } from '../hosts/host-record.ts';
+import { selectHost } from '../hosts/host-record.ts';
 
 interface RequestFlags {
   readonly unknown?: true;
@@ -31,8 +31,8 @@ export function requestsCommand(options: ProgramOptions): Command {
       if (text === '') throw new CommandError('the name of the host is empty', EXIT.usage);
       return withClient(command, options, async (session) => {
         const found = await readRequests(text, flags, session);
-        const { requests, silent, truncated } = found;
-        warnOfSilence(silent, session);
+        const { requests, silent: unreachable, truncated } = found;
+        warnOfUnreachable(unreachable, session);
         session.show(found, {
           table: () => [formatRequests(requests), ...notesOn(found)].join('\n'),
           value: () => [...new Set(requests.map(({ address }) => address))].join('\n'),
@@ -63,14 +63,17 @@ async function readRequests(
   if (canonicalClient(text) !== null) return await client.audience.requests({ address: text, limit, signal });
   return await client.audience.requests({ host: text, limit, signal }).catch(async (error: unknown) => {
     if (statusOf(error) !== 404) throw error;
-    const { host } = await readNamed(text, session);
+    const { host } = await selectHost(text, session);
     return await client.audience.requests({ host: host.name ?? text, limit, signal });
   });
 }
 
 /** Warns of the nodes that did not answer the peer query. The API lists them as `silent`. */
-export function warnOfSilence(silent: readonly SilentNode[], { warn }: Pick<ManageSession, 'warn'>): void {
-  for (const { node, reason } of silent) warn(`node ${node} has not answered: ${reason}`);
+export function warnOfUnreachable(
+  unreachable: readonly SilentNode[],
+  { warn }: Pick<ManageSession, 'warn'>,
+): void {
+  for (const { node, reason } of unreachable) warn(`node ${node} has not answered: ${reason}`);
 }
 
 function formatRequests(requests: readonly GuestRequest[]): string {

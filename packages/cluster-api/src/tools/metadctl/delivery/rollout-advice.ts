@@ -1,7 +1,7 @@
 import type { AppliedState, Rollout, SilentNode } from '@metad/metad-api/client';
 import { formatMs } from '../../../common/values/values.ts';
 
-interface Asked {
+interface AdviceFlags {
   readonly wait?: true;
   readonly active?: number;
   readonly applied?: true;
@@ -10,24 +10,24 @@ interface Asked {
 /**
  * Returns the lines of advice for `metadctl rollout`: what the counts don't show, and what the operator can do next.
  */
-export function adviceOn(rollout: Rollout<AppliedState>, asked: Asked): string[] {
-  const { version, counts, hosts, silent, exact, unkept = version } = rollout;
+export function adviceOn(rollout: Rollout<AppliedState>, flags: AdviceFlags): string[] {
+  const { version, counts, hosts, silent: unreachable, exact, unkept = version } = rollout;
   const later = [rollout, ...hosts].find(({ supersededBy }) => supersededBy)?.supersededBy;
-  const lines = adviceOnClaims(rollout, asked);
+  const lines = adviceOnClaims(rollout, flags);
   if (later)
     lines.push(
-      `Version ${later} has replaced this one. Follow it with metadctl rollout ${later}${asked.applied ? ' --applied' : ''}, or make the change again.`,
+      `Version ${later} has replaced this one. Follow it with metadctl rollout ${later}${flags.applied ? ' --applied' : ''}, or make the change again.`,
     );
-  else if (counts.behind > 0 && asked.wait)
+  else if (counts.behind > 0 && flags.wait)
     lines.push(
       'metadctl requests HOST shows how a host asks. --active TIME leaves out those that have stopped asking earlier.',
     );
-  if (counts.unknown > 0) lines.push(...silent.map((node) => adviceOnSilence(node, asked)));
-  if (counts.unknown > 0 && silent.length === 0) {
+  if (counts.unknown > 0) lines.push(...unreachable.map((node) => adviceOnUnreachable(node, flags)));
+  if (counts.unknown > 0 && unreachable.length === 0) {
     lines.push(
       'A host that never asks stays unknown. --active TIME counts only recent requests and restarts.',
     );
-    if (asked.applied)
+    if (flags.applied)
       lines.push('So does one that asks a node of release 0.4.0. metadctl status shows the releases.');
   }
   if (exact) return lines;
@@ -40,7 +40,7 @@ export function adviceOn(rollout: Rollout<AppliedState>, asked: Asked): string[]
 }
 
 /** Advises on hosts that have reported a failure, or have not yet claimed to have applied the version. */
-function adviceOnClaims({ version, counts }: Rollout<AppliedState>, { applied }: Asked): string[] {
+function adviceOnClaims({ version, counts }: Rollout<AppliedState>, { applied }: AdviceFlags): string[] {
   if (counts.failed)
     return [
       `The log of a failed host has the cause. Correct it there or in the data, or run metadctl undo ${version}.`,
@@ -52,7 +52,7 @@ function adviceOnClaims({ version, counts }: Rollout<AppliedState>, { applied }:
   ];
 }
 
-function adviceOnSilence({ node, awaySince }: SilentNode, { active }: Asked): string {
+function adviceOnUnreachable({ node, awaySince }: SilentNode, { active }: AdviceFlags): string {
   const remedy = `start or repair it, or run metadctl member remove ${node} and use --active TIME`;
   if (awaySince === undefined) return `Node ${node} may have requests that count: ${remedy}.`;
   const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { ago, printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -14,7 +14,7 @@ import {
 import { formatTable } from '../command/output.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { parseVersion } from '../data/history.ts';
-import { limitUpTo, warnOfSilence } from './requests.ts';
+import { limitUpTo, warnOfUnreachable } from './requests.ts';
 import { adviceOn } from './rollout-advice.ts';
 
 interface RolloutFlags {
@@ -26,7 +26,7 @@ interface RolloutFlags {
   readonly limit: number;
 }
 
-type Found = Rollout<AppliedState>;
+type RolloutResult = Rollout<AppliedState>;
 
 /** The states that come from a claim: a guest's statement that it has applied a version, or has failed to. */
 const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
@@ -68,14 +68,14 @@ export function rolloutCommand(options: ProgramOptions): Command {
     .option('--applied', 'Require that the hosts say they have applied the version')
     .addOption(
       new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
-        .argParser(flagOf(duration(WAIT_MS)))
+        .argParser(flagParser(duration(WAIT_MS)))
         .default(WAIT_MS.standard, formatMs(WAIT_MS.standard))
         .implies({ wait: true }),
     )
     .option(
       '--active <time>',
       'Count only open requests, and those since this time before the command began',
-      flagOf(duration(ACTIVE_MS)),
+      flagParser(duration(ACTIVE_MS)),
     )
     .option('--state <states>', 'List the hosts in these states instead of behind,unknown', parseStates)
     .option('--limit <number>', 'Maximum number of hosts to list', limitUpTo(LIMITS.max), LIMITS.standard)
@@ -85,7 +85,7 @@ export function rolloutCommand(options: ProgramOptions): Command {
       if (claimed && !flags.applied) throw new CommandError(`--state ${claimed} needs --applied`, EXIT.usage);
       return withClient(command, options, async (session) => {
         const rollout = await follow(version, flags, session).finally(hideProgress);
-        warnOfSilence(rollout.silent, session);
+        warnOfUnreachable(rollout.silent, session);
         session.show(rollout, {
           table: () => formatRollout(rollout, flags),
           value: () => rollout.hosts.map(nameOf).join('\n'),
@@ -97,7 +97,10 @@ export function rolloutCommand(options: ProgramOptions): Command {
     });
 }
 
-function failureOf({ version, counts, hosts, supersededBy: later }: Found, flags: RolloutFlags): string {
+function failureOf(
+  { version, counts, hosts, supersededBy: later }: RolloutResult,
+  flags: RolloutFlags,
+): string {
   const { failed = 0, delivered, behind, unknown } = counts;
   if (failed > 0) {
     const named = hosts
@@ -131,7 +134,7 @@ async function follow(
   version: number,
   flags: RolloutFlags,
   { client, signal }: ManageSession,
-): Promise<Found> {
+): Promise<RolloutResult> {
   const { state: states, limit, active, wait, timeout } = flags;
   const startedAt = performance.now();
   const endsAt = startedAt + (wait ? timeout : 0);
@@ -168,7 +171,7 @@ function numberOf(count: number): string {
   return count.toLocaleString('en');
 }
 
-function summaryOf({ version, counts }: Found): string {
+function summaryOf({ version, counts }: RolloutResult): string {
   const parts = STATES.flatMap((state) =>
     counts[state] === undefined ? [] : `${numberOf(counts[state])} ${state}`,
   );
@@ -179,7 +182,7 @@ function nameOf({ host, address, range }: RolloutHost<AppliedState>): string {
   return host ?? address ?? range ?? '';
 }
 
-function formatRollout(rollout: Found, flags: RolloutFlags): string {
+function formatRollout(rollout: RolloutResult, flags: RolloutFlags): string {
   const { hosts, truncated, counts } = rollout;
   const rows = hosts.map((one) => [
     one.state,

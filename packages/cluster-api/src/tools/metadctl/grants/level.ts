@@ -8,7 +8,7 @@ import type { ManageSession } from '../command/manage-command.ts';
  * Awaits a list of hosts, ranges or networks. Returns null if the cluster is below feature level 3 (409), or if the
  * node's release has no such list (404).
  */
-export async function unlessEarlier<T>(listing: Promise<T>): Promise<T | null> {
+export async function nullBelowLevel3<T>(listing: Promise<T>): Promise<T | null> {
   try {
     return await listing;
   } catch (error) {
@@ -26,6 +26,6 @@ export function needsUpgrade(feature: string): CommandError {
 
 /** Throws a CommandError below feature level 3. */
 export async function expectLevel(feature: string, { client, signal }: ManageSession): Promise<void> {
-  if ((await unlessEarlier(client.networks.page({ pageSize: 1, signal }))) === null)
+  if ((await nullBelowLevel3(client.networks.page({ pageSize: 1, signal }))) === null)
     throw needsUpgrade(feature);
 }

@@ -14,7 +14,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { HOST_ARGUMENT, type Named, readNamed } from './host-record.ts';
+import { HOST_ARGUMENT, type SelectedHost, selectHost } from './host-record.ts';
 
 /** `explain`: what a host sees, and why. */
 export function explainCommand(options: ProgramOptions): Command {
@@ -23,8 +23,8 @@ export function explainCommand(options: ProgramOptions): Command {
     .argument('[path]', 'Path that the host reads. Default: everything that it may see')
     .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { host, clients } = expectAddress(await readNamed(name, session));
-        const views: View[] = [];
+        const { host, clients } = expectAddress(await selectHost(name, session));
+        const views: ClientView[] = [];
         for (const one of clients) views.push(await readView(host, one, path, session));
         if (session.output === 'value') for (const view of views) warnOfRefusals(view, session);
         session.show(
@@ -55,15 +55,15 @@ export async function addressToAsk(text: string, session: ManageSession): Promis
 async function findAddress(text: string, session: ManageSession): Promise<string | undefined> {
   const address = canonicalClient(text);
   if (address !== null && !address.includes('@')) return address;
-  const { clients } = expectAddress(await readNamed(text, session));
+  const { clients } = expectAddress(await selectHost(text, session));
   const first = clients[0]?.address;
   if (differs(clients)) session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
   return first;
 }
 
-function expectAddress(named: Named): Named {
-  if (named.clients.length > 0) return named;
-  const name = printable(named.host.name ?? '');
+function expectAddress(selected: SelectedHost): SelectedHost {
+  if (selected.clients.length > 0) return selected;
+  const name = printable(selected.host.name ?? '');
   throw new CommandError(
     `${name} has no address; give it one with metadctl host add ${name} ADDRESS`,
     EXIT.notFound,
@@ -71,7 +71,7 @@ function expectAddress(named: Named): Named {
 }
 
 /** What one address of the host sees. */
-interface View {
+interface ClientView {
   readonly name: string | null;
   readonly address: string;
   /** The range that serves the address, if any. `grant` is then the grant of the range. */
@@ -87,7 +87,7 @@ async function readView(
   own: Client,
   path: string | undefined,
   { client, signal }: ManageSession,
-): Promise<View> {
+): Promise<ClientView> {
   const ask = (at: string) => client.explain({ ip: own.address, path: at, limit: MAX_VALUES }, { signal });
   const first = await ask(path ?? '/self');
   const { range = null } = first;
@@ -106,7 +106,7 @@ async function readView(
   return { name, address: own.address, range, grant, explanations, hidesRest };
 }
 
-function visiblePaths({ explanations }: View): string[] {
+function visiblePaths({ explanations }: ClientView): string[] {
   const branches = explanations.flatMap((explanation) => explanation.branches);
   return branches.flatMap(({ leaves }) => leaves.filter(({ visible }) => visible).map(({ path }) => path));
 }
@@ -117,16 +117,16 @@ const HIDDEN = 'hidden';
 const SHADOWED = 'shadowed';
 const REST = [HIDDEN, 'all other paths', '', 'nothing allows them'];
 
-function refusalsOf({ explanations }: View): readonly Refusal[] {
+function refusalsOf({ explanations }: ClientView): readonly Refusal[] {
   return explanations[0]?.refusals ?? [];
 }
 
-function warnOfRefusals(view: View, { warn }: ManageSession): void {
+function warnOfRefusals(view: ClientView, { warn }: ManageSession): void {
   for (const refusal of refusalsOf(view)) warn(`${view.address}: ${refusalText(refusal)}`);
 }
 
 /** The refusals come first, because they decide before any rule does. */
-function formatView(view: View): string {
+function formatView(view: ClientView): string {
   const refusals = refusalsOf(view).map((refusal) =>
     styleText('red', `${view.address}: ${refusalText(refusal)}`),
   );
@@ -134,7 +134,7 @@ function formatView(view: View): string {
   return [...refusals, ...heading, formatContent(view)].join('\n');
 }
 
-function formatContent({ name, address, range, grant, explanations, hidesRest }: View): string {
+function formatContent({ name, address, range, grant, explanations, hidesRest }: ClientView): string {
   const served = range === null ? address : `${address} (in the range ${range})`;
   const title = name === null ? served : `${printable(name)} (${address})`;
   const [{ bootFiles, answer } = { answer: null }] = explanations;

@@ -12,7 +12,7 @@ import { REMOVE_RULE } from '../grants/grant-edit.ts';
 import { parseAddress } from '../grants/names.ts';
 import { type BootFiles, planBoot, readBootFiles, withSeedKey } from './cloud-init.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
-import { HOST_ARGUMENT, type Named, readExisting } from './host-record.ts';
+import { HOST_ARGUMENT, type SelectedHost, selectExistingHost } from './host-record.ts';
 
 interface EditFlags extends HostFlags {
   readonly address?: string;
@@ -36,7 +36,7 @@ export function editCommand(options: ProgramOptions): Command {
       const files = readBootFiles(flags.cloud_init);
       return withClient(command, options, (session) =>
         writeRetrying(
-          async () => planEdit(await readExisting(text, session), { flags, files }, session),
+          async () => planEdit(await selectExistingHost(text, session), { flags, files }, session),
           flags,
           session,
         ),
@@ -45,17 +45,17 @@ export function editCommand(options: ProgramOptions): Command {
 }
 
 async function planEdit(
-  named: Named,
+  selected: SelectedHost,
   { flags, files }: { readonly flags: EditFlags; readonly files: BootFiles | null },
   session: ManageSession,
 ): Promise<PlannedWrite> {
-  const { host: before } = named;
+  const { host: before } = selected;
   expectUsable(flags, before);
-  const model = modelOf(named, flags.like);
+  const model = modelOf(selected, flags.like);
   const edit = (grant: Grant) => editGrant(withSeedKey(model ?? grant, before, files), flags);
-  const address = newAddress(named, flags.address);
+  const address = newAddress(selected, flags.address);
   const clients: Client[] = before.clients.map((client) =>
-    named.clients.includes(client)
+    selected.clients.includes(client)
       ? { address: address ?? client.address, ...edit(client) }
       : { address: client.address, ...withSeedKey(client, before, files) },
   );
@@ -65,7 +65,7 @@ async function planEdit(
   const plan = planChange({
     before,
     clients,
-    edit: named.isByAddress ? undefined : edit,
+    edit: selected.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
     settings: settingsOf({ ...flags, ...(network && { network }) }, clients, before),
     boot: await planBoot(before, files, session),
@@ -79,14 +79,14 @@ async function planEdit(
 }
 
 /** Returns the grant that `--like` asks to copy. */
-function modelOf({ host }: Named, address: string | undefined): Grant | undefined {
+function modelOf({ host }: SelectedHost, address: string | undefined): Grant | undefined {
   const model = host.clients.find((client) => client.address === address);
   if (address === undefined || model !== undefined) return model;
   throw new CommandError(`--like: ${address} is not an address of this host`, EXIT.usage);
 }
 
 /** Checks `--address`, and returns the new address. Null if the address stays. */
-function newAddress({ host, clients }: Named, address: string | undefined): string | null {
+function newAddress({ host, clients }: SelectedHost, address: string | undefined): string | null {
   if (address === undefined) return null;
   if (clients.length > 1)
     throw new CommandError(

@@ -61,12 +61,12 @@ export function addHostOptions(command: Command): Command {
     .option(
       '--claim <name=value>',
       'Further claim of its identity tokens (repeatable; replaces the list)',
-      collect(parseClaim),
+      collect(parseTokenClaim),
     )
     .option(...TAKE_OVER);
 }
 
-function parseClaim(text: string): string {
+function parseTokenClaim(text: string): string {
   if (text.indexOf('=') < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
   return text;
 }

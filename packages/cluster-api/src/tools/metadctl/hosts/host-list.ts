@@ -13,7 +13,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { GRANT_HEADINGS, grantCells } from '../grants/grant.ts';
-import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../grants/level.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
 import { readMappings } from './host-record.ts';
 import { documentsOf } from './host-show.ts';
@@ -22,7 +22,7 @@ import { documentsOf } from './host-show.ts';
  * The value of `--cursor`. The output joins two lists of the API: the hosts, and then the addresses without a host.
  * Each list has its own cursors.
  */
-interface Position {
+interface ListPosition {
   readonly list: 'hosts' | 'clients';
   readonly cursor: string | null;
 }
@@ -32,19 +32,19 @@ interface ListFlags {
   readonly network?: string;
   readonly instance_id?: string;
   readonly limit?: number;
-  readonly cursor?: Position;
+  readonly cursor?: ListPosition;
   readonly format?: 'csv' | 'ansible';
   readonly column?: readonly string[];
 }
 
 interface HostPage {
   readonly hosts: readonly Host[];
-  readonly next: Position | null;
+  readonly next: ListPosition | null;
 }
 
 const MAX_PAGE_HOSTS = 1000;
 
-/** `host list`: prints page after page, so its memory does not grow with the fleet. */
+/** `host list`: prints page after page, so its memory does not grow with the number of hosts. */
 export function listCommand(options: ProgramOptions): Command {
   return manageCommand('list', 'List the hosts by name, and then the addresses that have no host.')
     .option('--prefix <text>', 'Only hosts whose name starts with this')
@@ -71,7 +71,7 @@ export function listCommand(options: ProgramOptions): Command {
 async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {
   const printer = await printerFor(flags, session);
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
-  let position: Position | null = flags.cursor ?? { list: 'hosts', cursor: null };
+  let position: ListPosition | null = flags.cursor ?? { list: 'hosts', cursor: null };
   while (position !== null && left > 0 && !session.isOutputClosed()) {
     const page: HostPage = await readPage(position, Math.min(left, MAX_PAGE_HOSTS), flags, session);
     printer.add(page.hosts);
@@ -107,7 +107,7 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
 }
 
 async function readPage(
-  { list, cursor }: Position,
+  { list, cursor }: ListPosition,
   pageSize: number,
   flags: ListFlags,
   session: ManageSession,
@@ -118,14 +118,14 @@ async function readPage(
     const page = await client.clients.page({ cursor, pageSize, signal });
     const clients = page.items.map((item) => ({ address: item.address, ...grantOf(item) }));
     return {
-      hosts: inNetwork(clients, network).map((one) => alone(null, one)),
+      hosts: inNetwork(clients, network).map((one) => singleAddressHost(null, one)),
       next: page.cursor === null ? null : { list, cursor: page.cursor },
     };
   }
-  const page = await unlessEarlier(
+  const page = await nullBelowLevel3(
     client.hosts.page({ prefix, network, instanceId, cursor, pageSize, signal }),
   );
-  if (page === null) return { hosts: await readEarlierHosts(flags, session), next: null };
+  if (page === null) return { hosts: await readHostsBelowLevel3(flags, session), next: null };
   const hosts = page.items.map((record) => hostOf(record, page.version));
   if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
   const hasUnnamed =
@@ -138,7 +138,7 @@ async function readPage(
  * Lists the hosts of a cluster below feature level 3, which has no host records. All mappings and rules are read at
  * once.
  */
-async function readEarlierHosts(flags: ListFlags, session: ManageSession): Promise<Host[]> {
+async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): Promise<Host[]> {
   const flag = (['instance_id', 'limit', 'cursor'] as const).find((one) => flags[one] !== undefined);
   if (flag !== undefined) throw needsUpgrade(`--${flag}`);
   if ((flags.network ?? DEFAULT_NETWORK) !== DEFAULT_NETWORK) throw needsUpgrade('--network');
@@ -150,13 +150,13 @@ async function readEarlierHosts(flags: ListFlags, session: ManageSession): Promi
   return [...new Set([...mappings.keys(), ...Object.keys(rules)])]
     .map((address) => {
       const mapping = mappings.get(address) ?? new Map<string, string>();
-      return alone(nameIn(mapping), { address, mapping, rules: rules[address] ?? null });
+      return singleAddressHost(nameIn(mapping), { address, mapping, rules: rules[address] ?? null });
     })
     .filter(({ name }) => flags.prefix === undefined || name?.startsWith(flags.prefix))
     .sort((a, b) => compare(orderOf(a), orderOf(b)));
 }
 
-function alone(name: string | null, client: Client): Host {
+function singleAddressHost(name: string | null, client: Client): Host {
   return { name, clients: [client], record: null, isEarlier: false, conditions: [] };
 }
 
@@ -178,7 +178,7 @@ function entriesOf(host: Host, { network }: ListFlags) {
   });
 }
 
-function parsePosition(text: string): Position {
+function parsePosition(text: string): ListPosition {
   const [, list, cursor] = /^(hosts|clients)\.([\w-]{0,2048})$/.exec(text) ?? [];
   if (list === 'hosts' || list === 'clients') return { list, cursor: cursor || null };
   throw new InvalidArgumentError('Expected the cursor that an earlier host list has printed.');

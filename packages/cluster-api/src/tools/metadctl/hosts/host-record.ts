@@ -13,7 +13,7 @@ import {
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../grants/level.ts';
 
 // Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A client is an
 // address with its grant. Below feature level 3 there are no host records, so a host is put together from the mappings
@@ -23,7 +23,7 @@ import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
  * The host that an argument refers to. `clients` has only one of its addresses if the argument was an address, and else
  * all.
  */
-export interface Named {
+export interface SelectedHost {
   readonly host: Host;
   readonly clients: readonly Client[];
   readonly isByAddress: boolean;
@@ -32,7 +32,7 @@ export interface Named {
 export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
 
 /** Finds a host by its name, its id or an address. Throws a CommandError for an unknown name, but not for an address. */
-export async function readNamed(text: string, session: ManageSession): Promise<Named> {
+export async function selectHost(text: string, session: ManageSession): Promise<SelectedHost> {
   const address = canonicalClient(text);
   if (address !== null) {
     const host = await readOwner(address, session);
@@ -49,8 +49,8 @@ export async function readNamed(text: string, session: ManageSession): Promise<N
 }
 
 /** Like `readNamed`, but also throws for an unknown address. */
-export async function readExisting(text: string, session: ManageSession): Promise<Named> {
-  const named = await readNamed(text, session);
+export async function selectExistingHost(text: string, session: ManageSession): Promise<SelectedHost> {
+  const named = await selectHost(text, session);
   if (exists(named.host)) return named;
   throw new CommandError(
     `${text} has neither a mapping nor rules; add it with metadctl host add NAME ${text}`,
@@ -68,8 +68,8 @@ export async function readHost(name: string, session: ManageSession): Promise<Ho
   const { client, signal } = session;
   // This uses the list of hosts, because a read by name returns 404 both for a missing host and on a node whose release
   // has no hosts.
-  const page = await unlessEarlier(client.hosts.page({ prefix: name, pageSize: 1, signal }));
-  if (page === null) return readEarlierHost(name, session);
+  const page = await nullBelowLevel3(client.hosts.page({ prefix: name, pageSize: 1, signal }));
+  if (page === null) return readHostBelowLevel3(name, session);
   const [record] = page.items;
   return record?.name === name ? hostOf(record, page.version) : missingHost(name);
 }
@@ -80,7 +80,7 @@ export async function readHost(name: string, session: ManageSession): Promise<Ho
  */
 export async function readOwner(address: string, session: ManageSession): Promise<Host> {
   const { client, signal } = session;
-  const page = await unlessEarlier(client.hosts.page({ address, pageSize: 1, signal }));
+  const page = await nullBelowLevel3(client.hosts.page({ address, pageSize: 1, signal }));
   if (page === null && address.includes('@')) throw needsUpgrade(`the address ${address}`);
   const record = page?.items[0];
   if (page !== null && record !== undefined) return hostOf(record, page.version);
@@ -88,7 +88,7 @@ export async function readOwner(address: string, session: ManageSession): Promis
 }
 
 /** Puts a host together from its mappings, for a cluster below feature level 3. */
-async function readEarlierHost(name: string, session: ManageSession): Promise<Host> {
+async function readHostBelowLevel3(name: string, session: ManageSession): Promise<Host> {
   const parts: Host[] = [];
   for (const [address, mapping] of await readMappings(session))
     if (nameIn(mapping) === name) parts.push(await readAlone(address, { isEarlier: true }, session));

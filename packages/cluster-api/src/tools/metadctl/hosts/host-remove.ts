@@ -10,7 +10,7 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { leavesOf } from '../command/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../command/write.ts';
-import { HOST_ARGUMENT, type Named, readExisting, readHost } from './host-record.ts';
+import { HOST_ARGUMENT, readHost, type SelectedHost, selectExistingHost } from './host-record.ts';
 
 interface RemoveFlags extends WriteFlags {
   readonly data?: true;
@@ -25,19 +25,27 @@ export function removeCommand(options: ProgramOptions): Command {
     .option('--data', 'Remove its data at /nodes/NAME, too')
     .action((text: string, flags: RemoveFlags, command: Command) =>
       withClient(command, options, (session) =>
-        writeRetrying(async () => planOf(await readExisting(text, session), flags, session), flags, session),
+        writeRetrying(
+          async () => planOf(await selectExistingHost(text, session), flags, session),
+          flags,
+          session,
+        ),
       ),
     );
 }
 
-async function planOf(named: Named, { data }: RemoveFlags, session: ManageSession): Promise<PlannedWrite> {
-  const { host } = named;
-  const clients = host.clients.filter((client) => !named.clients.includes(client));
+async function planOf(
+  selected: SelectedHost,
+  { data }: RemoveFlags,
+  session: ManageSession,
+): Promise<PlannedWrite> {
+  const { host } = selected;
+  const clients = host.clients.filter((client) => !selected.clients.includes(client));
   const plan = clients.length === 0 ? planRemoval(host) : planChange({ before: host, clients });
   if (!data) return plan;
   if (host.name === null)
     throw new CommandError('--data: this client has no data at /nodes/NAME', EXIT.usage);
-  await expectNoReaders(host.name, named, session);
+  await expectNoReaders(host.name, selected, session);
   const path = dataPathOf(host.name);
   const state = await session.client.data.get(path, { signal: session.signal });
   const removed = (state.found ? leavesOf(state.value) : []).map(([below, value]) =>
@@ -52,7 +60,7 @@ async function planOf(named: Named, { data }: RemoveFlags, session: ManageSessio
 /** Throws a CommandError if an address that stays has the host's data as its key `node`. */
 async function expectNoReaders(
   name: string,
-  { host, clients }: Named,
+  { host, clients }: SelectedHost,
   session: ManageSession,
 ): Promise<void> {
   const readers = (host.isEarlier ? await readHost(name, session) : host).clients.map((one) => one.address);

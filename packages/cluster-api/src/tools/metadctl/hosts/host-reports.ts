@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -16,7 +16,7 @@ import { formatTable } from '../command/output.ts';
 import { waitUntil } from '../command/progress.ts';
 import { expectLevel } from '../grants/level.ts';
 import { parseNetwork } from '../grants/names.ts';
-import { HOST_ARGUMENT, readExisting } from './host-record.ts';
+import { HOST_ARGUMENT, selectExistingHost } from './host-record.ts';
 
 const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
 
@@ -29,7 +29,7 @@ function waitCommand(options: ProgramOptions): Command {
     .option('--password', 'Wait for its Windows password instead')
     .addOption(
       new Option('--timeout <time>', 'How long to wait, such as 90s or 10m')
-        .argParser(flagOf(duration(WAIT_MS)))
+        .argParser(flagParser(duration(WAIT_MS)))
         .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
     )
     .action((text: string, flags: { password?: true; timeout: number }, command: Command) =>
@@ -143,7 +143,7 @@ function knownHostsOf({ name, addresses, boot }: HostReport, network: string | u
 
 async function nameOf(text: string, session: ManageSession): Promise<string> {
   await expectLevel('a report', session);
-  const { name } = (await readExisting(text, session)).host;
+  const { name } = (await selectExistingHost(text, session)).host;
   if (name === null) throw new CommandError(`${text} belongs to no host`, EXIT.notFound);
   return name;
 }

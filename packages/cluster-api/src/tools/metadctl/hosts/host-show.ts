@@ -11,8 +11,8 @@ import {
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
 import { formatGrant, shownGrant } from '../grants/grant.ts';
-import { HOST_ARGUMENT, readExisting } from './host-record.ts';
-import { formatLastAsked, type LastAsked, readLastAsked } from './last-asked.ts';
+import { HOST_ARGUMENT, selectExistingHost } from './host-record.ts';
+import { formatLastRequest, type LastRequest, readLastRequest } from './last-asked.ts';
 
 /** `host show`: everything about one host. */
 export function showCommand(options: ProgramOptions): Command {
@@ -20,17 +20,17 @@ export function showCommand(options: ProgramOptions): Command {
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { host, clients } = await readExisting(text, session);
+        const { host, clients } = await selectExistingHost(text, session);
         const warnings = await readWarnings(host, session);
-        const asked = await readLastAsked(host, session);
+        const last = await readLastRequest(host, session);
         const documents = documentsOf(host, clients).map((one) => ({
           ...one,
-          ...(asked && { lastRequest: asked.request }),
+          ...(last && { lastRequest: last.request }),
           ...(warnings.length > 0 && { warnings }),
         }));
         session.show(documents, {
           table: () =>
-            [formatHost(host, asked), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
+            [formatHost(host, last), ...warnings.map((one) => `warning: ${printable(one)}`)].join('\n'),
           value: () => clients.map(({ address }) => address).join('\n'),
         });
       }),
@@ -70,7 +70,7 @@ export function documentsOf(host: Host, clients: readonly Client[]): object[] {
   return clients.map((client) => ({ name, address: client.address, ...shownGrant(client), ...shared }));
 }
 
-function formatHost(host: Host, asked: LastAsked | null): string {
+function formatHost(host: Host, last: LastRequest | null): string {
   const { clients } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${clients.map(({ address }) => address).join(' ') || '(no address)'}`;
@@ -80,10 +80,10 @@ function formatHost(host: Host, asked: LastAsked | null): string {
     ...formatGrant(grant),
   ]);
   if (!differs(clients))
-    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, asked), ...next].join('\n');
+    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, last), ...next].join('\n');
   return [
     title,
-    ...formatRecord(host, asked),
+    ...formatRecord(host, last),
     ...clients.flatMap((client) => ['', client.address, ...formatGrant(client)]),
     ...next,
     '',
@@ -91,8 +91,8 @@ function formatHost(host: Host, asked: LastAsked | null): string {
   ].join('\n');
 }
 
-function formatRecord({ record }: Host, asked: LastAsked | null): string[] {
-  const lastAsked = asked === null ? '' : formatLastAsked(asked);
+function formatRecord({ record }: Host, last: LastRequest | null): string[] {
+  const lastAsked = last === null ? '' : formatLastRequest(last);
   if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
   const { id, instanceId, tenant = '', session = '', networks, files } = record;
   const { audiences = [], claims = [] } = identityMembers(record.identity);

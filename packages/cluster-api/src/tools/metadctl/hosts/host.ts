@@ -11,8 +11,8 @@ import {
   type ProgramOptions,
   withClient,
 } from '../command/manage-command.ts';
-import { previewed } from '../command/preview.ts';
-import { forecastOf, formatForecast } from '../command/reach.ts';
+import { awaitPreview } from '../command/preview.ts';
+import { formatReachReport, reachReportOf } from '../command/reach.ts';
 import { expectLevel } from '../grants/level.ts';
 import { parseAddress } from '../grants/names.ts';
 import { addCommand } from './host-add.ts';
@@ -91,17 +91,17 @@ function targetFor(name: string, address: string): string {
 
 async function dryRun(command: string, operation: BatchOperation, session: ManageSession): Promise<void> {
   const asking = session.client.dryRun.batch({ do: [operation] }, { signal: session.signal, reach: true });
-  const { preview, warnings } = await withAdvice(command, previewed(asking, { dry_run: true }), session);
+  const { preview, warnings } = await withAdvice(command, awaitPreview(asking, { dry_run: true }), session);
   const changes = differencesIn(preview?.changes ?? [], preview?.records);
-  const forecast = forecastOf(preview);
+  const reachReport = reachReportOf(preview);
   const listed =
-    changes.length === 0 ? '' : `${formatDifferences(changes)}\n${formatForecast(forecast)}`.trimEnd();
+    changes.length === 0 ? '' : `${formatDifferences(changes)}\n${formatReachReport(reachReport)}`.trimEnd();
   warnings.forEach(session.warn);
   session.show(
     {
       version: null,
       changes: printedChanges(changes),
-      ...forecast,
+      ...reachReport,
       ...(warnings.length > 0 && { warnings }),
     },
     {

@@ -8,7 +8,7 @@ import type { ManageSession } from '../command/manage-command.ts';
 const MAX_REQUESTS = 500;
 
 /** The line "last asked" of `host show`, from the request log. An open request takes precedence over the latest one. */
-export interface LastAsked {
+export interface LastRequest {
   readonly request: GuestRequest | null;
   /** Whether requests may be missing, because a node is unreachable or has lost some. */
   readonly hasGaps: boolean;
@@ -18,15 +18,19 @@ export interface LastAsked {
  * Reads a host's last request. Returns null if the node's release has no request log, or if the host has several
  * addresses and no record, as below feature level 3.
  */
-export async function readLastAsked(
+export async function readLastRequest(
   { record, clients }: Host,
   session: ManageSession,
-): Promise<LastAsked | null> {
+): Promise<LastRequest | null> {
   const { client, signal } = session;
   if (record === null && clients.length > 1) return null;
   const who = record === null ? { address: clients[0]?.address } : { host: record.name };
   try {
-    const { requests, silent, gaps } = await client.audience.requests({
+    const {
+      requests,
+      silent: unreachable,
+      gaps,
+    } = await client.audience.requests({
       ...who,
       limit: MAX_REQUESTS,
       signal,
@@ -36,7 +40,7 @@ export async function readLastAsked(
     );
     return {
       request: own.find(({ waiting }) => waiting) ?? own[0] ?? null,
-      hasGaps: silent.length + gaps.length > 0,
+      hasGaps: unreachable.length + gaps.length > 0,
     };
   } catch (error) {
     if (statusOf(error) === 404) return null;
@@ -44,7 +48,7 @@ export async function readLastAsked(
   }
 }
 
-export function formatLastAsked({ request, hasGaps }: LastAsked): string {
+export function formatLastRequest({ request, hasGaps }: LastRequest): string {
   if (request === null) return hasGaps ? 'unknown' : 'never';
   const { time, node, path, status, waiting, kind } = request;
   return `${ago(time)} at node ${node}, for ${path}: ${waiting ? `its ${kind} is open` : status}`;

@@ -16,7 +16,7 @@ import { formatTable } from '../command/output.ts';
 import { type WriteFlags, writeCommand } from '../command/write.ts';
 import { expectLevel } from '../grants/level.ts';
 import { exportCommand, IDENTITY_OFF, verifyCommand } from './key-set-commands.ts';
-import { untilKeys } from './key-wait.ts';
+import { waitForKeys } from './key-wait.ts';
 
 type Settings = NonNullable<IdentityState['settings']>;
 
@@ -58,7 +58,7 @@ function setupCommand(options: ProgramOptions): Command {
           { signal },
         );
         for (const warning of warnings) session.warn(warning);
-        await untilKeys(session);
+        await waitForKeys(session);
         showSettings((await readEnabled(session)).settings, session);
       }),
     );
@@ -108,7 +108,8 @@ function rotateCommand(options: ProgramOptions): Command {
         const { version } = await session.client.identity.rotate({ after, signal: session.signal });
         // The voters make their new keys only shortly before these must sign. So the command waits for them only if
         // that is soon.
-        if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation })) await untilKeys(session, keys);
+        if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation }))
+          await waitForKeys(session, keys);
         showDone(
           version,
           `The voters make new keys, which sign in ${formatSeconds(after)} at the latest.`,
@@ -135,7 +136,7 @@ function withdrawCommand(options: ProgramOptions): Command {
           );
         if (!(await mayWithdraw(keys, flags, session))) return;
         const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
-        await untilKeys(
+        await waitForKeys(
           session,
           all.filter((key) => keys.some((gone) => signsNoLonger(key, gone))),
         );

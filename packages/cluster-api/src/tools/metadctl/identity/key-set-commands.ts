@@ -94,7 +94,7 @@ async function verify(
   } catch (error) {
     if (!(error instanceof errors.JOSEError)) throw error;
     let reason = error.message;
-    if (error instanceof errors.JWTClaimValidationFailed) reason = describeClaim(error, expected);
+    if (error instanceof errors.JWTClaimValidationFailed) reason = describeTokenClaim(error, expected);
     if (error instanceof errors.JWTExpired) reason = 'it has expired';
     if (error instanceof errors.JWKSNoMatchingKey)
       reason = 'its key was withdrawn, has expired, or belongs to another cluster';
@@ -103,7 +103,7 @@ async function verify(
 }
 
 /** Says which JWT claim is wrong, in a token whose signature is valid. */
-function describeClaim(
+function describeTokenClaim(
   { claim, payload }: JoseErrors.JWTClaimValidationFailed,
   expected: JWTVerifyOptions,
 ): string {

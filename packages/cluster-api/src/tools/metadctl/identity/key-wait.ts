@@ -9,7 +9,10 @@ const KEY_WAIT = { totalMs: 20_000, pauseMs: 200 };
  * next command of a script can get a token, or export the whole key set. It does not wait for voters that are down, and
  * warns of those that have no key in the end.
  */
-export async function untilKeys(session: ManageSession, replaced: readonly ManagedKey[] = []): Promise<void> {
+export async function waitForKeys(
+  session: ManageSession,
+  replaced: readonly ManagedKey[] = [],
+): Promise<void> {
   const { client, signal, warn } = session;
   const deadline = performance.now() + KEY_WAIT.totalMs;
   const old = new Set(replaced.map(({ id }) => id));

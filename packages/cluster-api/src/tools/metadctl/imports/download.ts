@@ -11,26 +11,26 @@ import { CommandError, EXIT } from '../command/command-error.ts';
  * The TLS files for an https:// source. They are separate from those for the cluster, whose credentials must not go
  * elsewhere.
  */
-export interface SourceFlags {
+export interface SourceTlsFlags {
   readonly source_ca?: string;
   readonly source_cert?: string;
   readonly source_key?: string;
 }
 
-export interface Download {
+export interface DownloadOptions {
   readonly body?: object;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** Requests a JSON document. It sends a POST if there is a body. Throws a CommandError. */
-export type Downloader = (path: string, download?: Download) => Promise<unknown>;
+export type Downloader = (path: string, download?: DownloadOptions) => Promise<unknown>;
 
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 const MAX_PEM_BYTES = 1024 * 1024;
 const TIMEOUT_MS = 120_000;
 
 /** The source has answered with an error. */
-export class Refusal extends CommandError {
+export class SourceRefusal extends CommandError {
   /** Null for gRPC. */
   readonly httpStatus: number | null;
   readonly text: string;
@@ -44,12 +44,12 @@ export class Refusal extends CommandError {
 
 export class OversizeResponse extends CommandError {}
 
-export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSignal): Downloader {
+export function downloaderFor(source: URL, flags: SourceTlsFlags, signal: AbortSignal): Downloader {
   const tls = tlsOptionsOf(source, flags);
   const send = source.protocol === 'https:' ? httpsRequest : httpRequest;
   return async (path, { body, headers } = {}) => {
     const url = `${source.origin}${source.pathname.replace(/\/$/, '')}${path}`;
-    const { status, text } = await withinTime(url, signal, async (signal) => {
+    const { status, text } = await withTimeout(url, signal, async (signal) => {
       const request = send(url, {
         method: body === undefined ? 'GET' : 'POST',
         headers: { accept: 'application/json', ...headers },
@@ -62,7 +62,7 @@ export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSign
       const response: IncomingMessage = (await once(request, 'response'))[0];
       return { status: response.statusCode ?? 0, text: (await bytesOf(response)).toString() };
     });
-    if (status !== 200) throw new Refusal(url, { status, text });
+    if (status !== 200) throw new SourceRefusal(url, { status, text });
     try {
       return JSON.parse(text);
     } catch {
@@ -71,7 +71,7 @@ export function downloaderFor(source: URL, flags: SourceFlags, signal: AbortSign
   };
 }
 
-export function tlsOptionsOf(source: URL, flags: SourceFlags) {
+export function tlsOptionsOf(source: URL, flags: SourceTlsFlags) {
   if ((flags.source_cert === undefined) !== (flags.source_key === undefined))
     throw new CommandError('--source-cert and --source-key: set both', EXIT.usage);
   if (source.protocol !== 'https:' && (flags.source_ca ?? flags.source_cert) !== undefined)
@@ -83,7 +83,7 @@ export function tlsOptionsOf(source: URL, flags: SourceFlags) {
 }
 
 /** Runs one request with the time limit. Throws a CommandError that says why it has failed. */
-export async function withinTime<Result>(
+export async function withTimeout<Result>(
   url: string,
   signal: AbortSignal,
   request: (signal: AbortSignal) => Promise<Result>,

@@ -2,11 +2,11 @@ import { connect, type IncomingHttpHeaders } from 'node:http2';
 import {
   bytesOf,
   type Downloader,
-  Refusal,
-  type SourceFlags,
+  SourceRefusal,
+  type SourceTlsFlags,
   tlsOptionsOf,
   unexpected,
-  withinTime,
+  withTimeout,
 } from './download.ts';
 
 // A minimal gRPC client for etcd, used if its JSON gateway refuses the request or is off. etcd takes the common name of
@@ -57,7 +57,7 @@ const FRAME_BYTES = 5;
 const [VARINT, BYTES] = [0, 2];
 
 /** Returns a `Downloader` that takes and returns the documents of etcd's JSON gateway, but speaks gRPC to `source`. */
-export function grpcDownloaderFor(source: URL, flags: SourceFlags, signal: AbortSignal): Downloader {
+export function grpcDownloaderFor(source: URL, flags: SourceTlsFlags, signal: AbortSignal): Downloader {
   const tls = tlsOptionsOf(source, flags);
   return async (path, { body = {}, headers } = {}) => {
     const call = CALLS[path];
@@ -66,7 +66,7 @@ export function grpcDownloaderFor(source: URL, flags: SourceFlags, signal: Abort
     const frame = Buffer.alloc(FRAME_BYTES);
     frame.writeUInt32BE(message.length, 1);
     const url = source.origin + call.method;
-    const { bytes, status } = await withinTime(url, signal, async (signal) => {
+    const { bytes, status } = await withTimeout(url, signal, async (signal) => {
       const session = connect(source.origin, tls);
       try {
         const fields = {
@@ -89,7 +89,10 @@ export function grpcDownloaderFor(source: URL, flags: SourceFlags, signal: Abort
     const code = Number(status['grpc-status']);
     if (code === 0) return call.answer(decode(bytes.subarray(FRAME_BYTES)));
     if (Number.isNaN(code)) throw unexpected(url, 'gRPC');
-    throw new Refusal(url, { status: null, text: JSON.stringify({ code, message: status['grpc-message'] }) });
+    throw new SourceRefusal(url, {
+      status: null,
+      text: JSON.stringify({ code, message: status['grpc-message'] }),
+    });
   };
 }
 

@@ -3,7 +3,7 @@ import { ROOT } from '@metad/kv-store';
 import { z } from 'zod';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { showProgress } from '../command/progress.ts';
-import { type Downloader, OversizeResponse, Refusal, unexpected } from './download.ts';
+import { type Downloader, OversizeResponse, SourceRefusal, unexpected } from './download.ts';
 import type { Cargo } from './import-buffer.ts';
 
 /**
@@ -31,10 +31,10 @@ const CODE = { invalid: 3, denied: 7, precondition: 9, outOfRange: 11, unauthent
 type Login = { readonly name: string; readonly password: string };
 
 /** The etcd user may not read a range of keys. */
-export class Denied extends CommandError {}
+export class AccessDenied extends CommandError {}
 
 /** Reads keys from etcd 3.4 or later, all at one revision. It tries the JSON gateway first, and falls back to gRPC. */
-export class Etcd {
+export class EtcdClient {
   readonly #grpc: Downloader;
   #download: Downloader;
   #headers: Readonly<Record<string, string>> = {};
@@ -50,8 +50,8 @@ export class Etcd {
   static async open(
     { gateway, grpc }: { readonly gateway: Downloader; readonly grpc: Downloader },
     login: Login | null,
-  ): Promise<Etcd> {
-    const etcd = new Etcd(gateway, grpc);
+  ): Promise<EtcdClient> {
+    const etcd = new EtcdClient(gateway, grpc);
     if (login === null) return etcd;
     const answer = await etcd.#call('/v3/auth/authenticate', login, {
       [CODE.invalid]: 'check --source-user and --source-password-file',
@@ -66,7 +66,7 @@ export class Etcd {
   /** Lists the keys below a path, except those below `skipped`. The slash keeps `/prod` from matching `/prod2`. */
   async *below(
     path: string,
-    cargo: Cargo,
+    buffer: Cargo,
     skipped?: string,
   ): AsyncGenerator<readonly [key: string, value: Buffer]> {
     // "0" is the character after "/".
@@ -80,9 +80,9 @@ export class Etcd {
         const text = key.toString();
         if (skipped !== undefined && text.startsWith(`${skipped}/`)) continue;
         this.#keys += 1;
-        if (lease !== undefined) cargo.note(`${text} has a lease; here it never expires`);
+        if (lease !== undefined) buffer.note(`${text} has a lease; here it never expires`);
         if (isUtf8(key)) yield [text, value];
-        else cargo.leaveOut(text, 'the key is not UTF-8 text');
+        else buffer.leaveOut(text, 'the key is not UTF-8 text');
       }
       showProgress(`read ${this.#keys.toLocaleString('en')} keys of etcd`);
       const last = kvs.at(-1)?.key;
@@ -97,7 +97,7 @@ export class Etcd {
     try {
       return (await this.#range(all, all, { count_only: true }, 'all keys')).count - this.#keys;
     } catch (error) {
-      if (error instanceof Denied) return null;
+      if (error instanceof AccessDenied) return null;
       throw error;
     }
   }
@@ -143,7 +143,7 @@ export class Etcd {
     try {
       return await this.#download(path, { body, headers: this.#headers });
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof SourceRefusal)) throw error;
       const failure = FAILURE.safeParse(parseJson(error.text)).data;
       if (failure !== undefined) {
         const message = [
@@ -152,7 +152,7 @@ export class Etcd {
         ]
           .flat()
           .join(': ');
-        throw failure.code === CODE.denied ? new Denied(message) : new CommandError(message);
+        throw failure.code === CODE.denied ? new AccessDenied(message) : new CommandError(message);
       }
       // The gateway is off, or refuses the common name of the certificate.
       if (this.#download === this.#grpc || (error.httpStatus !== 400 && error.httpStatus !== 404))

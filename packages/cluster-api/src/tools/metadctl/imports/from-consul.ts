@@ -7,7 +7,7 @@ import type { Cargo } from './import-buffer.ts';
 const ENTRY = z.object({ key: z.string(), value: z.base64(), flags: z.string().default('0') });
 
 /** Reads the output of `consul kv export`. Throws a FileError. */
-export function readConsul(file: string, cargo: Cargo): void {
+export function readConsul(file: string, buffer: Cargo): void {
   const { tree, where } = parseTree(readUserText(file), nameOfFile(file));
   const fail = (keys: number[]): never => {
     throw new FileError(
@@ -18,10 +18,10 @@ export function readConsul(file: string, cargo: Cargo): void {
   for (const [at, entry] of entries.entries()) {
     const { key, value, flags } = ENTRY.safeParse(entry).data ?? fail([at]);
     const path = key.startsWith('/') ? key : `/${key}`;
-    if (flags !== '0') cargo.leaveOut(`the flags ${flags} of ${path}`, 'values have no flags here');
+    if (flags !== '0') buffer.leaveOut(`the flags ${flags} of ${path}`, 'values have no flags here');
     // Consul's interface marks a folder with an empty key. Here a branch exists while it has values.
-    if (!key.endsWith('/') || value !== '') cargo.addValue(path, Buffer.from(value, 'base64'));
+    if (!key.endsWith('/') || value !== '') buffer.addValue(path, Buffer.from(value, 'base64'));
     else if (!String(Object(entries[at + 1]).key).startsWith(key))
-      cargo.leaveOut(path, 'the folder is empty');
+      buffer.leaveOut(path, 'the folder is empty');
   }
 }

@@ -3,7 +3,7 @@ import { NETWORK_NAME } from '@metad/metad-api/internal';
 import { plural } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { hideProgress } from '../command/progress.ts';
-import { Denied, type Etcd, parseJson } from './etcd.ts';
+import { AccessDenied, type EtcdClient, parseJson } from './etcd.ts';
 import type { Cargo } from './import-buffer.ts';
 
 // The original Metad, the Go program that metad replaces, stores everything in etcd. It keeps its data at PREFIX/path.
@@ -21,12 +21,16 @@ const OWN = '/_metad';
 const GROUP_KEY = /^\/_metad\/(mapping|rule)\/([^/]+)(\/.+)$/s;
 
 /** Reads the data, and the original Metad's mappings and rules. */
-export async function readEtcd(etcd: Etcd, cargo: Cargo, { prefix, groups }: EtcdOptions): Promise<void> {
+export async function readEtcd(
+  etcd: EtcdClient,
+  buffer: Cargo,
+  { prefix, groups }: EtcdOptions,
+): Promise<void> {
   let seen: ReadonlyMap<string, number>;
   try {
-    seen = await readGroups(etcd, cargo, groups);
-    for await (const [key, value] of etcd.below(prefix, cargo, OWN))
-      cargo.addValue(prefix === ROOT ? key : key.slice(prefix.length), value);
+    seen = await readGroups(etcd, buffer, groups);
+    for await (const [key, value] of etcd.below(prefix, buffer, OWN))
+      buffer.addValue(prefix === ROOT ? key : key.slice(prefix.length), value);
   } finally {
     hideProgress();
   }
@@ -38,18 +42,18 @@ export async function readEtcd(etcd: Etcd, cargo: Cargo, { prefix, groups }: Etc
       );
   for (const [group, keys] of seen)
     if (networkOf(group, groups) === undefined)
-      cargo.leaveOut(
+      buffer.leaveOut(
         `the group ${group} (${plural(keys, 'key')})`,
         `to import it, add --group ${group}=NETWORK`,
       );
   // etcd does not record which prefix a group was started with.
   if (prefix !== ROOT && groups.size === 0 && seen.size > 1)
-    cargo.note(
+    buffer.note(
       `the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some had another prefix, choose with --group`,
     );
   const others = await etcd.countUnread();
   if (others !== 0)
-    cargo.leaveOut(
+    buffer.leaveOut(
       others === null ? 'any other keys' : plural(others, 'other key'),
       `only keys below ${prefix === ROOT ? '/' : `${prefix}/`} are data`,
     );
@@ -57,28 +61,28 @@ export async function readEtcd(etcd: Etcd, cargo: Cargo, { prefix, groups }: Etc
 
 /** Reads the mappings and rules of the wanted groups. Returns the number of keys in each group, wanted or not. */
 async function readGroups(
-  etcd: Etcd,
-  cargo: Cargo,
+  etcd: EtcdClient,
+  buffer: Cargo,
   groups: EtcdOptions['groups'],
 ): Promise<Map<string, number>> {
   const seen = new Map<string, number>();
   try {
-    for await (const [key, value] of etcd.below(OWN, cargo)) {
+    for await (const [key, value] of etcd.below(OWN, buffer)) {
       const [, kind, group = '', path = ''] = GROUP_KEY.exec(key) ?? [];
       if (kind === undefined) {
-        cargo.leaveOut(key, 'it is neither a mapping nor rules');
+        buffer.leaveOut(key, 'it is neither a mapping nor rules');
         continue;
       }
       seen.set(group, (seen.get(group) ?? 0) + 1);
       const network = networkOf(group, groups);
       if (network === undefined) continue;
-      if (kind === 'mapping') cargo.addTarget(network, path, value.toString());
-      else cargo.addRules(network, path.slice(1), parseJson(value.toString()));
+      if (kind === 'mapping') buffer.addTarget(network, path, value.toString());
+      else buffer.addRules(network, path.slice(1), parseJson(value.toString()));
     }
   } catch (error) {
     // A mapping must never be imported without its rules.
-    if (!(error instanceof Denied) || groups.size + seen.size > 0) throw error;
-    cargo.leaveOut('any mappings and rules of the original Metad', `this user of etcd may not read ${OWN}/`);
+    if (!(error instanceof AccessDenied) || groups.size + seen.size > 0) throw error;
+    buffer.leaveOut('any mappings and rules of the original Metad', `this user of etcd may not read ${OWN}/`);
   }
   return seen;
 }

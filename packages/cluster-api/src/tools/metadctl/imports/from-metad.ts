@@ -3,18 +3,18 @@ import { type Downloader, unexpected } from './download.ts';
 import type { Cargo } from './import-buffer.ts';
 
 /** Reads the manage port of the original Metad. Its group becomes `network`. */
-export async function readMetad(download: Downloader, cargo: Cargo, network: string): Promise<void> {
+export async function readMetad(download: Downloader, buffer: Cargo, network: string): Promise<void> {
   const read = async (tree: string): Promise<object> => {
     const document = await download(`/v1/${tree}`);
     if (document instanceof Object && !Array.isArray(document)) return document;
     throw unexpected(`/v1/${tree}`, 'an object');
   };
   const [data, mappings, rules] = [await read('data'), await read('mapping'), await read('rule')];
-  for (const [path, value] of leavesIn(data)) cargo.addValue(path, value);
-  for (const [path, target] of leavesIn(mappings)) cargo.addTarget(network, path, target);
-  for (const [address, list] of Object.entries(rules)) cargo.addRules(network, address, list);
+  for (const [path, value] of leavesIn(data)) buffer.addValue(path, value);
+  for (const [path, target] of leavesIn(mappings)) buffer.addTarget(network, path, target);
+  for (const [address, list] of Object.entries(rules)) buffer.addRules(network, address, list);
   if (Object.keys(rules).length > 0)
-    cargo.note(
+    buffer.note(
       'the manage port does not show rules with mode -1; if you have some, use metadctl import etcd',
     );
 }

@@ -6,7 +6,7 @@ import { canonicalClient, DEFAULT_METAD_SETTINGS } from '@metad/metad-api/intern
 import { z } from 'zod';
 import { branchesAbove } from '../../shared/files/tree.ts';
 import { CommandError } from '../command/command-error.ts';
-import { Definition } from '../definition/definition.ts';
+import { DesiredState } from '../definition/definition.ts';
 
 const MAX_KEYS = 2_000_000;
 const MAX_BYTES = 1024 ** 3;
@@ -34,7 +34,7 @@ export class Cargo {
   readonly #values = new Map<string, string>();
   readonly #mappings = new Map<string, Map<string, string>>();
   readonly #rules = new Map<string, AccessRule[]>();
-  readonly #definition = new Definition();
+  readonly #desired = new DesiredState();
   readonly #maxValueBytes: number;
   #keys = 0;
   #bytes = 0;
@@ -49,7 +49,7 @@ export class Cargo {
 
   /** Adds a warning. */
   note(text: string): void {
-    this.#definition.warnings.push(text);
+    this.#desired.warnings.push(text);
   }
 
   addValue(path: string, value: Buffer | string): void {
@@ -91,8 +91,8 @@ export class Cargo {
     }
   }
 
-  finish(): Definition {
-    const { data, addresses } = this.#definition;
+  finish(): DesiredState {
+    const { data, addresses } = this.#desired;
     for (const [path, value] of this.#withoutHidden(this.#values, '')) {
       const problem = data.set(path, value);
       if (problem !== null) this.leaveOut(path, problem);
@@ -106,7 +106,7 @@ export class Cargo {
       if (mapping.has('/cloud-init'))
         this.note(`${client} has the key cloud-init; here its target can serve /latest and /openstack`);
     }
-    return this.#definition;
+    return this.#desired;
   }
 
   /** Drops each value whose path also has values below it. No read would show it. */

@@ -3,7 +3,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { MAX_FILE_BYTES } from '../../../common/files/user-file.ts';
 import { size } from '../../../common/values/values.ts';
 import { planCommand } from '../apply/apply-commands.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import { type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { parseNetwork } from '../grants/names.ts';
 import type { ImportFlags, Source } from './import.ts';
@@ -44,7 +44,7 @@ function sourceCommand(name: string, description: string): Command {
   return planCommand(name, description).option(
     '--max_value_size <size>',
     "The nodes' limit, if it is not the default. Larger values are left out",
-    (text) => flagOf(size({ min: 1, max: MAX_FILE_BYTES }))(text),
+    (text) => flagParser(size({ min: 1, max: MAX_FILE_BYTES }))(text),
   );
 }
 

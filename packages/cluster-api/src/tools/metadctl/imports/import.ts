@@ -7,15 +7,15 @@ import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 import type { WriteFlags } from '../command/write.ts';
 import { withoutLastBreak } from '../files/document-file.ts';
-import { downloaderFor, type SourceFlags } from './download.ts';
-import { Etcd } from './etcd.ts';
+import { downloaderFor, type SourceTlsFlags } from './download.ts';
+import { EtcdClient } from './etcd.ts';
 import { grpcDownloaderFor } from './etcd-grpc.ts';
 import { readConsul } from './from-consul.ts';
 import { readEtcd } from './from-etcd.ts';
 import { readMetad } from './from-metad.ts';
 import { Cargo } from './import-buffer.ts';
 
-export interface ImportFlags extends WriteFlags, SourceFlags {
+export interface ImportFlags extends WriteFlags, SourceTlsFlags {
   readonly max_value_size?: number;
   readonly network?: string;
   readonly prefix?: string;
@@ -31,15 +31,15 @@ const MAX_SHOWN = 20;
 
 /** Reads the source, applies it, and compares every value afterwards. The source is never written to. */
 export async function importFrom(source: Source, flags: ImportFlags, session: ManageSession): Promise<void> {
-  const cargo = new Cargo(flags.max_value_size);
-  await load(source, cargo, flags, session.signal);
-  const definition = cargo.finish();
-  if (definition.isEmpty) {
-    definition.warnings.forEach(session.warn);
+  const buffer = new Cargo(flags.max_value_size);
+  await load(source, buffer, flags, session.signal);
+  const desired = buffer.finish();
+  if (desired.isEmpty) {
+    desired.warnings.forEach(session.warn);
     throw new CommandError('the source has nothing to import', EXIT.notFound);
   }
-  if (!(await apply(definition, flags, session))) return;
-  const { parts } = await makePlan(definition, { prune: [], takesOver: false }, session);
+  if (!(await apply(desired, flags, session))) return;
+  const { parts } = await makePlan(desired, { prune: [], takesOver: false }, session);
   const differences = parts.flatMap((part) => part.differences);
   if (differences.length > 0)
     throw new CommandError(
@@ -47,16 +47,16 @@ export async function importFrom(source: Source, flags: ImportFlags, session: Ma
       EXIT.conflict,
     );
   if (session.output !== 'table') return;
-  const { data, addresses, warnings } = definition;
+  const { data, addresses, warnings } = desired;
   const compared = `${plural(data.values.size, 'value')} and ${plural(addresses.size, 'address', 'addresses')}`;
   session.print(`Compared ${compared} with the source: all are equal.`);
   if (warnings.length > 0) session.print(`Check the ${plural(warnings.length, 'warning')} above.`);
 }
 
-async function load(source: Source, cargo: Cargo, flags: ImportFlags, signal: AbortSignal): Promise<void> {
-  if (source.type === 'consul') return readConsul(source.file, cargo);
+async function load(source: Source, buffer: Cargo, flags: ImportFlags, signal: AbortSignal): Promise<void> {
+  if (source.type === 'consul') return readConsul(source.file, buffer);
   const download = downloaderFor(source.url, flags, signal);
-  if (source.type === 'metad') return readMetad(download, cargo, flags.network ?? 'default');
+  if (source.type === 'metad') return readMetad(download, buffer, flags.network ?? 'default');
   const { prefix = '/', group: groups = new Map(), source_user: name, source_password_file: file } = flags;
   if ((name === undefined) !== (file === undefined))
     throw new CommandError('--source-user and --source-password-file: set both', EXIT.usage);
@@ -65,5 +65,5 @@ async function load(source: Source, cargo: Cargo, flags: ImportFlags, signal: Ab
       ? null
       : { name, password: withoutLastBreak(readUserText(file)) };
   const grpc = grpcDownloaderFor(source.url, flags, signal);
-  return readEtcd(await Etcd.open({ gateway: download, grpc }, login), cargo, { prefix, groups });
+  return readEtcd(await EtcdClient.open({ gateway: download, grpc }, login), buffer, { prefix, groups });
 }

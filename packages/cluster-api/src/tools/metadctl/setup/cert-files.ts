@@ -79,21 +79,23 @@ export function writeCredentials(
   { replaces, advice }: WriteOptions,
 ): void {
   const parts = { certificate: `${files.certificate}.part`, key: `${files.key}.part` };
-  inFile(dirname(files.key), (dir) => mkdirSync(dir, { recursive: true }));
+  withFileErrors(dirname(files.key), (dir) => mkdirSync(dir, { recursive: true }));
   if (existsSync(parts.key)) {
     throw new CommandError(
       `${parts.key} exists: another command is writing it, or was killed; then remove it`,
     );
   }
-  inFile(parts.key, (part) => create(part, String(key.export({ type: 'pkcs8', format: 'pem' })), 0o600));
+  withFileErrors(parts.key, (part) =>
+    create(part, String(key.export({ type: 'pkcs8', format: 'pem' })), 0o600),
+  );
   try {
     const existing = [files.certificate, files.key].find((file) => existsSync(file));
     if (existing !== undefined && !replaces) throw new CommandError(`${existing} exists: ${advice}`);
     rmSync(parts.certificate, { force: true });
-    inFile(parts.certificate, (part) => create(part, certificate.toString(), 0o644));
-    inFile(files.key, (file) => renameSync(parts.key, file));
-    inFile(files.certificate, (file) => renameSync(parts.certificate, file));
-    inFile(dirname(files.key), sync);
+    withFileErrors(parts.certificate, (part) => create(part, certificate.toString(), 0o644));
+    withFileErrors(files.key, (file) => renameSync(parts.key, file));
+    withFileErrors(files.certificate, (file) => renameSync(parts.certificate, file));
+    withFileErrors(dirname(files.key), sync);
   } finally {
     for (const part of Object.values(parts)) rmSync(part, { force: true });
   }
@@ -124,7 +126,7 @@ function sync(directory: string): void {
 }
 
 /** Turns an error of the file system into a CommandError. */
-function inFile(file: string, action: (file: string) => void): void {
+function withFileErrors(file: string, action: (file: string) => void): void {
   try {
     action(file);
   } catch (error) {

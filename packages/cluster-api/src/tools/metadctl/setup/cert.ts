@@ -3,7 +3,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { CLIENT_NAME_FORM, isClientName } from '../../../common/certificates/names.ts';
 import { isHostName, isWildcard } from '../../../common/values/address.ts';
 import { identifier, integer, path } from '../../../common/values/values.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
 import type { AuthorityFlags, ClientFlags, NodeFlags } from './make-cert.ts';
 
@@ -29,7 +29,7 @@ export function certCommand({ print }: ProgramOptions): Command {
     cert
       .command('node')
       .description('Make the certificate of a node: node-ID.crt and node-ID.key.')
-      .requiredOption('--id <id>', 'Number of the node', flagOf(identifier()))
+      .requiredOption('--id <id>', 'Number of the node', flagParser(identifier()))
       .requiredOption(
         '--address <hosts>',
         'IP addresses and host names of the node, separated by commas',
@@ -52,12 +52,12 @@ function withCommonFlags(command: Command, days: number): Command {
   return command
     .addOption(
       new Option('--dir <path>', 'Directory of the certificate authority and of the new files')
-        .argParser(flagOf(path()))
+        .argParser(flagParser(path()))
         .default('.', 'current directory'),
     )
     .addOption(
       new Option('--days <number>', 'Days until the certificate expires')
-        .argParser(flagOf(integer({ min: 1, max: MAX_DAYS })))
+        .argParser(flagParser(integer({ min: 1, max: MAX_DAYS })))
         .default(days),
     )
     .option('--force', 'Replace the files if they exist')

@@ -28,9 +28,9 @@ export function tokenCommand(options: ProgramOptions): Command {
     .action((name: string, { scope, expires, certificate }: CreateFlags, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const wanted = { scopes: scope, expires: expires ?? null, certificate: certificate ?? false };
-        const made = await client.credentials.make(name, wanted, { signal });
-        const text = { table: () => describeMade(made), value: () => made.token ?? made.name };
-        show(made, text);
+        const created = await client.credentials.make(name, wanted, { signal });
+        const text = { table: () => describeCreated(created), value: () => created.token ?? created.name };
+        show(created, text);
       }),
     );
 
@@ -92,8 +92,8 @@ function addScope(written: string, earlier: CredentialScopes = {}): CredentialSc
   return known === true ? earlier : { ...earlier, [name]: [...known, path] };
 }
 
-function describeMade(made: ManagedCredential & { readonly token?: string }): string {
-  const { name, token, expires } = made;
+function describeCreated(created: ManagedCredential & { readonly token?: string }): string {
+  const { name, token, expires } = created;
   const end = expires === null ? 'It never expires' : `It expires at ${shortTime(expires)}`;
   return token === undefined
     ? `client certificates with the name ${name} are accepted now. ${end}.`

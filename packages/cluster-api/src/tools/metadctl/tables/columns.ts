@@ -95,10 +95,10 @@ export function listOf(headings: readonly string[], positions: readonly number[]
 
 /** Decides the meaning of each column, by the flags, the headings and the cells. Throws a FileError instead of guessing. */
 export function chooseColumns(table: Table, flags: ColumnFlags, file: string): Columns {
-  return new Chooser(table, flags, file).choose();
+  return new ColumnChooser(table, flags, file).choose();
 }
 
-class Chooser {
+class ColumnChooser {
   readonly #headings: readonly string[];
   /** The columns that have a heading. */
   readonly #all: readonly number[];

@@ -22,7 +22,7 @@ const OPTIONS = {
   record_delimiter: ['\r\n', '\n', '\r'],
 };
 
-interface Start {
+interface FirstHeader {
   readonly delimiter: string;
   readonly offset: number;
   readonly header: Row;
@@ -30,9 +30,9 @@ interface Start {
 
 /** Divides CSV into its headers and their rows, without the empty rows. Throws a FileError. */
 export function parseTables(text: string, flags: ColumnFlags, file: string): Table[] {
-  expectModest(text, file);
-  const { delimiter, offset, header } = findStart(text, flags, file);
-  const tables = new Tables(header, flags, file);
+  expectWithinLimits(text, file);
+  const { delimiter, offset, header } = findFirstHeader(text, flags, file);
+  const tables = new TableSplitter(header, flags, file);
   let lines: string[] | undefined;
   let line = header.line;
   const add = (cells: string[]): null => {
@@ -64,7 +64,7 @@ export function parseTables(text: string, flags: ColumnFlags, file: string): Tab
 }
 
 /** Refuses a file with too many lines or cells, before the parser spends time and memory on it. */
-function expectModest(text: string, file: string): void {
+function expectWithinLimits(text: string, file: string): void {
   const breaks = new RegExp(BREAK);
   for (let lines = 0; breaks.test(text); lines += 1)
     if (lines === MAX_LINES) throw new FileError(`${file} has more than 1,000,000 lines; split it`);
@@ -77,9 +77,9 @@ function expectModest(text: string, file: string): void {
  * Finds the first header and its delimiter. If no line has headings for both names and addresses, it returns the
  * likeliest header, so that the error can list its headings.
  */
-function findStart(text: string, flags: ColumnFlags, file: string): Start {
+function findFirstHeader(text: string, flags: ColumnFlags, file: string): FirstHeader {
   const breaks = new RegExp(BREAK);
-  let likeliest: Start | undefined;
+  let likeliest: FirstHeader | undefined;
   let hasRows = false;
   for (let line = 1, offset = 0; line <= MAX_TITLE_LINES; line += 1, offset = breaks.lastIndex) {
     for (const delimiter of DELIMITERS) {
@@ -120,7 +120,7 @@ function filled(cells: readonly string[]): number {
  * Divides rows into tables. A sheet may have several tables below each other, and a report repeats its header on each
  * page.
  */
-class Tables {
+class TableSplitter {
   readonly all: { readonly header: Row; readonly rows: Row[] }[] = [];
   readonly #flags: ColumnFlags;
   readonly #file: string;

@@ -33,7 +33,7 @@ export type Repetition =
   | { readonly type: 'conflict'; readonly line: number; readonly cause: string }
   | { readonly type: 'merge'; readonly line: number; readonly warning: string; readonly isPlain: boolean };
 
-interface Seen {
+interface SeenCell {
   readonly line: number;
   readonly value: string;
 }
@@ -103,9 +103,9 @@ function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Head
   const [first, second] = group;
   if (first === undefined || second === undefined) return null;
   const { name } = first;
-  const seen = new Map<string, Seen>();
+  const seen = new Map<string, SeenCell>();
   /** Returns the earlier value of this subject, if it is another one. */
-  const otherThan = (subject: string, cell: Seen): Seen | undefined => {
+  const otherThan = (subject: string, cell: SeenCell): SeenCell | undefined => {
     const earlier = seen.get(subject) ?? cell;
     seen.set(subject, earlier);
     return earlier.value === cell.value ? undefined : earlier;

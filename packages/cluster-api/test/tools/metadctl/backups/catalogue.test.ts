@@ -2,13 +2,13 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readS3Settings } from '../../../../src/tools/metadctl/backup-targets/s3-settings.ts';
 import {
-  findEqual,
+  backupNameOf,
   findExpired,
+  findSamePeriod,
   isFuture,
   listBackups,
-  nameOf,
   newestOf,
-  readName,
+  parseBackupName,
   type StoredBackup,
 } from '../../../../src/tools/metadctl/backups/catalogue.ts';
 
@@ -19,8 +19,11 @@ function backup(
   hours: number,
   { version = 1, isLocal = false, cluster = 'a', isEncrypted = true, checksum = '0'.repeat(8) } = {},
 ): StoredBackup {
-  const name = nameOf({ cluster, version, checksum }, { time: NOW + hours * HOUR, isLocal, isEncrypted });
-  const read = readName({ name, bytes: 1 });
+  const name = backupNameOf(
+    { cluster, version, checksum },
+    { time: NOW + hours * HOUR, isLocal, isEncrypted },
+  );
+  const read = parseBackupName({ name, bytes: 1 });
   if (read === null) throw new Error(`${name} is not read back`);
   return read;
 }
@@ -46,7 +49,7 @@ test('a name has the cluster, the time and the version, and no other file counts
     name.replace('0131', '1331'),
     'metad.backup',
   ])
-    expect(readName({ name: other, bytes: 1 }), other).toBeNull();
+    expect(parseBackupName({ name: other, bytes: 1 }), other).toBeNull();
 });
 
 test('a local backup is the newest only with a higher version', () => {
@@ -63,7 +66,7 @@ test('a local backup is the newest only with a higher version', () => {
 
 test('only an equally good backup of the same period makes another needless', () => {
   const planned = { time: NOW, isLocal: false, isEncrypted: true };
-  const isNeedless = (other: StoredBackup) => findEqual([other], planned, 24 * HOUR) !== undefined;
+  const isNeedless = (other: StoredBackup) => findSamePeriod([other], planned, 24 * HOUR) !== undefined;
   expect(isNeedless(backup(-12))).toBe(true);
   expect(
     [backup(-13), backup(1), backup(0, { isLocal: true }), backup(0, { isEncrypted: false })].filter(

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readDefinition, type SourceFlags } from '../../../../src/tools/metadctl/apply/apply.ts';
+import { type InputFlags, readDefinition } from '../../../../src/tools/metadctl/apply/apply.ts';
 
 // Tables as spreadsheets and inventory tools write them.
 
@@ -10,7 +10,7 @@ const folder = mkdtempSync(join(tmpdir(), 'tables-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Each host is its name, its addresses and its data in one line. */
-function read(content: string | Buffer, flags?: SourceFlags) {
+function read(content: string | Buffer, flags?: InputFlags) {
   const file = join(folder, 't.csv');
   writeFileSync(file, content);
   const { hosts, data, warnings, merges, columns, fixedNames } = readDefinition(file, flags);

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { forStream } from '../../../../src/tools/metadctl/command/output.ts';
-import { describeTails } from '../../../../src/tools/metadctl/data/data-changes.ts';
+import { describeLeftoverItems } from '../../../../src/tools/metadctl/data/data-changes.ts';
 import { type FormatFlags, readDocument } from '../../../../src/tools/metadctl/files/document-file.ts';
 import { formatYaml } from '../../../../src/tools/shared/files/format-yaml.ts';
 import { Leaves } from '../../../../src/tools/shared/files/leaves.ts';
@@ -132,7 +132,7 @@ test.each([
   ['a.yaml', `a0: &a0 x\n${CHAIN}`, /more than 100 levels/],
   ['a.json', '['.repeat(100_000), /a.json:1: .*[dD]epth/],
   ['a.json', `[${'1,'.repeat(2_000_001)}1]`, /more than 2,000,000/],
-])('refuses file %#, %s, with the place and the cause', (name, content, message) => {
+])('refuses file %#, %s, with the location and the cause', (name, content, message) => {
   expect(() => read(name, content)).toThrow(message);
 });
 
@@ -146,7 +146,7 @@ test('refuses a large or endless file without reading it all', () => {
 test('names the lists whose tails stay', () => {
   const leaves = new Leaves().add('/', parseTree('{a: [x], b: [x, y], c: []}', 'a'));
   const before = new Map(['/a/0', '/a/1/k', '/b/0', '/c/0', '/d/1'].map((path) => [path, '']));
-  expect(describeTails(leaves, before).map((text) => text.split(' ')[0])).toEqual(['/a', '/c']);
+  expect(describeLeftoverItems(leaves, before).map((text) => text.split(' ')[0])).toEqual(['/a', '/c']);
 });
 
 test('only a terminal gets control characters escaped', () => {

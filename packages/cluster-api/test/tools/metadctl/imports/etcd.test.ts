@@ -6,17 +6,17 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   type Downloader,
   OversizeResponse,
-  Refusal,
+  SourceRefusal,
 } from '../../../../src/tools/metadctl/imports/download.ts';
-import { Etcd } from '../../../../src/tools/metadctl/imports/etcd.ts';
+import { EtcdClient } from '../../../../src/tools/metadctl/imports/etcd.ts';
 import { grpcDownloaderFor } from '../../../../src/tools/metadctl/imports/etcd-grpc.ts';
 import { readEtcd } from '../../../../src/tools/metadctl/imports/from-etcd.ts';
 import { Cargo } from '../../../../src/tools/metadctl/imports/import-buffer.ts';
 
 // etcd's refusals and limits. test/system/moving-in.test.ts meets them in a real etcd.
 
-function refusal(status: number, body: object | string): Refusal {
-  return new Refusal('etcd', { status, text: typeof body === 'string' ? body : JSON.stringify(body) });
+function refusal(status: number, body: object | string): SourceRefusal {
+  return new SourceRefusal('etcd', { status, text: typeof body === 'string' ? body : JSON.stringify(body) });
 }
 
 /** A gateway with these keys. `check` sees each page, and may throw. */
@@ -36,9 +36,9 @@ function gatewayOf(
 }
 
 async function read(gateway: Downloader, { prefix = '/', groups = new Map(), grpc = gateway } = {}) {
-  const cargo = new Cargo();
-  await readEtcd(await Etcd.open({ gateway, grpc }, null), cargo, { prefix, groups });
-  const { data, warnings } = cargo.finish();
+  const buffer = new Cargo();
+  await readEtcd(await EtcdClient.open({ gateway, grpc }, null), buffer, { prefix, groups });
+  const { data, warnings } = buffer.finish();
   return { paths: [...data.values.keys()], warnings };
 }
 
