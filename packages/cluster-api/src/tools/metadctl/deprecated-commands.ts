@@ -30,7 +30,7 @@ const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
 const PROBE_TIMEOUT_MS = 3_000;
 /** A node copies its whole state before it answers. */
 const COPY_TIMEOUT_MS = 30 * 60_000;
-const SILENCE_TIMEOUT_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 const MAX_ANSWER_BYTES = 8 * 1024 * 1024;
 const MAX_REASON_BYTES = 400;
 const CLUSTER_PORT_FLAGS = ['endpoint', 'token_file', 'force', 'local', 'insecure'];
@@ -40,6 +40,7 @@ interface Endpoint {
   readonly isHttps: boolean;
 }
 
+/** A port of a node, with the credentials to use there. */
 interface Port extends Endpoint {
   readonly token: string | null;
   readonly insecure: boolean;
@@ -79,7 +80,10 @@ function parseEndpoint(text: string): Endpoint {
   throw new InvalidArgumentError(`expected HOST:PORT or http(s)://HOST:PORT, such as ${DEFAULT_ENDPOINT}`);
 }
 
-/** A call without an address is valid in both releases. It uses the cluster port only if the manage port can't serve it. */
+/**
+ * Whether `status` or `backup` should run as in 0.1.0. `--endpoint` says so. A call without an address is valid in both
+ * releases, and uses the cluster port only if the manage port can't serve it.
+ */
 async function usesClusterPort(command: Command): Promise<boolean> {
   const names = command.options.map((option) => option.attributeName());
   const from = (source: string) => names.filter((name) => command.getOptionValueSource(name) === source);
@@ -97,16 +101,19 @@ async function usesClusterPort(command: Command): Promise<boolean> {
   const status = await probe(manage, '/v1/cluster/status', [null]);
   // Nothing listens, or the port needs TLS, has another token, or belongs to 0.1.0.
   const isUnusable = [null, 400, 401, 404].includes(status);
-  return isUnusable && (await probe(cluster, '/metrics', waysTo(cluster))) === 200;
+  return isUnusable && (await probe(cluster, '/metrics', tlsModesFor(cluster))) === 200;
 }
 
 /** Returns the status of the answer, or null if there is none. */
-async function probe(port: Port, path: string, ways: Ways): Promise<number | null> {
-  const [sent] = await Promise.allSettled([send(port, { path, ways })]);
+async function probe(port: Port, path: string, tlsModes: Ways): Promise<number | null> {
+  const [sent] = await Promise.allSettled([send(port, { path, tlsModes })]);
   return sent.status === 'fulfilled' ? (sent.value.destroy().statusCode ?? null) : null;
 }
 
-/** Ignores METADCTL_ variables and contexts: their token is for the manage port, maybe of another cluster. */
+/**
+ * Builds the connection from the command line alone. It ignores METADCTL_ variables and contexts: their token is for
+ * the manage port, maybe of another cluster.
+ */
 function portOf(command: Command, signal: AbortSignal): Port {
   const isGiven = (name: string) => command.getOptionValueSource(name) === 'cli';
   const { endpoint, token_file } = command.opts<{ endpoint: Endpoint; token_file: string }>();
@@ -115,8 +122,11 @@ function portOf(command: Command, signal: AbortSignal): Port {
   return { ...endpoint, token: tokens[0] ?? null, insecure: isGiven('insecure'), signal };
 }
 
-/** The cluster token encrypts the connection, as between nodes. So it reaches other machines without a certificate. */
-function waysTo({ address, isHttps, token, insecure }: Port): Ways {
+/**
+ * Returns the TLS modes to try, in order; null is plain text. The cluster token encrypts the connection, as between
+ * nodes. So the token can reach other machines without a certificate.
+ */
+function tlsModesFor({ address, isHttps, token, insecure }: Port): Ways {
   if (isHttps) return [{ type: 'certificate', ca: null, certificate: null }];
   if (token === null) return [null];
   const encrypted = { type: 'sharedKey', sharedKey: sharedKeyOf(token) } as const;
@@ -127,25 +137,25 @@ function originOf({ address, isHttps }: Endpoint): string {
   return `${isHttps ? 'https' : 'http'}://${formatAddress(address)}`;
 }
 
-interface Question {
+interface PortRequest {
   readonly path: string;
   readonly method?: 'GET' | 'HEAD' | 'POST';
   readonly headersTimeoutMs?: number;
-  readonly ways?: Ways;
+  readonly tlsModes?: Ways;
 }
 
 /** Throws a CommandError if there is no answer. */
-async function send(port: Port, { path, ...question }: Question): Promise<IncomingMessage> {
+async function send(port: Port, { path, tlsModes, ...request }: PortRequest): Promise<IncomingMessage> {
   try {
-    // `ways` decides on TLS. A URL with http: would lose the port 80.
+    // The TLS modes decide on encryption, not the scheme. A URL with http: would lose the port 80.
     return await sendRequest(new URL(path, `https://${formatAddress(port.address)}`), {
       method: 'GET',
       headers: port.token === null ? {} : { authorization: `Bearer ${port.token}` },
       headersTimeoutMs: PROBE_TIMEOUT_MS,
-      silenceTimeoutMs: SILENCE_TIMEOUT_MS,
+      silenceTimeoutMs: IDLE_TIMEOUT_MS,
       signal: port.signal,
-      ways: waysTo(port),
-      ...question,
+      ways: tlsModes ?? tlsModesFor(port),
+      ...request,
     });
   } catch (error) {
     const reason =
@@ -156,9 +166,9 @@ async function send(port: Port, { path, ...question }: Question): Promise<Incomi
   }
 }
 
-/** Throws a CommandError unless the status is 200. */
-async function ask(port: Port, question: Question): Promise<IncomingMessage> {
-  const answer = await send(port, question);
+/** Like `send`, but also throws a CommandError unless the status is 200. */
+async function ask(port: Port, request: PortRequest): Promise<IncomingMessage> {
+  const answer = await send(port, request);
   if (answer.statusCode === 200) return answer;
   const text = await readStart(answer, MAX_REASON_BYTES).catch(reasonOf);
   const reason = String(answer.headers['x-metad-error'] ?? text)
@@ -168,8 +178,8 @@ async function ask(port: Port, question: Question): Promise<IncomingMessage> {
   throw new CommandError(`${originOf(port)} answers ${answer.statusCode}: ${reason}${advice}`);
 }
 
-async function askFor<T>(schema: z.ZodType<T>, port: Port, question: Question): Promise<T> {
-  const answer = await ask(port, question);
+async function askFor<T>(schema: z.ZodType<T>, port: Port, request: PortRequest): Promise<T> {
+  const answer = await ask(port, request);
   try {
     return schema.parse(JSON.parse(await readStart(answer, MAX_ANSWER_BYTES)).Ok);
   } catch {
@@ -183,8 +193,8 @@ async function takeSnapshot(port: Port, print: Print): Promise<void> {
     version: z.number(),
     bytes: z.number(),
   });
-  const question = { method: 'POST', path: '/snapshot', headersTimeoutMs: COPY_TIMEOUT_MS } as const;
-  const { log_id, version, bytes } = await askFor(schema, port, question);
+  const request = { method: 'POST', path: '/snapshot', headersTimeoutMs: COPY_TIMEOUT_MS } as const;
+  const { log_id, version, bytes } = await askFor(schema, port, request);
   print(`took a snapshot up to log index ${log_id.index}: version ${version}, ${formatBytes(bytes)}`);
 }
 
@@ -286,7 +296,7 @@ function findForeign(id: number, found: Metrics, asked: Metrics): string | null 
   if (found.cluster !== null && found.cluster !== asked.cluster)
     return `node ${found.id} of another cluster (${found.cluster}) answers there`;
   if (found.id !== id) return `node ${found.id} answers there`;
-  // A later membership may have replaced the disk that `asked` knows.
+  // The node may know a newer membership, in which its data directory has replaced the one that `asked` knows.
   const [its, known] = [found.membership_config.log_id, asked.membership_config.log_id];
   const isLater =
     its !== null &&

@@ -3,10 +3,10 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { collect, parseNetwork } from '../grants/names.ts';
-import type { ApplyFlags, SourceFlags } from './apply.ts';
+import type { ApplyFlags, InputFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 
-// The work is loaded on demand, so that other commands start no slower.
+// This file only declares the commands. Their code is imported when they run, so that other commands start no slower.
 
 const APPLY_NOTES = `
 Apply changes what the files state, and leaves the rest. Lists are replaced whole.
@@ -17,7 +17,7 @@ A table needs columns for names and addresses; other columns become the host's d
   metadctl apply hosts.csv
   metadctl apply vms.csv --name-column 'DNS Name' --data-column Cluster`;
 
-/** A command that makes a plan, and asks before it writes. */
+/** Creates a command that shows a plan and asks before it writes. `apply` and the `import` commands are built on it. */
 export function planCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the plan, and change nothing')
@@ -86,21 +86,22 @@ export function applyCommand(options: ProgramOptions): Command {
       new Option('--skip_invalid', 'Leave out the invalid rows of a table, with warnings').conflicts('prune'),
     )
     .addHelpText('after', APPLY_NOTES)
-    .action(async (source: string, flags: ApplyFlags & SourceFlags, command: Command) => {
+    .action(async (source: string, flags: ApplyFlags & InputFlags, command: Command) => {
       if (flags.exit_code && !flags.dry_run)
         throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
       const { apply, readDefinition } = await import('./apply.ts');
-      const definition = readDefinition(source, flags);
-      await withClient(command, options, (session) => apply(definition, flags, session));
+      const desired = readDefinition(source, flags);
+      await withClient(command, options, (session) => apply(desired, flags, session));
     });
 }
 
-/** An unset variable in a script must not mean the working directory. */
+/** Refuses an empty name, because an unset variable in a script must not mean the working directory. */
 function parseFile(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('Expected a name, or . for this folder.');
 }
 
+/** Parses a value of `--prune`: a path of the data, or the name of a network. */
 function parseScope(text: string): string {
   if (text.includes('*')) throw new InvalidArgumentError('Expected a path without *.');
   if (text.split('/').includes('..')) throw new InvalidArgumentError('Expected a path without "..".');

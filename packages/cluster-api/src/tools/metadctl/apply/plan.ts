@@ -5,11 +5,14 @@ import { grantOf, NO_GRANT } from '../../shared/grant.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
-import { type Definition, withParts } from '../definition/definition.ts';
+import { type DesiredState, mergeGrant } from '../definition/definition.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
-import { type Present, readPresent, rootsOf } from './present.ts';
+import { type ActualState, readActualState, rootsOf } from './present.ts';
 import { batchOf, fitsOneWrite, followsPart, joined, PHASE, partsOf, type Step } from './steps.ts';
+
+// A plan is the list of writes that take the cluster from its actual state to the desired one. Each write is a part. A
+// part is either a batch of steps (see steps.ts) or the settings of one network. A small plan is a single atomic batch.
 
 export interface PlanOptions {
   /** Paths of the data and names of networks, in which everything is removed that the files omit. */
@@ -17,22 +20,28 @@ export interface PlanOptions {
   readonly takesOver: boolean;
 }
 
-/** One write. It fails if its places have changed after `version`. */
+/** One write of a plan. It fails with 412 if the paths and records that it changes were modified after `version`. */
 export interface Part {
   readonly differences: readonly Difference[];
   readonly send: (version: number) => Promise<WriteResult>;
-  /** Set if it may be sent while the part before it is under way. It fails if it arrives first. */
+  /** Set if the part may be sent while the previous part is still in flight. It fails with 412 if it arrives first. */
   readonly sendEarly?: (version: number) => Promise<WriteResult>;
-  /** Tries it on the present state, without its conditions. */
+  /**
+   * Previews the part on the cluster's present state, without its conditions. `reach` also asks which guests it
+   * affects.
+   */
   readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
-  /** Takes out the step with the operation at this position. Null: a refusal has named none. */
+  /**
+   * Separates the step that the node has refused from the rest of the part. `position` is the index of the refused
+   * operation in the batch, or null if the refusal names no operation.
+   */
   readonly split: (position: number | null) => {
-    readonly refused: Refused | null;
+    readonly refused: RefusedStep | null;
     readonly rest: Part | null;
   };
 }
 
-export type Refused = Pick<Step, 'differences' | 'subject'>;
+export type RefusedStep = Pick<Step, 'differences' | 'subject'>;
 
 export interface Plan {
   readonly version: number;
@@ -40,18 +49,20 @@ export interface Plan {
   readonly warnings: readonly string[];
 }
 
-/** Compares a definition with the cluster. Throws a CommandError if they conflict. */
+/**
+ * Reads the cluster, and plans the writes that give it the desired state. Throws a CommandError if the two conflict.
+ */
 export async function makePlan(
-  definition: Definition,
+  desired: DesiredState,
   options: PlanOptions,
   session: ManageSession,
 ): Promise<Plan> {
-  const { data, hosts, addresses, ranges, networks, isTable } = definition;
-  expectUsableSessions(definition);
+  const { data, hosts, addresses, ranges, networks, isTable } = desired;
+  expectUsableSessions(desired);
   const paths = options.prune.filter((one) => one.startsWith('/'));
   const pruned = new Set(options.prune.filter((one) => !one.startsWith('/')));
   const prunedRecords = isTable ? new Set<string>() : pruned;
-  const interest = {
+  const scope = {
     roots: rootsOf(function* () {
       yield* data.values.keys();
       yield* data.lists;
@@ -63,10 +74,10 @@ export async function makePlan(
     wantsBootFiles: (name: string) =>
       hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && prunedRecords.size > 0),
   };
-  const present = await readPresent(interest, session);
-  const planner = new HostPlanner(definition, present, { prune: pruned, takesOver: options.takesOver });
-  const records = [...planner.plan(), ...planRanges(definition, present, prunedRecords)];
-  const dataAt = await planData(definition, present, paths, session);
+  const actual = await readActualState(scope, session);
+  const planner = new HostPlanner(desired, actual, { prune: pruned, takesOver: options.takesOver });
+  const records = [...planner.plan(), ...planRanges(desired, actual, prunedRecords)];
+  const dataAt = await planData(desired, actual, paths, session);
   const stepsAt = (depth: number) => withData(records, dataAt(depth));
   let steps = stepsAt(2);
   // Whole top branches need fewer operations and conditions, which may let the plan fit one write.
@@ -77,14 +88,17 @@ export async function makePlan(
   const batches = partsOf(steps).map((part, i, all) =>
     batchPart(part, session, followsPart(all[i - 1] ?? [])),
   );
-  const { written, removed } = planNetworks(definition, present, prunedRecords, session);
+  const { written, removed } = planNetworks(desired, actual, prunedRecords, session);
   return {
-    version: present.version,
+    version: actual.version,
     parts: [...written, ...batches, ...removed],
     warnings: planner.warnings,
   };
 }
 
+/**
+ * Makes one batch of the steps. `order` is a condition that holds once the previous part is written; see `followsPart`.
+ */
 function batchPart(
   steps: readonly Step[],
   session: ManageSession,
@@ -110,13 +124,16 @@ function batchPart(
   };
 }
 
-/** The settings of a network are a write of their own, so the preview of the hosts can't show this refusal. */
-function expectUsableSessions({ hosts, networks, origins }: Definition): void {
+/**
+ * Refuses a host that requires session tokens in a network with Neutron's proxy. The cluster's preview can't find this
+ * conflict, because the settings of a network and the hosts are separate writes.
+ */
+function expectUsableSessions({ hosts, networks, locations }: DesiredState): void {
   for (const [name, { addresses = [], settings }] of hosts) {
     const network = addresses.map(networkNameOf).find((one) => networks.get(one)?.neutron);
     if (network !== undefined && settings?.session === 'required')
       throw new CommandError(
-        origins.locate(
+        locations.locate(
           `hosts/${name}`,
           `${name} can't require session tokens while the network ${network} uses Neutron's proxy, which drops them`,
         ),
@@ -125,7 +142,10 @@ function expectUsableSessions({ hosts, networks, origins }: Definition): void {
   }
 }
 
-/** A new host comes with its data, so that it never reads an empty `/self`. */
+/**
+ * Merges the steps of the records and of the data. A new host shares a step with its data, so that it never reads an
+ * empty `/self`.
+ */
 function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
   const steps = records.map((step) => {
     const path = step.creates === undefined ? '' : dataPathOf(step.creates);
@@ -136,23 +156,23 @@ function withData(records: readonly Step[], data: Map<string, Step[]>): Step[] {
   return [...[...data.values()].flat(), ...steps];
 }
 
-function planRanges(definition: Definition, present: Present, prune: ReadonlySet<string>): Step[] {
-  const { ranges } = definition;
+function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlySet<string>): Step[] {
+  const { ranges } = desired;
   const names = new Set([
     ...ranges.keys(),
-    ...[...present.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
+    ...[...actual.ranges.keys()].filter((one) => prune.has(networkNameOf(one))),
   ]);
   // A longer prefix can exclude a part of a shorter one, so it comes first.
   const bitsOf = (range: string) => Number(range.split(/[/@]/)[1]);
   return [...names]
     .sort((a, b) => bitsOf(b) - bitsOf(a))
     .flatMap((range) => {
-      const [found, wanted] = [present.ranges.get(range), ranges.get(range)];
-      if (wanted === undefined) definition.expectRead(`/ranges/${range}`, `the range ${range}`);
+      const [found, wanted] = [actual.ranges.get(range), ranges.get(range)];
+      if (wanted === undefined) desired.expectRead(`/ranges/${range}`, `the range ${range}`);
       const grant = found === undefined ? null : grantOf(found);
       const plan = planRange(
         { range, grant, version: 0 },
-        wanted ? withParts(grant ?? NO_GRANT, wanted) : null,
+        wanted ? mergeGrant(grant ?? NO_GRANT, wanted) : null,
       );
       // Even a new or a removed range can restrict: it decides which other range serves its addresses.
       const step = { ...stepOf(wanted ? PHASE.access : PHASE.removal, plan), subject: `ranges/${range}` };
@@ -165,20 +185,20 @@ function planRanges(definition: Definition, present: Present, prune: ReadonlySet
 
 /** A batch can't contain the settings of networks, so each is a write of its own. */
 function planNetworks(
-  definition: Definition,
-  present: Present,
+  desired: DesiredState,
+  actual: ActualState,
   prune: ReadonlySet<string>,
   { client, signal }: ManageSession,
 ) {
-  const { networks } = definition;
+  const { networks } = desired;
   const [written, removed]: [Part[], Part[]] = [[], []];
   for (const name of new Set([...networks.keys(), ...prune])) {
-    const [found, wanted] = [present.networks.get(name), networks.get(name)];
+    const [found, wanted] = [actual.networks.get(name), networks.get(name)];
     const { name: _, ...before } = found ?? { name };
     const after = { ...before, ...wanted };
     const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
     if (differences.length === 0) continue;
-    if (wanted === undefined) definition.expectRead(`/networks/${name}`, `the settings of ${name}`);
+    if (wanted === undefined) desired.expectRead(`/networks/${name}`, `the settings of ${name}`);
     const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });
     const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
     const preview = (reach?: boolean) =>

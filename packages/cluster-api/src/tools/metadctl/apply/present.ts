@@ -9,10 +9,12 @@ import type {
 import type { ManageSession } from '../command/manage-command.ts';
 import { hideProgress, showProgress } from '../command/progress.ts';
 import { valueAbove } from '../data/selection.ts';
-import { needsUpgrade, unlessEarlier } from '../grants/level.ts';
+import { needsUpgrade, nullBelowLevel3 } from '../grants/level.ts';
 
-/** The parts of the cluster's state to read. A credential then needs no more rights than its files ask for. */
-export interface Interest {
+/**
+ * Which parts of the cluster's state to read. `apply` reads only what its files concern, so it needs no other rights.
+ */
+export interface ReadScope {
   /** Paths of the data, none of which is below another. */
   readonly roots: readonly string[];
   readonly hosts: boolean;
@@ -21,14 +23,18 @@ export interface Interest {
   readonly wantsBootFiles: (host: string) => boolean;
 }
 
-/** The state of the cluster, as far as it was read. */
-export interface Present {
-  /** That of the first response. A condition with it notices all changes during the reading, too. */
+/**
+ * The state that the cluster has, as far as it was read. `apply` compares it with the files, and `export` writes it
+ * out.
+ */
+export interface ActualState {
+  /** The version of the first response. A condition with this version also notices changes made during the reading. */
   readonly version: number;
-  /** Those of the interest, or the values above them. */
+  /** The paths of the data that were read: the requested roots, and the path of any value found above an empty root. */
   readonly roots: ReadonlySet<string>;
   readonly values: ReadonlyMap<string, string>;
   readonly hosts: ReadonlyMap<string, ManagedHost>;
+  /** The addresses that have a mapping or rules, but belong to no host. */
   readonly unnamed: ReadonlyMap<string, UnnamedClient>;
   readonly ranges: ReadonlyMap<string, ManagedRange>;
   readonly networks: ReadonlyMap<string, ManagedNetwork>;
@@ -36,10 +42,10 @@ export interface Present {
 }
 
 const PARALLEL_READS = 8;
-/** Beyond this, reading whole top branches is quicker. */
+/** With more roots than this, reading whole top-level branches is quicker. */
 const MAX_ROOTS = 200;
 
-export async function readPresent(interest: Interest, session: ManageSession): Promise<Present> {
+export async function readActualState(scope: ReadScope, session: ManageSession): Promise<ActualState> {
   const { client, signal } = session;
   let version = 0;
   let count = 0;
@@ -62,14 +68,14 @@ export async function readPresent(interest: Interest, session: ManageSession): P
     nameOf: (item: Item) => string,
   ) => {
     const found = new Map<string, Item>();
-    if (isWanted && (await unlessEarlier(each(items, (item) => found.set(nameOf(item), item)))) === null)
+    if (isWanted && (await nullBelowLevel3(each(items, (item) => found.set(nameOf(item), item)))) === null)
       throw needsUpgrade('reading hosts, ranges and networks');
     return found;
   };
   const readData = async () => {
     const values = new Map<string, string>();
-    const roots = new Set(interest.roots);
-    for (const root of interest.roots) {
+    const roots = new Set(scope.roots);
+    for (const root of scope.roots) {
       const { size } = values;
       await each(client.data.leaves(root, { signal }), ([path, value]) => values.set(path, value));
       for (const [path, value] of values.size === size ? await valueAbove(client, root, signal) : [])
@@ -82,18 +88,19 @@ export async function readPresent(interest: Interest, session: ManageSession): P
     return { roots, values };
   };
   const readRecords = async () => {
-    const hosts = await byName(interest.hosts, client.hosts.list({ signal }), ({ name }) => name);
-    const unnamed = await byName(interest.hosts, client.clients.list({ signal }), ({ address }) => address);
-    const ranges = await byName(interest.ranges, client.ranges.list({ signal }), ({ range }) => range);
-    const networks = await byName(interest.networks, client.networks.list({ signal }), ({ name }) => name);
+    const hosts = await byName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
+    const unnamed = await byName(scope.hosts, client.clients.list({ signal }), ({ address }) => address);
+    const ranges = await byName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
+    const networks = await byName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
     const bootFiles = await readBootFiles(
-      [...hosts.values()].filter(({ name }) => interest.wantsBootFiles(name)),
+      [...hosts.values()].filter(({ name }) => scope.wantsBootFiles(name)),
       session,
     );
     return { hosts, unnamed, ranges, networks, bootFiles };
   };
   try {
-    // The node makes a page of one list while this process takes a page of the other. None may be older than the first.
+    // Data and records are read concurrently: the node builds a page of one while this process parses a page of the
+    // other. The records wait for the first response, so that no page is older than `version`.
     const [data, records] = await Promise.all([readData(), hasVersion.promise.then(readRecords)]);
     return { version, ...data, ...records };
   } finally {
@@ -104,7 +111,7 @@ export async function readPresent(interest: Interest, session: ManageSession): P
 async function readBootFiles(
   hosts: ManagedHost[],
   { client, signal }: ManageSession,
-): Promise<Present['bootFiles']> {
+): Promise<ActualState['bootFiles']> {
   const found = new Map<string, Map<BootFile, Uint8Array>>();
   const work = async (): Promise<void> => {
     for (let host = hosts.pop(); host !== undefined; host = hosts.pop())
@@ -123,12 +130,15 @@ export function rootsOf(paths: () => Iterable<string>): string[] {
   return roots.filter((root) => !roots.some((other) => other !== root && isAtOrBelow(root, other)));
 }
 
-/** Groups the paths by their first names. Returns null if there are too many groups. */
+/**
+ * Groups the paths by their first `depth` segments, and returns the deepest common branch of each group. Returns null
+ * if there are too many groups.
+ */
 function commonBranches(paths: Iterable<string>, depth: number): string[] | null {
   const groups = new Map<string, string>();
   let common: string | undefined;
   for (const path of paths) {
-    // Most paths follow another one of their branch.
+    // A shortcut: most paths are in the same branch as the previous one.
     if (common !== undefined && isAtOrBelow(path, common)) continue;
     const group = path.split('/', depth + 1).join('/');
     common = groups.get(group) ?? path;

@@ -8,6 +8,10 @@ import { printable } from '../../shared/text.ts';
 import { CommandError } from '../command/command-error.ts';
 import type { S3Settings } from './s3-settings.ts';
 
+// A minimal S3 client for `Bucket`: signed requests, retries, and the little XML that the responses need. It avoids the
+// AWS SDK on purpose. The SDK would ask the instance metadata address for keys, and on a machine of this cluster that
+// address may be metad itself.
+
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'DELETE';
   /** Empty for the bucket itself. */
@@ -25,13 +29,13 @@ export interface S3Request {
 
 /** The pauses before the second and the third attempt. */
 const RETRY_PAUSES_MS = [500, 2_000];
-const SILENCE_MS = 60_000;
-/** A server need not answer `Expect: 100-continue`. */
+const IDLE_TIMEOUT_MS = 60_000;
+/** How long to wait for `100 Continue` before sending the body anyway. A server need not send it. */
 const CONTINUE_MS = 1_000;
-/** A page of 1,000 keys of the greatest length is smaller. */
+/** The limit for an XML response. It is larger than a page of 1,000 keys of the greatest length. */
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
 
-/** The server has answered with an error. */
+/** The S3 server has answered with an error. */
 export class S3Refusal extends CommandError {
   readonly status: number;
   readonly code: string;
@@ -63,7 +67,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
  * Sends a signed request, and passes a successful response to `take`. Repeats both after a broken connection or a server
  * error. Follows no redirect. Rejects with a CommandError, unless aborted.
  */
-export async function askS3<T>(
+export async function requestS3<T>(
   { settings, signal }: { readonly settings: S3Settings; readonly signal: AbortSignal },
   request: S3Request,
   take: (response: IncomingMessage) => T | Promise<T>,
@@ -76,15 +80,18 @@ export async function askS3<T>(
       throw new S3Refusal(request.failure, response, await documentOf(response));
     } catch (error) {
       signal.throwIfAborted();
-      const pauseMs = isPassing(error) ? RETRY_PAUSES_MS[attempt] : undefined;
+      const pauseMs = isTransient(error) ? RETRY_PAUSES_MS[attempt] : undefined;
       if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
       else if (error instanceof CommandError) throw error;
-      else throw new CommandError(`${request.failure}: ${new URL(settings.base).origin}: ${explain(error)}`);
+      else
+        throw new CommandError(
+          `${request.failure}: ${new URL(settings.base).origin}: ${describeConnectionError(error)}`,
+        );
     }
   }
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (error instanceof S3Refusal)
     return [408, 429, 500, 502, 503, 504].includes(error.status) || error.code === 'RequestTimeout';
   return !(error instanceof CommandError) && !hasUnknownAuthority(error);
@@ -94,8 +101,8 @@ function hasUnknownAuthority(error: unknown): boolean {
   return /^UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED/.test(String(Object(error).code));
 }
 
-/** The reason why a connection has failed. */
-export function explain(error: unknown): string {
+/** Describes why a connection has failed. */
+export function describeConnectionError(error: unknown): string {
   if (hasUnknownAuthority(error))
     return 'its certificate is from an unknown authority; name that in AWS_CA_BUNDLE';
   const { code } = Object(error);
@@ -123,25 +130,29 @@ async function send(settings: S3Settings, request: S3Request, signal: AbortSigna
   }).sign();
   const headers = {
     ...Object.fromEntries(signed.headers),
-    // A server that refuses in the middle of a body closes the connection, and its reason is lost.
+    // Without `expect`, a server that refuses the upload closes the connection in the middle of the body, and its
+    // reason is lost.
     ...(body && { 'content-length': body.bytes, expect: '100-continue' }),
   };
   const start = url.protocol === 'https:' ? httpsRequest : httpRequest;
   return new Promise((resolve, reject) => {
-    const outgoing = start(url, { method, headers, signal, ca: settings.ca, timeout: SILENCE_MS });
+    const outgoing = start(url, { method, headers, signal, ca: settings.ca, timeout: IDLE_TIMEOUT_MS });
     let response: IncomingMessage | undefined;
     outgoing.on('error', reject).once('response', (arrived) => {
       response = arrived;
       resolve(arrived);
     });
     outgoing.once('timeout', () =>
-      (response ?? outgoing).destroy(new Error(`no data for ${SILENCE_MS / 1000} s`)),
+      (response ?? outgoing).destroy(new Error(`no data for ${IDLE_TIMEOUT_MS / 1000} s`)),
     );
     if (body === undefined) outgoing.end();
     else sendBody(outgoing, body.file);
   });
 }
 
+/**
+ * Sends the file once the server says `100 Continue`, or after `CONTINUE_MS`. Sends nothing if a response comes first.
+ */
 function sendBody(outgoing: ClientRequest, file: string): void {
   const begin = (): void => {
     stopWaiting();
@@ -162,7 +173,7 @@ function sendBody(outgoing: ClientRequest, file: string): void {
   });
 }
 
-/** As the signature encodes it. */
+/** Percent-encodes a text as AWS Signature Version 4 does. */
 function encode(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,

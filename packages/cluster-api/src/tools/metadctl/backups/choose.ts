@@ -2,44 +2,54 @@ import { readdirSync } from 'node:fs';
 import type { BackupInput } from '../../../common/backup-streams/backup-input.ts';
 import { QUARANTINE_FILE } from '../../../server/for-tools.ts';
 import { shortTime } from '../../shared/text.ts';
-import { isDirectory, isUrl, type Place } from '../backup-targets/backup-target.ts';
+import { type BackupTarget, isDirectory, isUrl } from '../backup-targets/backup-target.ts';
 import { Bucket } from '../backup-targets/bucket.ts';
 import { Folder } from '../backup-targets/folder.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import type { ProgramOptions } from '../command/manage-command.ts';
 import { decrypterFor } from './age.ts';
-import { isFuture, listBackups, newestOf, readName, type StoredBackup } from './catalogue.ts';
+import { isFuture, listBackups, newestOf, parseBackupName, type StoredBackup } from './catalogue.ts';
+
+// Resolves the arguments of `restore`, `verify` and `backups`. An argument names either one backup, or a backup target
+// (a folder or an S3 prefix). For `restore` and `verify`, a target stands for its newest backup.
 
 /** The flags of the commands that read backups. */
-export interface SourceFlags {
+export interface BackupSourceFlags {
+  /** Files with private keys of age. */
   readonly identity?: readonly string[];
-  /** An id, or its beginning. */
+  /** The id of a cluster, or its beginning. */
   readonly cluster?: string;
 }
 
 /** A URL that ends like this names an object. Any other names a prefix. */
 export const OBJECT_URL = /^(.+:\/\/.+\/)([^/]+\.(?:backup|gz|age))$/;
 
-export function placeAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): Place {
+export function targetAt(text: string, { interruption }: Pick<ProgramOptions, 'interruption'>): BackupTarget {
   return isUrl(text) ? new Bucket(text, interruption()) : new Folder(text);
 }
 
-/** Whether a directory is meant for backups, and has no file of a node. A data directory stays one, however damaged it is. */
-export function isBackupFolder(path: string, { identity, cluster }: SourceFlags): boolean {
+/**
+ * Whether a directory is a folder of backups, and not a node's data directory. With any database or quarantine file of
+ * a node, it is a data directory, however damaged it is.
+ */
+export function isBackupFolder(path: string, { identity, cluster }: BackupSourceFlags): boolean {
   try {
     const names = readdirSync(path);
     const isOfNode = (name: string) => name === QUARANTINE_FILE || /^(?:log|state(?:-\d+)?)\.db/.test(name);
     if (names.some(isOfNode)) return false;
-    return (identity ?? cluster) !== undefined || names.some((name) => readName({ name, bytes: 0 }) !== null);
+    return (
+      (identity ?? cluster) !== undefined ||
+      names.some((name) => parseBackupName({ name, bytes: 0 }) !== null)
+    );
   } catch {
     return false;
   }
 }
 
-/** Reads the keys, and returns a function that finds the backup which an argument stands for. */
+/** Reads the private keys, and returns a function that finds the backup which an argument stands for. */
 export async function inputFinder(
   sources: readonly string[],
-  { identity = [], cluster }: SourceFlags,
+  { identity = [], cluster }: BackupSourceFlags,
   options: ProgramOptions,
 ): Promise<(source: string) => Promise<BackupInput>> {
   if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
@@ -50,31 +60,37 @@ export async function inputFinder(
   const common = { decrypt, interruption: options.interruption };
   return async (source) => {
     const [, parent, object] = (isUrl(source) && OBJECT_URL.exec(source)) || [];
-    const isPlace = isUrl(source) ? object === undefined : isDirectory(source);
-    if (!isPlace && cluster !== undefined)
+    const isTarget = isUrl(source) ? object === undefined : isDirectory(source);
+    if (!isTarget && cluster !== undefined)
       throw new CommandError(
         `--cluster chooses in a folder or a prefix, and ${source} is neither`,
         EXIT.usage,
       );
-    if (!isPlace && !isUrl(source)) return { ...common, path: source };
-    const place = placeAt(parent ?? source, options);
-    const name = object ?? choose(await listBackups(place), place, cluster).name;
-    // Anybody who can write there can make a plain one, even without a public key.
-    const mustBeEncrypted = isPlace && decrypt !== undefined;
-    return { ...common, mustBeEncrypted, path: place.location + name, open: place.read?.bind(place, name) };
+    if (!isTarget && !isUrl(source)) return { ...common, path: source };
+    const target = targetAt(parent ?? source, options);
+    const name = object ?? chooseNewest(await listBackups(target), target, cluster).name;
+    // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
+    // plant an unencrypted one, even without the public key.
+    const mustBeEncrypted = isTarget && decrypt !== undefined;
+    return {
+      ...common,
+      mustBeEncrypted,
+      path: target.location + name,
+      open: target.read?.bind(target, name),
+    };
   };
 }
 
-/** Those of the clusters whose ids begin like this. */
+/** Returns the backups of the clusters whose ids start with `beginning`. */
 export function ofCluster(backups: readonly StoredBackup[], beginning = ''): StoredBackup[] {
   return backups.filter(({ cluster }) => cluster.startsWith(beginning.toLowerCase()));
 }
 
 const MAX_LISTED_CLUSTERS = 10;
 
-function choose(
+function chooseNewest(
   all: readonly StoredBackup[],
-  { location }: Place,
+  { location }: BackupTarget,
   cluster: string | undefined,
 ): StoredBackup {
   const now = Date.now();
@@ -100,7 +116,7 @@ function choose(
   return newest;
 }
 
-/** The one with the latest backup first. */
+/** Lists the clusters for a message, starting with the cluster that has the latest backup. */
 function listClusters(backups: readonly StoredBackup[]): string {
   const clusters = [...Map.groupBy(backups.toReversed(), ({ cluster }) => cluster)];
   const shown = clusters

@@ -7,7 +7,7 @@ import { isInvited, listNodes, type Member } from '../../shared/cluster-view.ts'
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { confirm } from '../command/confirm.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -39,7 +39,7 @@ export function eraseCommand(options: ProgramOptions): Command {
     .option('--dry_run', 'Show what would be erased, and change nothing')
     .addOption(
       new Option('--timeout <time>', 'How long to wait for the nodes')
-        .argParser(flagOf(duration(WAIT_MS)))
+        .argParser(flagParser(duration(WAIT_MS)))
         .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
     )
     .action((given: string | undefined, flags: EraseFlags, command: Command) => {
@@ -112,7 +112,10 @@ function listOf(hidden: readonly string[]): string {
   return `${hidden.length} hidden ${hidden.length === 1 ? 'value' : 'values'}: ${names.join(', ')}`;
 }
 
-/** Returns the paths of the hidden values at and below the path, or null if the node can't tell. */
+/**
+ * Returns the paths of the hidden values at and below the path, or null if the node can't tell. A value is hidden if
+ * its path also has values below it.
+ */
 async function findHidden(
   { path, present }: ErasePreview,
   { client, signal }: ManageSession,
@@ -124,7 +127,10 @@ async function findHidden(
   return leaves.some(([leaf]) => leaf !== path) ? null : [];
 }
 
-/** Returns the members that have not finished. Does not wait for those that are down. */
+/**
+ * Waits until each member reports that its files no longer hold the erased values. The nodes rewrite their files by
+ * themselves; this only watches. Returns the members that have not finished. Does not wait for those that are down.
+ */
 async function waitForNodes(
   version: number,
   timeoutMs: number,

@@ -5,7 +5,7 @@ import { formatTable } from './output.ts';
 
 /** Longer values are cut, so that each difference stays on one line. */
 const MAX_VALUE_CHARACTERS = 80;
-/** Shown around a difference that the cut would hide. */
+/** How much equal text is shown before a difference that lies beyond the cut. */
 const CONTEXT_CHARACTERS = 20;
 
 /** Formats differences as lines. If there are more than `max`, one line tells how many are left out, and where. */
@@ -15,11 +15,15 @@ export function formatDifferences(all: readonly Difference[], max = Number.POSIT
   const lines = shown.length === 0 ? [] : formatTable(rows).split('\n');
   const coloured = lines.map((line) => styleText(COLOURS[line.charAt(0)] ?? 'reset', line.trimEnd()));
   const left = all.slice(shown.length);
-  if (left.length > 0) coloured.push(`  … and ${left.length.toLocaleString('en')} more${whereabouts(left)}`);
+  if (left.length > 0)
+    coloured.push(`  … and ${left.length.toLocaleString('en')} more${describeCommonBranch(left)}`);
   return coloured.join('\n');
 }
 
-/** The differences as `-o json` and `-o yaml` print them. */
+/**
+ * The differences as `-o json` and `-o yaml` print them. `place` is a path of the data, or a label such as
+ * `host web-1`.
+ */
 export function printedChanges(all: readonly Difference[]): Pick<Difference, 'place' | 'from' | 'to'>[] {
   return all.map(({ place, from, to }) => ({ place, from, to }));
 }
@@ -35,7 +39,7 @@ function describe({ from, to }: Difference): string {
   return to === null ? contentText(from) : withoutEqualStart(from, to).map(contentText).join(' → ');
 }
 
-/** Long texts that differ only late would look the same after the cut. */
+/** Drops the common start of two long texts that differ only late. Otherwise they would look the same after the cut. */
 function withoutEqualStart(from: Difference['from'], to: Difference['to']): Difference['from'][] {
   if (typeof from !== 'string' || typeof to !== 'string') return [from, to];
   let equal = 0;
@@ -53,8 +57,8 @@ export function contentText(content: Content | undefined): string {
   return content.length > MAX_VALUE_CHARACTERS ? `${text}…` : text || '""';
 }
 
-/** The deepest branch that contains all places. */
-function whereabouts(differences: readonly Difference[]): string {
+/** Returns " below BRANCH" for the deepest branch that contains all differences, or an empty text if there is none. */
+function describeCommonBranch(differences: readonly Difference[]): string {
   let branch = differences[0]?.place ?? '';
   for (const { place } of differences)
     while (branch !== '' && !place.startsWith(`${branch}/`))

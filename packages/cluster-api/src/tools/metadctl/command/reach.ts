@@ -2,13 +2,18 @@ import type { AccessEffect, ValueList, WritePreview } from '@metad/metad-api/cli
 import { amountOf, describeReach, MORE_EFFECTS, subjectOf } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
 
-/** What a write would mean for guests. A preview has it only if it was asked for the reach. */
-export type Forecast = Pick<WritePreview, 'reach' | 'effects' | 'effectsTruncated'>;
+/**
+ * The reach of a write: which guests it affects (`reach`), and which values they gain or lose access to (`effects`). A
+ * preview has these members only if the request asked for the reach.
+ */
+export type ReachReport = Pick<WritePreview, 'reach' | 'effects' | 'effectsTruncated'>;
 
 const MAX_LISTED = 10;
 
-/** The members for a command's JSON. */
-export function forecastOf(preview: Forecast | null | undefined): Forecast {
+/**
+ * Picks the reach out of a preview, without its empty members. Commands spread the result into their `-o json` output.
+ */
+export function reachReportOf(preview: ReachReport | null | undefined): ReachReport {
   const { reach, effects = [], effectsTruncated } = preview ?? {};
   return {
     ...(reach && { reach }),
@@ -17,13 +22,13 @@ export function forecastOf(preview: Forecast | null | undefined): Forecast {
   };
 }
 
-/** The gains and losses, and then the reach. Empty if neither is known. */
-export function formatForecast(forecast: Forecast): string {
-  const { reach } = forecast;
-  return [...effectLines(forecast), ...(reach ? [describeReach(reach)] : [])].join('\n');
+/** Formats the gains and losses of access, and then the summary of the reach. Empty if neither is known. */
+export function formatReachReport(reachReport: ReachReport): string {
+  const { reach } = reachReport;
+  return [...effectLines(reachReport), ...(reach ? [describeReach(reach)] : [])].join('\n');
 }
 
-export function effectLines({ effects = [], effectsTruncated }: Forecast): string[] {
+export function effectLines({ effects = [], effectsTruncated }: ReachReport): string[] {
   const lines = effects.flatMap((effect) => [
     ...valueLines(effect, 'gains', effect.gains),
     ...valueLines(effect, 'loses', effect.losses),

@@ -10,8 +10,12 @@ import { formatDifferences, printedChanges } from './changes.ts';
 import { CommandError, EXIT, statusOf } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { type ManageSession, manageCommand } from './manage-command.ts';
-import { previewed } from './preview.ts';
-import { effectLines, type Forecast, forecastOf, formatForecast } from './reach.ts';
+import { awaitPreview } from './preview.ts';
+import { effectLines, formatReachReport, type ReachReport, reachReportOf } from './reach.ts';
+
+// The common steps of the commands that change data, hosts, ranges and networks. A command reads the cluster and builds
+// a plan: the differences to show, and one write, usually with conditions. This file lets the node preview the plan,
+// shows it, asks the user if needed, and sends it. `writeRetrying` also plans again if a condition has failed.
 
 /** The options of every command that writes. */
 export interface WriteFlags {
@@ -23,10 +27,10 @@ interface Plan {
   readonly differences: readonly Difference[];
   /** Asks the user even if little is removed. */
   readonly needsConsent?: boolean;
-  /** Printed together with those of the cluster. */
+  /** The command's own warnings. They are printed together with those of the cluster. */
   readonly warnings?: readonly string[];
-  /** Known for a dry run, and before a question. */
-  readonly forecast?: Forecast;
+  /** The reach of the write. It is requested only for a dry run, and before a question to the user. */
+  readonly reachReport?: ReachReport;
 }
 
 export interface PlannedWrite extends Plan {
@@ -42,27 +46,34 @@ export interface SingleWrite extends Plan {
 const MAX_SHOWN = { beforeWrite: 20, dryRun: 10_000 };
 /** A removal of more values than this needs the user's consent. */
 const MAX_REMOVED_UNASKED = 100;
-/** Of several writers one succeeds in each round, so at least this many can write at once. */
+/**
+ * Among concurrent writers, one succeeds in each round. So at least this many commands can change the same thing at
+ * once.
+ */
 const MAX_ATTEMPTS = 100;
 const PAUSE_MS = { first: 10, longest: 500 };
 
+/** Creates a command for the manage port that has `--dry-run` and `--yes`. */
 export function writeCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the changes, and make none')
     .option('--yes', 'Make many changes without a question');
 }
 
-/** Shows the changes, asks the user if there are many, and makes them together. */
+/** Shows the changes, asks the user if the plan needs consent, and makes the changes in one write. */
 export async function write(
   plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
   session: ManageSession,
 ): Promise<void> {
-  await carryOut(await withAdvice(complete(plan, flags, session)), flags, session);
+  await confirmAndSend(await withAdvice(withPreview(plan, flags, session)), flags, session);
 }
 
-/** Adds the changes and the warnings that only the cluster knows. Throws what the write would throw. */
-async function complete(
+/**
+ * Lets the node preview the plan, and adds the changes and warnings that only the cluster knows. Throws the error that
+ * the write would throw.
+ */
+async function withPreview(
   plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
   { client, signal }: ManageSession,
@@ -71,12 +82,12 @@ async function complete(
   const reach = flags.dry_run || needsQuestion(plan, flags);
   const asking =
     'send' in plan ? plan.preview({ reach }) : client.dryRun.batch(plan.batch, { signal, reach });
-  const { preview, warnings } = await previewed(asking, flags);
-  const places = new Set(plan.differences.map(({ place }) => place));
+  const { preview, warnings } = await awaitPreview(asking, flags);
+  const listed = new Set(plan.differences.map(({ place }) => place));
   return {
     ...plan,
-    forecast: forecastOf(preview),
-    differences: [...plan.differences, ...(preview === null ? [] : unplanned(places, preview))],
+    reachReport: reachReportOf(preview),
+    differences: [...plan.differences, ...(preview === null ? [] : unplanned(listed, preview))],
     warnings: [
       ...(plan.warnings ?? []),
       ...warnings,
@@ -85,7 +96,7 @@ async function complete(
   };
 }
 
-async function carryOut(
+async function confirmAndSend(
   plan: PlannedWrite | SingleWrite,
   flags: WriteFlags,
   session: ManageSession,
@@ -96,10 +107,10 @@ async function carryOut(
   const removed = countRemoved(plan);
   const asks = needsQuestion(plan, flags);
   if (asks) {
-    const { forecast = {} } = plan;
-    if (session.output === 'table') for (const line of effectLines(forecast)) session.print(line);
+    const { reachReport = {} } = plan;
+    if (session.output === 'table') for (const line of effectLines(reachReport)) session.print(line);
     plan.warnings?.forEach(session.warn);
-    const reach = forecast.reach === undefined ? '' : `${describeReach(forecast.reach)} `;
+    const reach = reachReport.reach === undefined ? '' : `${describeReach(reachReport.reach)} `;
     await confirm(reach + question(differences.length - removed, removed), session.signal);
   }
   showResult(plan, await withAdvice(send(plan, session)), session, asks ? plan.warnings : []);
@@ -117,10 +128,10 @@ export async function writeRetrying(
   try {
     for (let attempt = 1; ; attempt += 1) {
       if (attempt === MAX_ATTEMPTS) return await write(await makePlan(), flags, session);
-      const plan = await unlessOvertaken(complete(await makePlan(), flags, session));
+      const plan = await nullIfConditionFails(withPreview(await makePlan(), flags, session));
       if (plan !== null && (plan.differences.length === 0 || flags.dry_run || needsQuestion(plan, flags)))
-        return await carryOut(plan, flags, session);
-      const result = plan && (await unlessOvertaken(send(plan, session)));
+        return await confirmAndSend(plan, flags, session);
+      const result = plan && (await nullIfConditionFails(send(plan, session)));
       if (plan !== null && result !== null) {
         showDifferences(plan, flags, session);
         return showResult(plan, result, session);
@@ -136,7 +147,7 @@ export async function writeRetrying(
   }
 }
 
-async function unlessOvertaken<T>(asking: Promise<T>): Promise<T | null> {
+async function nullIfConditionFails<T>(asking: Promise<T>): Promise<T | null> {
   try {
     return await asking;
   } catch (error) {
@@ -169,24 +180,33 @@ function showResult(
   { show, warn }: ManageSession,
   shown: readonly string[] = [],
 ): void {
-  const { differences, forecast } = plan;
+  const { differences, reachReport } = plan;
   const warnings = joinWarnings(plan.warnings ?? [], result === null ? [] : [result]);
   for (const warning of warnings) if (!shown.includes(warning)) warn(warning);
   const version = result?.version ?? null;
   show(
-    { version, changes: printedChanges(differences), ...forecast, ...(warnings.length > 0 && { warnings }) },
+    {
+      version,
+      changes: printedChanges(differences),
+      ...reachReport,
+      ...(warnings.length > 0 && { warnings }),
+    },
     { table: () => resultText(plan, result), value: () => String(version ?? '') },
   );
 }
 
-function resultText({ differences, forecast = {} }: Plan, result: WriteResult | null): string {
-  if (result === null) return differences.length === 0 ? 'Nothing to change.' : formatForecast(forecast);
+function resultText({ differences, reachReport = {} }: Plan, result: WriteResult | null): string {
+  if (result === null)
+    return differences.length === 0 ? 'Nothing to change.' : formatReachReport(reachReport);
   // A write that changed nothing has the version of an earlier one.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
   return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;
 }
 
-/** The warnings of a write are those of its preview, but a response has them cut. */
+/**
+ * Joins the warnings of a preview with those of the writes, without duplicates. A write repeats the warnings of its
+ * preview, but its response may truncate them, so they are compared by their start.
+ */
 export function joinWarnings(previewed: readonly string[], results: readonly WriteResult[]): string[] {
   const isKnown = (written: string) => previewed.some((other) => other.startsWith(written));
   const hasKnown = results.some(({ warnings = [] }) => warnings.some(isKnown));

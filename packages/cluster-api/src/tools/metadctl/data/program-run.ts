@@ -4,9 +4,12 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+// Runs the command of `metadctl watch PATH -- COMMAND`, and makes sure that none of its processes outlives an
+// interrupted watch.
+
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const GRACE_MS = 5000;
-/** A process of another user, or one that waits for a disk, outlasts SIGKILL. */
+/** How long to wait after SIGKILL. A process of another user, or one that waits for a disk, survives it. */
 const KILL_WAIT_MS = 1000;
 const POLL_MS = 100;
 
@@ -41,9 +44,9 @@ export async function runProgram(run: ProgramRun): Promise<number | string | nul
     child.stdin.end(run.input);
     const end = await Promise.race([once(child, 'close'), interrupted.promise]);
     if (typeof end !== 'string') return end[1] ?? end[0];
-    const family = new Family(`METAD_RUN=${id}`, child.pid);
-    family.signal(end);
-    await awaitEnd(family, run, () => received.length);
+    const tree = new ProcessTree(`METAD_RUN=${id}`, child.pid);
+    tree.signal(end);
+    await awaitEnd(tree, run, () => received.length);
     child.stdin.destroy();
     child.unref();
     return null;
@@ -52,19 +55,22 @@ export async function runProgram(run: ProgramRun): Promise<number | string | nul
   }
 }
 
-/** Kills the processes that outlast the grace time, or a further signal. */
-async function awaitEnd(family: Family, { program, warn }: ProgramRun, signals: () => number): Promise<void> {
+/** Waits for the processes to end. Kills them after the grace time, or when another signal arrives. */
+async function awaitEnd(
+  tree: ProcessTree,
+  { program, warn }: ProgramRun,
+  signals: () => number,
+): Promise<void> {
   const killAt = performance.now() + GRACE_MS;
   // `timeout` and a closing terminal send their signal twice. That counts as one.
   await sleep(POLL_MS);
   const counted = signals();
-  if (family.find().length === 0) return;
+  if (tree.find().length === 0) return;
   process.stderr.write(`metadctl: waiting for ${program} to end; a second signal kills it\n`);
-  while (family.find().length > 0 && signals() === counted && performance.now() < killAt)
-    await sleep(POLL_MS);
+  while (tree.find().length > 0 && signals() === counted && performance.now() < killAt) await sleep(POLL_MS);
   const givenUpAt = performance.now() + KILL_WAIT_MS;
-  while (family.signal('SIGKILL') > 0 && performance.now() < givenUpAt) await sleep(POLL_MS);
-  const left = family.find();
+  while (tree.signal('SIGKILL') > 0 && performance.now() < givenUpAt) await sleep(POLL_MS);
+  const left = tree.find();
   if (left.length > 0) warn(`cannot end these processes of ${program}: ${left.join(' ')}`);
 }
 
@@ -72,8 +78,8 @@ async function awaitEnd(family: Family, { program, warn }: ProgramRun, signals: 
  * A program and its descendants. A process group would be simpler, but Node.js makes one only with a new session. The program
  * would then lose the terminal, on which sudo and ssh ask their questions.
  */
-class Family {
-  /** An entry of the environment. It finds the descendants whose parent has ended. */
+class ProcessTree {
+  /** An environment variable that all descendants inherit. It identifies those whose parent has ended. */
   readonly #mark: string;
   #members: ReadonlySet<number>;
 
@@ -82,7 +88,7 @@ class Family {
     this.#members = new Set(first === undefined ? [] : [first]);
   }
 
-  /** The ids of those that run. Without `/proc`, it knows only the program itself. */
+  /** Returns the ids of the processes that still run. Without `/proc`, it knows only the program itself. */
   find(): number[] {
     if (!existsSync('/proc/self/stat')) return [...this.#members].filter((pid) => send(pid, 0));
     const parents = runningProcesses();

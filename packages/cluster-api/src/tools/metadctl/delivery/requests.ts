@@ -10,7 +10,7 @@ import {
   withClient,
 } from '../command/manage-command.ts';
 import { formatTable } from '../command/output.ts';
-import { readNamed } from '../hosts/host-record.ts';
+import { selectHost } from '../hosts/host-record.ts';
 
 interface RequestFlags {
   readonly unknown?: true;
@@ -19,7 +19,7 @@ interface RequestFlags {
 
 const LIMITS = { standard: 50, max: 500 };
 
-/** `requests`: who has asked the metadata ports. */
+/** `requests`: shows the request log, in which each node keeps the latest requests of guests to its metadata port. */
 export function requestsCommand(options: ProgramOptions): Command {
   return manageCommand('requests', 'Show the latest request for each address and path, on all nodes.')
     .argument('[host]', 'Name, address or id')
@@ -31,8 +31,8 @@ export function requestsCommand(options: ProgramOptions): Command {
       if (text === '') throw new CommandError('the name of the host is empty', EXIT.usage);
       return withClient(command, options, async (session) => {
         const found = await readRequests(text, flags, session);
-        const { requests, silent, truncated } = found;
-        warnOfSilence(silent, session);
+        const { requests, silent: unreachable, truncated } = found;
+        warnOfUnreachable(unreachable, session);
         session.show(found, {
           table: () => [formatRequests(requests), ...notesOn(found)].join('\n'),
           value: () => [...new Set(requests.map(({ address }) => address))].join('\n'),
@@ -49,7 +49,10 @@ export function limitUpTo(max: number): (text: string) => number {
   };
 }
 
-/** Looks a host up only if the node does not know the name, because that needs a quorum. */
+/**
+ * Reads the requests of a host, of an address, or of all clients. The argument is looked up as an id only if the node
+ * does not know it as a name, because that lookup needs a quorum.
+ */
 async function readRequests(
   text: string | undefined,
   { unknown, limit }: RequestFlags,
@@ -60,13 +63,17 @@ async function readRequests(
   if (canonicalClient(text) !== null) return await client.audience.requests({ address: text, limit, signal });
   return await client.audience.requests({ host: text, limit, signal }).catch(async (error: unknown) => {
     if (statusOf(error) !== 404) throw error;
-    const { host } = await readNamed(text, session);
+    const { host } = await selectHost(text, session);
     return await client.audience.requests({ host: host.name ?? text, limit, signal });
   });
 }
 
-export function warnOfSilence(silent: readonly SilentNode[], { warn }: Pick<ManageSession, 'warn'>): void {
-  for (const { node, reason } of silent) warn(`node ${node} has not answered: ${reason}`);
+/** Warns of the nodes that did not answer the peer query. The API lists them as `silent`. */
+export function warnOfUnreachable(
+  unreachable: readonly SilentNode[],
+  { warn }: Pick<ManageSession, 'warn'>,
+): void {
+  for (const { node, reason } of unreachable) warn(`node ${node} has not answered: ${reason}`);
 }
 
 function formatRequests(requests: readonly GuestRequest[]): string {

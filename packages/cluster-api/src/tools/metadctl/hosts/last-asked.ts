@@ -4,26 +4,33 @@ import { ago } from '../../shared/text.ts';
 import { statusOf } from '../command/command-error.ts';
 import type { ManageSession } from '../command/manage-command.ts';
 
-/** An open request may be older than many others. */
+/** Many requests are read, because an open long poll may be older than many finished requests. */
 const MAX_REQUESTS = 500;
 
-/** What `host show` knows of a host's requests. */
-export interface LastAsked {
+/** The line "last asked" of `host show`, from the request log. An open request takes precedence over the latest one. */
+export interface LastRequest {
   readonly request: GuestRequest | null;
-  /** Whether a node is silent or has lost requests. */
+  /** Whether requests may be missing, because a node is unreachable or has lost some. */
   readonly hasGaps: boolean;
 }
 
-/** Null if the node runs an older release, or if the host has several addresses and no record, as below feature level 3. */
-export async function readLastAsked(
+/**
+ * Reads a host's last request. Returns null if the node's release has no request log, or if the host has several
+ * addresses and no record, as below feature level 3.
+ */
+export async function readLastRequest(
   { record, clients }: Host,
   session: ManageSession,
-): Promise<LastAsked | null> {
+): Promise<LastRequest | null> {
   const { client, signal } = session;
   if (record === null && clients.length > 1) return null;
   const who = record === null ? { address: clients[0]?.address } : { host: record.name };
   try {
-    const { requests, silent, gaps } = await client.audience.requests({
+    const {
+      requests,
+      silent: unreachable,
+      gaps,
+    } = await client.audience.requests({
       ...who,
       limit: MAX_REQUESTS,
       signal,
@@ -33,7 +40,7 @@ export async function readLastAsked(
     );
     return {
       request: own.find(({ waiting }) => waiting) ?? own[0] ?? null,
-      hasGaps: silent.length + gaps.length > 0,
+      hasGaps: unreachable.length + gaps.length > 0,
     };
   } catch (error) {
     if (statusOf(error) === 404) return null;
@@ -41,7 +48,7 @@ export async function readLastAsked(
   }
 }
 
-export function formatLastAsked({ request, hasGaps }: LastAsked): string {
+export function formatLastRequest({ request, hasGaps }: LastRequest): string {
   if (request === null) return hasGaps ? 'unknown' : 'never';
   const { time, node, path, status, waiting, kind } = request;
   return `${ago(time)} at node ${node}, for ${path}: ${waiting ? `its ${kind} is open` : status}`;

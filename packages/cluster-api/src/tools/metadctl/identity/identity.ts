@@ -16,7 +16,7 @@ import { formatTable } from '../command/output.ts';
 import { type WriteFlags, writeCommand } from '../command/write.ts';
 import { expectLevel } from '../grants/level.ts';
 import { exportCommand, IDENTITY_OFF, verifyCommand } from './key-set-commands.ts';
-import { untilKeys } from './key-wait.ts';
+import { waitForKeys } from './key-wait.ts';
 
 type Settings = NonNullable<IdentityState['settings']>;
 
@@ -58,7 +58,7 @@ function setupCommand(options: ProgramOptions): Command {
           { signal },
         );
         for (const warning of warnings) session.warn(warning);
-        await untilKeys(session);
+        await waitForKeys(session);
         showSettings((await readEnabled(session)).settings, session);
       }),
     );
@@ -106,8 +106,10 @@ function rotateCommand(options: ProgramOptions): Command {
       withClient(command, options, async (session) => {
         const { settings, keys } = await readEnabled(session);
         const { version } = await session.client.identity.rotate({ after, signal: session.signal });
-        // The keys of a later rotation are not made yet.
-        if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation })) await untilKeys(session, keys);
+        // The voters make their new keys only shortly before these must sign. So the command waits for them only if
+        // that is soon.
+        if (after * 1000 <= noticeMs({ rotationSeconds: settings.rotation }))
+          await waitForKeys(session, keys);
         showDone(
           version,
           `The voters make new keys, which sign in ${formatSeconds(after)} at the latest.`,
@@ -134,7 +136,7 @@ function withdrawCommand(options: ProgramOptions): Command {
           );
         if (!(await mayWithdraw(keys, flags, session))) return;
         const { version } = await session.client.identity.withdraw(id, { signal: session.signal });
-        await untilKeys(
+        await waitForKeys(
           session,
           all.filter((key) => keys.some((gone) => signsNoLonger(key, gone))),
         );
@@ -143,7 +145,10 @@ function withdrawCommand(options: ProgramOptions): Command {
     );
 }
 
-/** Whether `key` can't take the place of `gone`, a key of the same node and algorithm. */
+/**
+ * Whether `key` has the node and the algorithm of the withdrawn key `gone`, and stops signing no later. Such a key does
+ * not count as its replacement.
+ */
 function signsNoLonger(key: ManagedKey, gone: ManagedKey): boolean {
   return key.node === gone.node && key.algorithm === gone.algorithm && key.signsUntil <= gone.signsUntil;
 }
@@ -159,7 +164,7 @@ function offCommand(options: ProgramOptions): Command {
   );
 }
 
-/** Shows the keys, and asks the user. False for a dry run. */
+/** Shows the keys and asks the user, unless `--yes` is given. Returns false for a dry run. */
 async function mayWithdraw(
   keys: readonly ManagedKey[],
   flags: WriteFlags,

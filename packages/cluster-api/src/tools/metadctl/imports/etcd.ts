@@ -3,10 +3,13 @@ import { ROOT } from '@metad/kv-store';
 import { z } from 'zod';
 import { CommandError, EXIT } from '../command/command-error.ts';
 import { showProgress } from '../command/progress.ts';
-import { type Downloader, OversizeResponse, Refusal, unexpected } from './download.ts';
+import { type Downloader, OversizeResponse, SourceRefusal, unexpected } from './download.ts';
 import type { Cargo } from './import-buffer.ts';
 
-/** The first page fits a response even with values of 1.5 MiB, etcd's default limit. Later ones aim at `PAGE_BYTES`. */
+/**
+ * The number of keys in a page. The first page fits a response even with values of 1.5 MiB, etcd's default limit. Later
+ * pages aim at `PAGE_BYTES`.
+ */
 const PAGE_KEYS = { first: 64, max: 2000 };
 const PAGE_BYTES = 16 * 1024 * 1024;
 
@@ -27,15 +30,15 @@ const CODE = { invalid: 3, denied: 7, precondition: 9, outOfRange: 11, unauthent
 
 type Login = { readonly name: string; readonly password: string };
 
-/** The user may not read a range. */
-export class Denied extends CommandError {}
+/** The etcd user may not read a range of keys. */
+export class AccessDenied extends CommandError {}
 
-/** Reads one revision of etcd 3.4 or later. */
-export class Etcd {
+/** Reads keys from etcd 3.4 or later, all at one revision. It tries the JSON gateway first, and falls back to gRPC. */
+export class EtcdClient {
   readonly #grpc: Downloader;
   #download: Downloader;
   #headers: Readonly<Record<string, string>> = {};
-  /** The first response fixes it. */
+  /** The revision of the first response, at which all later pages are read. */
   #revision: string | undefined;
   #keys = 0;
 
@@ -47,8 +50,8 @@ export class Etcd {
   static async open(
     { gateway, grpc }: { readonly gateway: Downloader; readonly grpc: Downloader },
     login: Login | null,
-  ): Promise<Etcd> {
-    const etcd = new Etcd(gateway, grpc);
+  ): Promise<EtcdClient> {
+    const etcd = new EtcdClient(gateway, grpc);
     if (login === null) return etcd;
     const answer = await etcd.#call('/v3/auth/authenticate', login, {
       [CODE.invalid]: 'check --source-user and --source-password-file',
@@ -63,7 +66,7 @@ export class Etcd {
   /** Lists the keys below a path, except those below `skipped`. The slash keeps `/prod` from matching `/prod2`. */
   async *below(
     path: string,
-    cargo: Cargo,
+    buffer: Cargo,
     skipped?: string,
   ): AsyncGenerator<readonly [key: string, value: Buffer]> {
     // "0" is the character after "/".
@@ -77,9 +80,9 @@ export class Etcd {
         const text = key.toString();
         if (skipped !== undefined && text.startsWith(`${skipped}/`)) continue;
         this.#keys += 1;
-        if (lease !== undefined) cargo.note(`${text} has a lease; here it never expires`);
+        if (lease !== undefined) buffer.note(`${text} has a lease; here it never expires`);
         if (isUtf8(key)) yield [text, value];
-        else cargo.leaveOut(text, 'the key is not UTF-8 text');
+        else buffer.leaveOut(text, 'the key is not UTF-8 text');
       }
       showProgress(`read ${this.#keys.toLocaleString('en')} keys of etcd`);
       const last = kvs.at(-1)?.key;
@@ -88,18 +91,21 @@ export class Etcd {
     }
   }
 
-  /** Returns null if the user may not count all keys. */
+  /** Counts the keys that `below` has not listed. Returns null if the user may not count all keys. */
   async countUnread(): Promise<number | null> {
     const all = Buffer.alloc(1);
     try {
       return (await this.#range(all, all, { count_only: true }, 'all keys')).count - this.#keys;
     } catch (error) {
-      if (error instanceof Denied) return null;
+      if (error instanceof AccessDenied) return null;
       throw error;
     }
   }
 
-  /** After many small values, large ones can overflow a page. */
+  /**
+   * Reads a page, and retries with fewer keys if the response is too large. That happens when large values follow many
+   * small ones.
+   */
   async #page(from: Buffer, to: Buffer, limit: number, name: string): Promise<z.output<typeof PAGE>> {
     try {
       return await this.#range(from, to, { limit }, name);
@@ -132,12 +138,12 @@ export class Etcd {
     return page.data;
   }
 
-  /** `advice` is by status code. */
+  /** Sends one request. `advice` has, by gRPC status code, the text to add to an error. */
   async #call(path: string, body: object, advice: Readonly<Record<number, string>>): Promise<unknown> {
     try {
       return await this.#download(path, { body, headers: this.#headers });
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof SourceRefusal)) throw error;
       const failure = FAILURE.safeParse(parseJson(error.text)).data;
       if (failure !== undefined) {
         const message = [
@@ -146,7 +152,7 @@ export class Etcd {
         ]
           .flat()
           .join(': ');
-        throw failure.code === CODE.denied ? new Denied(message) : new CommandError(message);
+        throw failure.code === CODE.denied ? new AccessDenied(message) : new CommandError(message);
       }
       // The gateway is off, or refuses the common name of the certificate.
       if (this.#download === this.#grpc || (error.httpStatus !== 400 && error.httpStatus !== 404))
@@ -159,7 +165,7 @@ export class Etcd {
   }
 }
 
-/** Returns a text for invalid JSON. */
+/** Parses JSON. For invalid JSON it returns a string, which the callers' schemas refuse. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

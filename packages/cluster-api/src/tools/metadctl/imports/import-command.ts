@@ -3,12 +3,12 @@ import { Command, InvalidArgumentError } from 'commander';
 import { MAX_FILE_BYTES } from '../../../common/files/user-file.ts';
 import { size } from '../../../common/values/values.ts';
 import { planCommand } from '../apply/apply-commands.ts';
-import { flagOf } from '../command/flag.ts';
+import { flagParser } from '../command/flag.ts';
 import { type ProgramOptions, withClient } from '../command/manage-command.ts';
 import { parseNetwork } from '../grants/names.ts';
 import type { ImportFlags, Source } from './import.ts';
 
-/** `import`: copies the content of another store. The work is loaded on demand. */
+/** `import`: copies the content of another store. Its code is loaded only when the command runs. */
 export function importCommand(options: ProgramOptions): Command {
   const run = async (source: Source, flags: ImportFlags, command: Command): Promise<void> => {
     const { importFrom } = await import('./import.ts');
@@ -44,7 +44,7 @@ function sourceCommand(name: string, description: string): Command {
   return planCommand(name, description).option(
     '--max_value_size <size>',
     "The nodes' limit, if it is not the default. Larger values are left out",
-    (text) => flagOf(size({ min: 1, max: MAX_FILE_BYTES }))(text),
+    (text) => flagParser(size({ min: 1, max: MAX_FILE_BYTES }))(text),
   );
 }
 

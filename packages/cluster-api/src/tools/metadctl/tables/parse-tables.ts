@@ -4,6 +4,9 @@ import { isHostName } from '../grants/names.ts';
 import { addressTexts, cellText, hasAddress, keyOf } from './cells.ts';
 import { type ColumnFlags, candidatesIn, type Row, type Table } from './columns.ts';
 
+// Parses the CSV that spreadsheets and inventory tools export. It detects the delimiter, skips title lines above the
+// header, and accepts several tables in one file.
+
 const DELIMITERS = [',', ';', '\t', '|'];
 const MAX_TITLE_LINES = 20;
 const MAX_COLUMNS = 1000;
@@ -19,7 +22,7 @@ const OPTIONS = {
   record_delimiter: ['\r\n', '\n', '\r'],
 };
 
-interface Start {
+interface FirstHeader {
   readonly delimiter: string;
   readonly offset: number;
   readonly header: Row;
@@ -27,9 +30,9 @@ interface Start {
 
 /** Divides CSV into its headers and their rows, without the empty rows. Throws a FileError. */
 export function parseTables(text: string, flags: ColumnFlags, file: string): Table[] {
-  expectModest(text, file);
-  const { delimiter, offset, header } = findStart(text, flags, file);
-  const tables = new Tables(header, flags, file);
+  expectWithinLimits(text, file);
+  const { delimiter, offset, header } = findFirstHeader(text, flags, file);
+  const tables = new TableSplitter(header, flags, file);
   let lines: string[] | undefined;
   let line = header.line;
   const add = (cells: string[]): null => {
@@ -60,8 +63,8 @@ export function parseTables(text: string, flags: ColumnFlags, file: string): Tab
   return tables.all;
 }
 
-/** Counts before the parser spends time and memory. */
-function expectModest(text: string, file: string): void {
+/** Refuses a file with too many lines or cells, before the parser spends time and memory on it. */
+function expectWithinLimits(text: string, file: string): void {
   const breaks = new RegExp(BREAK);
   for (let lines = 0; breaks.test(text); lines += 1)
     if (lines === MAX_LINES) throw new FileError(`${file} has more than 1,000,000 lines; split it`);
@@ -70,10 +73,13 @@ function expectModest(text: string, file: string): void {
     if (count === MAX_CELLS) throw new FileError(`${file} has more than 4,000,000 cells; split it`);
 }
 
-/** Without a complete header, the likeliest one is returned, so that the error can list its headings. */
-function findStart(text: string, flags: ColumnFlags, file: string): Start {
+/**
+ * Finds the first header and its delimiter. If no line has headings for both names and addresses, it returns the
+ * likeliest header, so that the error can list its headings.
+ */
+function findFirstHeader(text: string, flags: ColumnFlags, file: string): FirstHeader {
   const breaks = new RegExp(BREAK);
-  let likeliest: Start | undefined;
+  let likeliest: FirstHeader | undefined;
   let hasRows = false;
   for (let line = 1, offset = 0; line <= MAX_TITLE_LINES; line += 1, offset = breaks.lastIndex) {
     for (const delimiter of DELIMITERS) {
@@ -110,8 +116,11 @@ function filled(cells: readonly string[]): number {
   return cells.filter((cell) => cell.trim() !== '').length;
 }
 
-/** A sheet may have several tables below each other, and a report repeats its header on each page. */
-class Tables {
+/**
+ * Divides rows into tables. A sheet may have several tables below each other, and a report repeats its header on each
+ * page.
+ */
+class TableSplitter {
   readonly all: { readonly header: Row; readonly rows: Row[] }[] = [];
   readonly #flags: ColumnFlags;
   readonly #file: string;
@@ -151,7 +160,7 @@ class Tables {
     );
   }
 
-  /** Most rows have an address or nothing in its place, which is quick to see. */
+  /** Whether a row is a new header. The cheap tests come first: most rows have an address, or an empty address cell. */
   #startsTable(cells: readonly string[]): boolean {
     const { addresses } = this.#candidates;
     if (addresses.some((at) => hasAddress(cells[at]))) return false;
