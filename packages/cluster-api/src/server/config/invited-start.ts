@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { reasonOf } from '../../common/process/reason.ts';
 import { type Invitation, MAX_INVITATION_BYTES, parseInvitation } from '../invitations/invitation-text.ts';
 import type { Start } from './node-config.ts';
-import type { Check } from './rules.ts';
 import { describeOpenFile } from './secrets.ts';
+import type { Check } from './settings-check.ts';
 
 /** A data directory with this file is that of an invited learner. */
 export const LEARNER_KEY_FILE = 'learner-key';

@@ -20,6 +20,7 @@ import { chooseInvitedStart } from './invited-start.ts';
 import type { NodeConfig, Start } from './node-config.ts';
 import { describeOpenDirectory, isStrongToken, readTokens, TOKEN_FILES } from './secrets.ts';
 import type { Settings } from './settings.ts';
+import type { Check } from './settings-check.ts';
 import { readTls, TLS_FILES, type TlsConfig } from './tls.ts';
 
 export interface CheckedConfig {
@@ -33,16 +34,6 @@ export interface CheckedConfig {
 /** The tokens and authorities that a node accepts. Empty or null: not set, or the file can't be used. */
 export type Trust = Pick<NodeConfig, 'clusterTokens' | 'manageTokens' | 'neutronSecrets'> &
   Pick<TlsConfig, 'ca'>;
-
-export interface Check {
-  readonly settings: Settings;
-  /** Where a setting was given: `--id`, `METAD_ID`, `metad.yaml:3` or `default`. */
-  readonly originOf: (name: keyof Settings) => string;
-  /** A setting with its origin, for messages: `id (--id)`. */
-  readonly named: (name: keyof Settings) => string;
-  readonly fail: (message: string) => void;
-  readonly warn: (message: string) => void;
-}
 
 /** Checks settings that depend on each other, and derives the configuration of the node. Each value is valid by itself. */
 export function checkTogether(settings: Settings, originOf: (name: keyof Settings) => string): CheckedConfig {

@@ -2,7 +2,7 @@ import { readFileSync, type Stats, statSync } from 'node:fs';
 import { withoutTokens } from '../../common/process/hidden-secrets.ts';
 import { reasonOf } from '../../common/process/reason.ts';
 import { isToken, TOKEN_FORM } from '../../common/values/values.ts';
-import type { Check } from './rules.ts';
+import type { Check } from './settings-check.ts';
 
 /** Returns a warning when other users can read a file with a token, else null. */
 export function describeOpenFile(file: string): string | null {

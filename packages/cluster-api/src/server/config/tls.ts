@@ -4,8 +4,8 @@ import { nodeUri, urisOf } from '../../common/certificates/names.ts';
 import { reasonOf } from '../../common/process/reason.ts';
 import { quoteName } from '../certificates/causes.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
-import type { Check } from './rules.ts';
 import { describeOpenFile } from './secrets.ts';
+import type { Check } from './settings-check.ts';
 
 export const PORT_NAMES = ['metadata', 'manage', 'cluster'] as const;
 export type PortName = (typeof PORT_NAMES)[number];

@@ -1,5 +1,3 @@
-import type { NodeConfig } from './node-config.ts';
-
 /** Maximum value of the setting `max_body_size`. */
 export const MAX_BODY_BYTES = 64 * 1024 * 1024;
 /** A command can be larger than its request: many short names below a long path repeat that path. */
@@ -8,7 +6,7 @@ const ENTRY_BYTES_PER_BODY_BYTE = 2;
 const FRAME_OVERHEAD_BYTES = 64 * 1024;
 
 /** Maximum size of the command in a log entry. */
-export function entryBytesLimit({ limits }: NodeConfig): number {
+export function entryBytesLimit({ limits }: { readonly limits: { readonly maxBodyBytes: number } }): number {
   return limits.maxBodyBytes * ENTRY_BYTES_PER_BODY_BYTE;
 }
 

@@ -1,9 +1,19 @@
 import type { Duplex } from 'node:stream';
-import type { ServerTls } from './server.ts';
+import type { TlsMode } from '../config/tls.ts';
+import type { SharedKey } from './shared-key.ts';
 import type { ShownCertificate } from './shown-certificate.ts';
 
 /** Requests check the expiry by themselves. This interval is for waits, streams and idle connections. */
 const EXPIRY_CHECK_MS = 1000;
+
+/** The settings of a port that decide which connections it admits. */
+export interface TlsPolicy {
+  readonly mode: TlsMode;
+  /** Clients may show certificates of these authorities, a PEM text. null: none is asked for. */
+  readonly ca: string | null;
+  /** A client that knows one of these keys need not check the certificate. */
+  readonly sharedKeys: readonly SharedKey[];
+}
 
 /** The result of the TLS handshake with a client. */
 export interface Handshake {
@@ -25,11 +35,11 @@ export function handshakeOf(socket: Duplex): Handshake | null {
 
 /** The open connections of a port with TLS. Closes each one as soon as the port would no longer admit it. */
 export class AdmittedConnections {
-  readonly #tls: () => ServerTls;
+  readonly #tls: () => TlsPolicy;
   readonly #open = new Set<Duplex>();
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(tls: () => ServerTls) {
+  constructor(tls: () => TlsPolicy) {
     this.#tls = tls;
   }
 
@@ -56,7 +66,7 @@ export class AdmittedConnections {
   }
 }
 
-function admits({ mode, ca, sharedKeys }: ServerTls, handshake: Handshake | null): boolean {
+function admits({ mode, ca, sharedKeys }: TlsPolicy, handshake: Handshake | null): boolean {
   if (handshake === null) return mode !== 'only';
   const { shown, keyNames } = handshake;
   if (shown !== null && !shown.isTrusted(ca)) return false;

@@ -4,8 +4,7 @@ import type { SecureContextOptions, TLSSocket, TlsOptions, Server as TlsServer }
 import { badRequest, type Problem } from '@metad/metad-api';
 import { clientNameIn } from '../../common/certificates/names.ts';
 import type { PortTls } from '../config/tls.ts';
-import { AdmittedConnections, type Handshake, handshakeOf } from './admitted.ts';
-import type { SharedKey } from './shared-key.ts';
+import { AdmittedConnections, type Handshake, handshakeOf, type TlsPolicy } from './admitted.ts';
 import { ShownCertificates } from './shown-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */
@@ -15,12 +14,7 @@ const TLS_HANDSHAKE = 0x16;
 export const TLS_REQUIRED = badRequest('this port accepts only TLS: use https://');
 
 /** What a port with TLS shows to its clients, and asks of them. */
-export interface ServerTls extends PortTls {
-  /** Clients may show certificates of these authorities, a PEM text. null: none is asked for. */
-  readonly ca: string | null;
-  /** A client that knows one of these keys need not check the certificate. */
-  readonly sharedKeys: readonly SharedKey[];
-}
+export interface ServerTls extends PortTls, TlsPolicy {}
 
 /** Counts and limits the connections of a port; see `Connections`. */
 interface ConnectionLimit {
