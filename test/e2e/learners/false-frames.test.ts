@@ -144,7 +144,7 @@ describe.for(['leader', 'follower'] as const)('the %s', (role) => {
     expect(Object.keys(asked.writable_bytes ?? {})).not.toContain(String(learner.id));
     expect(others).toHaveLength(2);
     expect(open.received.map(({ type }) => type)).not.toContain('statusAnswer');
-    expect(open.received.map(({ type }) => type)).not.toContain('surveyAnswer');
+    expect(open.received.map(({ type }) => type)).not.toContain('peerQueryAnswer');
   });
 
   test('closes the link at a frame that is too long or malformed', async () => {

@@ -158,8 +158,10 @@ export function otherFramesOf(scene: Scene): Omit<OfEachKind<PeerFrame>, 'messag
     tokenAnswer: [{ type: 'tokenAnswer', id: 1, outcome: { type: 'ok', value: 'a.b.c' } }],
     statusCall: [{ type: 'statusCall', id: 1 }],
     statusAnswer: [{ type: 'statusAnswer', id: HUGE, text: '{' }],
-    surveyCall: [{ type: 'surveyCall', id: 1, question: '{"type":"latest","limit":9,"ofNobody":false}' }],
-    surveyAnswer: [{ type: 'surveyAnswer', id: HUGE, outcome: { type: 'answered', text: '{' } }],
+    peerQueryCall: [
+      { type: 'peerQueryCall', id: 1, question: '{"type":"latest","limit":9,"ofNobody":false}' },
+    ],
+    peerQueryAnswer: [{ type: 'peerQueryAnswer', id: HUGE, outcome: { type: 'answered', text: '{' } }],
     digests: [{ type: 'digests', marks }],
     disk: [{ type: 'disk', writableBytes: 0 }],
     ping: [{ type: 'ping', sentAt: HUGE }],

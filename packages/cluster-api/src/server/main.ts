@@ -40,10 +40,10 @@ async function main(args: readonly string[]): Promise<void> {
   }
   const { warnings } = outcome;
   if (outcome.isCheck) {
-    orComplain(() => process.stdout.write(describeNode(outcome.config, warnings)));
+    orPrintError(() => process.stdout.write(describeNode(outcome.config, warnings)));
     return;
   }
-  const config = orComplain(() => withLearnerId(outcome.config));
+  const config = orPrintError(() => withLearnerId(outcome.config));
   if (config === null) return;
   const logger = createLogger(config);
   logStandardError(logger);
@@ -54,8 +54,11 @@ async function main(args: readonly string[]): Promise<void> {
   await run({ args, config, logger });
 }
 
-/** For a step before the log begins. Prints an error that the operator can correct, and returns null then. */
-function orComplain<T>(step: () => T): T | null {
+/**
+ * Runs a step before the logger exists. If it fails with an error that the operator can correct, prints the error and
+ * returns null.
+ */
+function orPrintError<T>(step: () => T): T | null {
   try {
     return step();
   } catch (error) {
@@ -75,7 +78,7 @@ interface Run {
 async function run({ args, config, logger }: Run): Promise<void> {
   const pidFile = new PidFile(config.pidFile);
   const die = (error: unknown): never => {
-    // As part of the exit, whose time is limited: the file may be on a hung mount.
+    // Remove the file during the exit, which has a time limit, because the file may be on a hung mount.
     process.once('exit', () => pidFile.remove());
     return endProcess(logger, error);
   };
@@ -112,7 +115,7 @@ async function run({ args, config, logger }: Run): Promise<void> {
       (warning) => logger.warn(warning),
     );
     const { ports } = await started;
-    const other = pidFile.claim();
+    const other = pidFile.acquire();
     if (other !== null)
       logger.warn(`pid_file named the running process ${other}; give each node a file of its own`);
     announce(config, ports, logger);

@@ -36,7 +36,7 @@ const integer = fc.oneof(
 
 export const nodeIds: fc.Arbitrary<NodeId> = integer.map((value) => nodeId(Math.max(1, value)));
 const terms = integer.map(term);
-/** Leaves room for later indexes. */
+/** Stays below the maximum, so that later indexes are safe integers too. */
 const indexes = integer.map((value) => logIndex(Math.min(value, Number.MAX_SAFE_INTEGER - 100)));
 
 export const logIds: fc.Arbitrary<LogId> = fc.record({ term: terms, leader: nodeIds, index: indexes });

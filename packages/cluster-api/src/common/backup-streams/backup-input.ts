@@ -8,12 +8,13 @@ import { isStream, openInput, readerOf } from './descriptors.ts';
 import { withTemporaryCopy } from './temporary-copy.ts';
 import { type Decrypt, findPacking, HEAD_BYTES, unpack } from './unpack.ts';
 
+/** Where to read a backup from, for a restore or a verification. */
 export interface BackupInput {
   /** A file or a pipe, plain or gzipped. `-` is standard input. */
   readonly path: string;
   /** Opens a backup that is not on this machine. Then `path` is only its name. */
   readonly open?: (() => Promise<Readable>) | undefined;
-  /** Without it, an encrypted backup is refused. */
+  /** Decrypts the backup. Without this function, an encrypted backup is refused. */
   readonly decrypt?: Decrypt | undefined;
   /** Refuses a backup that is not encrypted. */
   readonly mustBeEncrypted?: boolean;
@@ -27,7 +28,10 @@ export function inputName(path: string): string {
   return path === '-' ? 'standard input' : path;
 }
 
-/** Calls `use` with the backup as a plain file, which it must still verify. Rejects with a StoreError, unless aborted. */
+/**
+ * Calls `use` with the path of the backup as a plain file. A stream, or a compressed or encrypted backup, is first
+ * unpacked to a temporary copy. `use` must still verify the content. Rejects with a StoreError, unless aborted.
+ */
 export async function withBackupFile<T>(input: BackupInput, use: (file: string) => T): Promise<T> {
   const { path, open, parent, interruption } = input;
   if (open === undefined && !input.mustBeEncrypted && !needsCopy(path)) return use(path);
@@ -61,7 +65,8 @@ async function copy(
   { path, open, ...keys }: BackupInput,
   { file, signal }: { readonly file: string; readonly signal: AbortSignal },
 ): Promise<void> {
-  // The iteration reports errors, but it starts only when the file is open.
+  // The iteration over the input reports its errors, but starts only when the output file is open. Until then, the
+  // empty listener keeps an error from ending the process.
   const input = addAbortSignal(signal, open ? await open() : openReader(path)).on('error', () => undefined);
   try {
     await writeFile(file, unpack(input, inputName(path), keys), { flag: 'wx', mode: 0o600 });

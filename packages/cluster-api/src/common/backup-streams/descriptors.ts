@@ -3,13 +3,17 @@ import { Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 
-// Pipes are opened without blocking, and used as sockets. A blocked call of node:fs can't be aborted, so the process would
-// ignore SIGTERM until the other end of the pipe acts.
+// Opens the files, pipes and standard streams that backups are read from and written to. Pipes are opened without
+// blocking, and used as sockets. A blocked call of node:fs can't be aborted, so the process would ignore SIGTERM until
+// the other end of the pipe acts.
 
 const STANDARD_STREAMS = ['/dev/stdin', '/dev/stdout', '/dev/stderr'];
 const READER_POLL_MS = 50;
 
-/** Returns the descriptor that a path such as /dev/stdout stands for. A socket or another user's pipe can't be opened again. */
+/**
+ * Returns the descriptor that a path such as /dev/stdout stands for. A socket or another user's pipe can't be opened
+ * again.
+ */
 function inheritedDescriptor(path: string): number | null {
   if (STANDARD_STREAMS.includes(path)) return STANDARD_STREAMS.indexOf(path);
   const [, digits] = /^\/(?:dev|proc\/self)\/fd\/(\d{1,9})$/.exec(path) ?? [];
@@ -28,7 +32,7 @@ export function openInput(path: string): number {
   return inheritedDescriptor(path) ?? openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
 }
 
-/** Creates nothing. Waits until a FIFO has a reader. */
+/** Opens an existing stream for writing, and never creates a file. Waits until a FIFO has a reader. */
 export async function openOutput(path: string, signal: AbortSignal): Promise<number> {
   if (path === '-') return 1;
   for (;;) {
@@ -47,13 +51,16 @@ export function readerOf(fd: number): Readable {
   return createReadStream('', { fd, ...closing(fd) });
 }
 
-/** A regular file is synced at the end. */
+/** Returns a stream that writes to the descriptor. A regular file is synced at the end. */
 export function writerOf(fd: number): Writable {
   if (isPipe(fd)) return new Socket({ fd, readable: false, writable: true });
   return createWriteStream('', { fd, flush: fstatSync(fd).isFile(), ...closing(fd) });
 }
 
-/** The standard streams stay open, or the next file would get their number. */
+/**
+ * Returns stream options that leave a standard stream open. Otherwise the next file that is opened would get its
+ * descriptor.
+ */
 function closing(fd: number) {
   return fd < STANDARD_STREAMS.length
     ? { fs: { ...fs, close: (_: number, done: () => void) => done() } }

@@ -8,11 +8,14 @@ import { reasonOf } from '../process/reason.ts';
 export interface TemporaryCopy {
   /** Errors about the content use this name instead of the temporary one. */
   readonly name: string;
-  /** Default: `TMPDIR`. */
+  /** The directory in which the copy is made. Default: `TMPDIR`. */
   readonly parent?: string | undefined;
 }
 
-/** Gives `use` a path in a new private directory, and removes that afterwards. SQLite reads a backup only from a file. */
+/**
+ * Gives `use` a path in a new private directory, and removes the directory afterwards. SQLite reads a backup only from
+ * a file.
+ */
 export async function withTemporaryCopy<T>(
   { name, parent }: TemporaryCopy,
   use: (file: string) => Promise<T>,
@@ -33,24 +36,27 @@ export async function withTemporaryCopy<T>(
   }
 }
 
-/** A process id means something only on its own machine, and a folder may be shared. */
-const BEGINNING = `metad-backup-${encodeURIComponent(hostname())}-`;
+/**
+ * The directory name contains the host name, because a folder may be shared, and a process id is valid only on its own
+ * machine.
+ */
+const PREFIX = `metad-backup-${encodeURIComponent(hostname())}-`;
 
 function createPrivateDirectory(parent: string | undefined): string {
   try {
     removeAbandonedCopies(parent);
-    return mkdtempSync(join(parent ?? tmpdir(), `${BEGINNING}${process.pid}-${startOf(process.pid)}-`));
+    return mkdtempSync(join(parent ?? tmpdir(), `${PREFIX}${process.pid}-${startOf(process.pid)}-`));
   } catch (error) {
     const advice = parent === undefined ? '; set TMPDIR to a writable directory' : '';
     throw new StoreError('io', `cannot make a temporary copy of the backup: ${reasonOf(error)}${advice}`);
   }
 }
 
-/** Removes the copies of this user's processes that were killed before they could do that. */
+/** Removes the copies that killed processes of this user have left behind. */
 export function removeAbandonedCopies(parent = tmpdir()): void {
   for (const name of namesIn(parent)) {
     const [, pid, start] =
-      (name.startsWith(BEGINNING) && /^(\d{1,9})-(\d+)-\w{6}$/.exec(name.slice(BEGINNING.length))) || [];
+      (name.startsWith(PREFIX) && /^(\d{1,9})-(\d+)-\w{6}$/.exec(name.slice(PREFIX.length))) || [];
     if (pid === undefined || (isRunning(Number(pid)) && startOf(Number(pid)) === start)) continue;
     const stats = lstatSync(join(parent, name), { throwIfNoEntry: false });
     if (stats?.isDirectory() && stats.uid === process.getuid?.())
@@ -58,7 +64,10 @@ export function removeAbandonedCopies(parent = tmpdir()): void {
   }
 }
 
-/** When a process began, in clock ticks since the boot. After a reboot, or in a new container, its id is another's. */
+/**
+ * Returns when a process started, in clock ticks since the boot. This identifies the process: after a reboot or in a
+ * new container, its id may belong to another one.
+ */
 function startOf(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
@@ -68,7 +77,7 @@ function startOf(pid: number): string {
   }
 }
 
-/** A directory may allow writing, but not listing. */
+/** Lists a directory. Returns nothing on an error, because a directory may allow writing but not listing. */
 function namesIn(directory: string): string[] {
   try {
     return readdirSync(directory);

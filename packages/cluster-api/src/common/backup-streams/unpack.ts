@@ -4,10 +4,10 @@ import { StoreError } from '@metad/kv-store';
 
 type Chunks = AsyncIterable<Buffer>;
 
-/** Decrypts a file of age. Throws a StoreError about `name`, or the error of the input. */
+/** Decrypts a file in the age format. Throws a StoreError about `name`, or the error of the input. */
 export type Decrypt = (input: Chunks, name: string) => Chunks;
 
-/** Enough to recognize each format. */
+/** Number of bytes at the start of a file that is enough to recognize each format. */
 export const HEAD_BYTES = 512;
 
 const AGE_MAGIC = 'age-encryption.org/';
@@ -36,8 +36,9 @@ export function findPacking(head: Buffer): (typeof PACKINGS)[number] | undefined
 }
 
 /**
- * Yields the bytes of a backup that may be gzipped, and then encrypted. The size in its header is the limit, so other input
- * can't fill the disk. Throws a StoreError about `name`, or the error of the input.
+ * Yields the plain bytes of a backup. The input may be gzipped, encrypted with age, or both (gzip first). The size in
+ * the SQLite header limits the output, so that other input can't fill the disk. Throws a StoreError about `name`, or
+ * the error of the input.
  */
 export async function* unpack(
   input: Chunks,
@@ -81,6 +82,7 @@ async function* gunzip(input: Chunks, name: string): Chunks {
   }
 }
 
+/** Returns the size of the backup according to its SQLite header. Throws a StoreError if there is no such header. */
 function declaredBytes(head: Buffer, name: string): number {
   if (head.length === 0) throw refusal(`${name} is empty`);
   const packing = findPacking(head);

@@ -8,10 +8,10 @@ import { clientUri, nodeUri } from './names.ts';
 import { type CertificateFields, type Credentials, signCertificate } from './sign.ts';
 
 const DAY_MS = 24 * 60 * 60_000;
-/** Clocks of other machines may be this late. */
+/** A certificate is valid from this long before its creation, because the clocks of other machines may be behind. */
 const BACK_DATING_MS = 5 * 60_000;
 
-/** Every node is reachable by these from its own machine. */
+/** Every node certificate includes these names, so that clients on the same machine can verify it. */
 const LOCAL_ADDRESSES = ['localhost', '127.0.0.1', '::1'];
 
 /** Makes a certificate authority, which signs members and clients but no other authority. */
@@ -66,7 +66,10 @@ export function issueClient(
 
 const CRITICAL = true;
 
-/** With a new key. No certificate outlives its authority: verifiers would refuse it from then on. */
+/**
+ * Makes a new key and its certificate. No certificate outlives its authority, because verifiers would refuse it from
+ * then on.
+ */
 async function issue(
   authority: Credentials | null,
   days: number,

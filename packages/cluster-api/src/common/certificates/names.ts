@@ -5,13 +5,16 @@ export function nodeUri(id: NodeId): string {
   return `urn:metad:node:${id}`;
 }
 
-/** Whether a URI names a member, whichever. */
+/** Whether a URI is that of a node, with any id. */
 function isNodeUri(uri: string): boolean {
   return uri.startsWith('urn:metad:node:');
 }
 
-/** Returns what is wrong with the alternative names in the certificate of a node, or null. `node` is null if any node will do. */
-export function judgeNodeNames(alternativeNames: string, node: NodeId | null): string | null {
+/**
+ * Returns what is wrong with the alternative names in the certificate of a node, or null. `node` is null if any node
+ * will do.
+ */
+export function findNodeNameProblem(alternativeNames: string, node: NodeId | null): string | null {
   const uris = urisOf(alternativeNames);
   if (node === null ? uris.some(isNodeUri) : uris.includes(nodeUri(node))) return null;
   const expected = node === null ? 'a node' : nodeUri(node);
@@ -33,7 +36,10 @@ export function clientNameIn(alternativeNames: string): string | null {
 export const CLIENT_NAME_FORM =
   '1 to 64 letters, digits, dots, hyphens and underscores, the first a letter or digit';
 
-/** Whether it can name a client: in a URI without escapes, as a common name (64 characters at most), and as a file. */
+/**
+ * Whether the text is a valid client name. It must work in a URI without escapes, as a common name (64 characters at
+ * most), and as a file name.
+ */
 export function isClientName(text: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(text);
 }

@@ -1,6 +1,9 @@
 import { homedir } from 'node:os';
 
-/** A container's user may have neither `HOME` nor an entry in /etc/passwd. It then gets Debian's name for no home. */
+/**
+ * Returns the user's home directory. A container's user may have neither `HOME` nor an entry in /etc/passwd. The result
+ * is then `/nonexistent`, as on Debian.
+ */
 export function homeFolder(): string {
   try {
     return homedir();

@@ -3,8 +3,11 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { reasonOf } from '../process/reason.ts';
 import { FileError, lineAt } from './file-error.ts';
 
+// Reads files that a user names on the command line, with a size limit and with errors that say how to correct the
+// file.
+
 const MIB = 1024 * 1024;
-/** The highest `max_body_size` of a node. */
+/** Default size limit of a file. It equals the highest `max_body_size` that a node allows. */
 export const MAX_FILE_BYTES = 64 * MIB;
 const PIPE_BYTES = 64 * 1024;
 
@@ -55,13 +58,16 @@ export function readUserText(file: string, maxBytes = MAX_FILE_BYTES): string {
 
 function describeUnreadable(bytes: Buffer, text: string, name: string): string {
   if (isWorkbook(bytes)) return `${name} is a workbook, not text; save its sheet as "CSV UTF-8"`;
-  const place = `${name}:${lineAt(text, text.search(/[\0\ufffd]/))}: this is not UTF-8 text`;
+  const location = `${name}:${lineAt(text, text.search(/[\0\ufffd]/))}: this is not UTF-8 text`;
   if (encodingOf(bytes) === 'utf-8' && !bytes.includes(0))
-    return `${place}, but probably Windows-1252 or another code page; save the file as UTF-8, or in Excel as "CSV UTF-8"`;
-  return `${place}; unpack the file or save it as UTF-8, or encode binary content with base64`;
+    return `${location}, but probably Windows-1252 or another code page; save the file as UTF-8, or in Excel as "CSV UTF-8"`;
+  return `${location}; unpack the file or save it as UTF-8, or encode binary content with base64`;
 }
 
-/** `.xlsx` and `.ods` are ZIP archives with these names in them. `.xls` has a signature of its own. */
+/**
+ * Whether the file is a spreadsheet. `.xlsx` and `.ods` are ZIP archives with typical names in them. `.xls` has its own
+ * signature.
+ */
 function isWorkbook(bytes: Buffer): boolean {
   const signature = bytes.toString('hex', 0, 4);
   if (signature !== '504b0304') return signature === 'd0cf11e0';

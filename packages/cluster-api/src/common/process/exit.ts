@@ -2,7 +2,10 @@ import { spawn } from 'node:child_process';
 
 const EXIT_TIMEOUT_MS = 5_000;
 
-/** A program that kills this process, unless its input ends first. That happens when this process is gone. */
+/**
+ * The source of a child process that kills this process after the timeout. It exits earlier if its standard input ends,
+ * which happens when this process is gone.
+ */
 const WATCHDOG = `
   process.stdin.resume();
   setTimeout(() => process.kill(${process.pid}, 'SIGKILL'), ${EXIT_TIMEOUT_MS}).unref();
@@ -22,7 +25,7 @@ export function exitNow(code: number): never {
   }
 }
 
-/** Has this process killed if it still exists in five seconds. */
+/** Starts a watchdog that kills this process if it still exists in five seconds. */
 export function limitExitTime(): void {
   const env = { ...process.env, NODE_OPTIONS: '' };
   spawn(process.execPath, ['--eval', WATCHDOG], { env, stdio: ['pipe', 'ignore', 'ignore'] });

@@ -1,12 +1,19 @@
-// A secret that is given in the wrong place must not get into a message, and from there into a journal or a bug report.
+// Redacts secrets in error messages. A user may pass a secret to the wrong setting. It must not get into the message,
+// and from there into a journal or a bug report.
 
-/** Its body is JSON in base64url, so a file with a similar name is none. */
+/**
+ * The body of an invitation is JSON in base64url, which starts with `eyJ`. So a file with a similar name does not
+ * match.
+ */
 const INVITATION = /metad_invitation_eyJ[\w-]*/g;
-/** The capital letter tells it from the name of a metric. */
+/** The token of a credential. Requiring a capital letter keeps the names of metrics from matching. */
 const CREDENTIAL = /\bmetad_(?=[\w-]*[A-Z])[\w-]{32}(?![\w-])/g;
 const PRIVATE_KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----[\w\s+/=\\]*(?:-----END [A-Z ]*-----)?/g;
 const AGE_KEY = /AGE-SECRET-KEY-(?:PQ-)?1[A-Z\d]+/gi;
-/** What `openssl rand` prints, in hex or base64. It may end a path, because file names are made absolute. */
+/**
+ * The output of `openssl rand`, in hex or base64. It also matches at the end of a path, because a token that is given
+ * as a file name is made absolute.
+ */
 const RANDOM_TOKEN = /(?<!\w)(?:[\da-f]{32,}|[A-Za-z\d+/]{22,}=+)(?![\w/.=-])/g;
 
 const HIDDEN = '[redacted]';
@@ -15,7 +22,7 @@ export function hasInvitation(text: string): boolean {
   return text.search(INVITATION) !== -1;
 }
 
-/** Hides the secrets that have a form of their own. */
+/** Redacts the secrets with a recognisable format: invitations, tokens of credentials, and private keys. */
 export function withoutSecrets(text: string): string {
   return text
     .replace(INVITATION, HIDDEN)
@@ -24,7 +31,10 @@ export function withoutSecrets(text: string): string {
     .replace(AGE_KEY, HIDDEN);
 }
 
-/** Hides tokens as well. They look like checksums, so use it only for a message that has none. */
+/**
+ * Like `withoutSecrets`, and also redacts random tokens. Checksums look the same, so use it only for messages without
+ * checksums.
+ */
 export function withoutTokens(text: string): string {
   return withoutSecrets(text).replace(RANDOM_TOKEN, HIDDEN);
 }

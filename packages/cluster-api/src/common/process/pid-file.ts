@@ -3,34 +3,43 @@ import { reasonOf } from './reason.ts';
 
 const { O_RDONLY, O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW, O_NONBLOCK } = constants;
 /**
- * Do not follow a link: in a directory like /tmp, another user could make root overwrite any file. Do not wait for the other
- * end of a FIFO.
+ * Do not follow a link: in a directory like /tmp, another user could make root overwrite any file. Do not wait for the
+ * other end of a FIFO.
  */
 const SAFELY = O_NOFOLLOW | O_NONBLOCK;
 const MAX_BYTES = 32;
 
-/** The message names the file and the reason. */
+/** The pid file can't be written. The message names the file and the reason. */
 export class PidFileError extends Error {
   override readonly name = 'PidFileError';
 }
 
-/** The file with this process's id. Another node may have been given the same file. Without a path, it does nothing. */
+/**
+ * The file with this process's id. It allows for another node that was given the same file by mistake. Without a path,
+ * all methods do nothing.
+ */
 export class PidFile {
   readonly #path: string | null;
-  /** The id alone proves nothing: nodes in two containers can have the same one. */
+  /**
+   * Whether this process has written the file. The id in the file does not prove that: nodes in two containers can have
+   * the same process id.
+   */
   #isWritten = false;
 
   constructor(path: string | null) {
     this.#path = path;
   }
 
-  /** For a start that may still fail. Writes the file, unless it names a running process. */
+  /** Writes the file, unless it names a running process. Call it early, while the start may still fail. */
   reserve(): void {
     if (this.#path !== null && runningPidIn(this.#path) === null) this.#write(this.#path);
   }
 
-  /** For a node that is up. Writes the file, and returns the id of the other running process that it named, or null. */
-  claim(): number | null {
+  /**
+   * Writes the file in any case. Call it once the node is up. Returns the id of another running process that the file
+   * named, or null.
+   */
+  acquire(): number | null {
     if (this.#path === null) return null;
     const named = runningPidIn(this.#path);
     if (!this.#isWritten || named !== process.pid) this.#write(this.#path);
@@ -53,7 +62,7 @@ export class PidFile {
   }
 }
 
-/** Null if the file is missing or unreadable, or names no running process. */
+/** Returns the id in the file. Null if the file is missing or unreadable, or names no running process. */
 function runningPidIn(path: string): number | null {
   try {
     const bytes = Buffer.alloc(MAX_BYTES);

@@ -60,7 +60,10 @@ const loopback = new BlockList();
 loopback.addSubnet('127.0.0.0', 8, 'ipv4');
 loopback.addAddress('::1', 'ipv6');
 
-/** Whether only this machine can connect to the address. False for names other than `localhost`, as any address may be theirs. */
+/**
+ * Whether only this machine can connect to the address. False for names other than `localhost`, because they may
+ * resolve to any address.
+ */
 export function isLoopback({ host }: ListenAddress): boolean {
   if (host === null) return false;
   if (isIP(host) === 0) return host.toLowerCase() === 'localhost';

@@ -14,7 +14,12 @@ import {
   parseAddress,
 } from './address.ts';
 
-/** A value before it is parsed. Flags and variables always give text. The file can also contain lists and maps of texts. */
+// Zod schemas for the values of settings: numbers, times, sizes, paths, addresses and lists. Each parses the text of a
+// flag, an environment variable or a YAML file. The server's settings.ts builds the table of settings from them.
+
+/**
+ * A value before it is parsed. Flags and variables always give text. The file can also contain lists and maps of texts.
+ */
 export type RawValue = string | readonly string[] | Readonly<Record<string, string>>;
 
 /** Thrown by `reject` and caught by `parsed`. */
@@ -83,7 +88,10 @@ export function path() {
   return text((raw) => (raw === '' ? reject('expected a path') : absolutePath(raw)));
 }
 
-/** No shell expands `~` in a file or after `=`. A node that already has its data in a folder named `~` must find them again. */
+/**
+ * Makes a path absolute, and expands a leading `~`, which no shell does in a configuration file or after `=`. If the
+ * path exists literally, it is not expanded: a node may already have its data in a folder named `~`.
+ */
 export function absolutePath(raw: string): string {
   return /^~(?:\/|$)/.test(raw) && !existsSync(raw) ? join(homeFolder(), raw.slice(1)) : resolve(raw);
 }

@@ -3,13 +3,14 @@ import { findChain, isRoot, isSignedBy } from './chain.ts';
 
 // TLS refuses a certificate with one short code. These functions find the cause, and say how to correct it.
 
-export interface Cause {
-  /** Equal for two certificates with the same mistake. */
+export interface RefusalCause {
+  /** The kind of mistake. It is equal for two certificates with the same mistake. */
   readonly kind: string;
+  /** The mistake and its remedy, for the operator. */
   readonly text: string;
 }
 
-/** A certificate, followed by those of its issuers. */
+/** A certificate, followed by the certificates of its issuers. */
 export type Chain = readonly [X509Certificate, ...X509Certificate[]];
 
 /** Writes a subject or an issuer in one line. Node.js gives no text for an empty name. */
@@ -23,7 +24,7 @@ function nameAt({ subject }: X509Certificate, depth: number): string {
 
 export const NOT_YET_VALID = 'not yet valid';
 
-export function explainDates(chain: readonly X509Certificate[]): Cause[] {
+export function explainDates(chain: readonly X509Certificate[]): RefusalCause[] {
   return chain.flatMap((certificate, depth) => {
     const { validFromDate: from, validToDate: to } = certificate;
     const name = nameAt(certificate, depth);
@@ -42,7 +43,7 @@ const USAGES = {
   clientAuth: { id: '1.3.6.1.5.5.7.3.2', use: 'connect to other nodes' },
 };
 
-export function explainUsage(chain: readonly X509Certificate[], usage: keyof typeof USAGES): Cause[] {
+export function explainUsage(chain: readonly X509Certificate[], usage: keyof typeof USAGES): RefusalCause[] {
   const { id, use } = USAGES[usage];
   return chain.flatMap((certificate, depth) => {
     // In Node.js, `keyUsage` is the extended key usage. Without that extension, every usage is allowed.
@@ -53,7 +54,10 @@ export function explainUsage(chain: readonly X509Certificate[], usage: keyof typ
 }
 
 /** Says why a certificate does not lead to a root among `trusted`. */
-export function explainChain([leaf, ...intermediates]: Chain, trusted: readonly X509Certificate[]): Cause[] {
+export function explainChain(
+  [leaf, ...intermediates]: Chain,
+  trusted: readonly X509Certificate[],
+): RefusalCause[] {
   if (findChain(leaf, { trusted, intermediates }) !== null) return [];
   const unused = new Set([...trusted, ...intermediates]);
   const climb = (certificate: X509Certificate): X509Certificate => {
@@ -88,8 +92,8 @@ const HINTS: Readonly<Record<string, string>> = {
   PATH_LENGTH_EXCEEDED: 'the pathlen of an authority does not allow so many intermediates',
 };
 
-/** For a refusal that nothing else explains. */
-export function explainRefusal(code: string): Cause {
+/** Describes OpenSSL's error code. This is the fallback when no other function here finds a cause. */
+export function explainRefusal(code: string): RefusalCause {
   const hint = HINTS[code] ?? 'check the key types, digests and extensions of its chain';
   return { kind: code, text: `TLS refuses the certificate (${code}); ${hint}` };
 }

@@ -25,8 +25,8 @@ export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate
 }
 
 /**
- * Returns the chain from a certificate to a root among `trusted`, or null. Prefers the issuers that expire last. Checks only
- * the signatures: usages and constraints are the job of the TLS handshake.
+ * Returns the chain from a certificate to a root among `trusted`, or null. Prefers the issuers that expire last. Checks
+ * only the signatures: usages and constraints are the job of the TLS handshake.
  */
 export function findChain(
   leaf: X509Certificate,

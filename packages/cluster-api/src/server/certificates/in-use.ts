@@ -1,13 +1,16 @@
 import type { X509Certificate } from 'node:crypto';
 import { findChain, isRoot, isSignedBy, readCertificates } from './chain.ts';
 
-/** The certificates on which the ports of a node depend. */
+/** The certificates on which the ports of a node depend. The node reports when they expire. */
 export interface CertificatesInUse {
-  /** By the setting that names the file. */
+  /** The certificates of the ports, by the setting that names the file. */
   readonly own: ReadonlyMap<string, X509Certificate>;
   /** The authorities in their chains. */
   readonly issuers: readonly X509Certificate[];
-  /** The other authorities in `ca`, unless a later one has their name. Clients or peers may have certificates of these. */
+  /**
+   * The other authorities in `ca`, which may have signed certificates of clients or peers. An authority is left out if
+   * another one with the same name expires later.
+   */
   readonly trusted: readonly X509Certificate[];
 }
 
@@ -22,7 +25,8 @@ export function findCertificatesInUse(
     const [leaf, ...intermediates] = readCertificates(cert).certificates;
     if (leaf === undefined) continue;
     own.set(setting, leaf);
-    const chain = findChain(leaf, { trusted: authorities, intermediates }) ?? shownChain(leaf, intermediates);
+    const chain =
+      findChain(leaf, { trusted: authorities, intermediates }) ?? chainInFile(leaf, intermediates);
     for (const issuer of chain.slice(1)) issuers.set(issuer.fingerprint256, issuer);
   }
   const isReplaced = ({ subject, validToDate }: X509Certificate): boolean =>
@@ -31,9 +35,12 @@ export function findCertificatesInUse(
   return { own, issuers: [...issuers.values()], trusted };
 }
 
-/** For a certificate of another authority than those in `ca`. Its file has each issuer after the certificate that it signs. */
-function shownChain(leaf: X509Certificate, [next, ...rest]: readonly X509Certificate[]): X509Certificate[] {
+/**
+ * Returns the chain of a certificate whose authority is not in `ca`. Its file lists each issuer after the certificate
+ * that the issuer has signed.
+ */
+function chainInFile(leaf: X509Certificate, [next, ...rest]: readonly X509Certificate[]): X509Certificate[] {
   return next !== undefined && !isRoot(leaf) && isSignedBy(leaf, next)
-    ? [leaf, ...shownChain(next, rest)]
+    ? [leaf, ...chainInFile(next, rest)]
     : [leaf];
 }

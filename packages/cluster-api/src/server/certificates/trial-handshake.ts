@@ -1,22 +1,28 @@
 import { duplexPair } from 'node:stream';
 import type { SecureContextOptions, TLSSocket } from 'node:tls';
 
-/** Why TLS refuses a certificate in each role, as OpenSSL says it. Null: it is accepted. */
-export type Refusals = Readonly<Record<'server' | 'client', string | null>>;
+/** OpenSSL's reason for refusing a certificate as a server and as a client. Null: it is accepted in that role. */
+export type RefusalsByRole = Readonly<Record<'server' | 'client', string | null>>;
 
-/** Connects a certificate to itself, in memory. So the same code judges it as on a real connection. */
-export async function tryHandshake(options: SecureContextOptions): Promise<Refusals> {
+/**
+ * Runs a TLS handshake in memory, with the same certificate at both ends. So OpenSSL checks the certificate exactly as
+ * on a real connection.
+ */
+export async function tryHandshake(options: SecureContextOptions): Promise<RefusalsByRole> {
   const refusals = await shakeHands(options, false);
   // Node.js has no code for some refusals. It gives their text only if it ends the connection.
   return refusals.server === 'UNSPECIFIED' ? shakeHands(options, true) : refusals;
 }
 
-async function shakeHands(options: SecureContextOptions, rejectUnauthorized: boolean): Promise<Refusals> {
+async function shakeHands(
+  options: SecureContextOptions,
+  rejectUnauthorized: boolean,
+): Promise<RefusalsByRole> {
   const tls = process.getBuiltinModule('node:tls');
   const [near, far] = duplexPair();
   const both = { ...options, rejectUnauthorized };
   try {
-    return await new Promise<Refusals>((resolve, reject) => {
+    return await new Promise<RefusalsByRole>((resolve, reject) => {
       const server = tls.createServer({ ...both, requestCert: true });
       const client = tls.connect({ ...both, socket: near, checkServerIdentity: () => undefined });
       client.on('error', reject);

@@ -5,10 +5,13 @@ const MIB = 1024 ** 2;
 export const MIN_CACHE_BYTES = 8 * MIB;
 /** Holds the responses of 100,000 hosts. */
 const MAX_DEFAULT_BYTES = 160 * MIB;
-/** The rest is for the program, its connections, and garbage. */
+/**
+ * The share of the memory limit that the caches get by default. The rest is for the program, its connections, and
+ * garbage.
+ */
 const DEFAULT_PART = 1 / 4;
 
-/** A compiled profile with a few rules, and its owner. */
+/** Estimated size of one cached client: its owner, and its compiled profile with a few rules. */
 const CLIENT_BYTES = 2048;
 
 /** The memory limit of this process's cgroup, or else the memory of the machine. */
@@ -21,15 +24,20 @@ export function defaultCacheBytes(): number {
 }
 
 export interface CacheSizes {
+  /** The cache of rendered answers of the metadata port. */
   readonly answerBytes: number;
+  /** Maximum number of clients whose profiles are cached. */
   readonly clients: number;
-  /** SQLite's pages. The kernel caches the file too, so a miss costs only a system call. */
+  /**
+   * SQLite's page cache for the connection that writes the state. The kernel caches the file too, so a miss costs only
+   * a system call.
+   */
   readonly writerBytes: number;
-  /** Each write empties this one. */
+  /** SQLite's page cache for the connection that only reads. It is small, because each write invalidates it. */
   readonly readerBytes: number;
 }
 
-/** Divides `cache_size`. */
+/** Divides the setting `cache_size` between the caches of a node. */
 export function cacheSizes({
   cacheBytes = defaultCacheBytes(),
 }: {

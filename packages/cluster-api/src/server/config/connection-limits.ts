@@ -3,15 +3,23 @@ import type { Settings } from './settings.ts';
 
 /** Assumed where the operating system does not report its limit of open files. */
 const USUAL_OPEN_FILES = 10_240;
-/** Files for the node itself: databases, threads, snapshots, links to other nodes. The node ends if it can't open one. */
+/**
+ * File descriptors reserved for the node itself: databases, threads, snapshots, links to other nodes. The process exits
+ * if it can't open such a file.
+ */
 const OWN_FILES = 160;
-/** Minimum for clients, even if the limit of open files is too low for the node itself. */
+/**
+ * Minimum number of client connections for all ports together, even if the limit of open files is too low for the node
+ * itself.
+ */
 const MIN_CONNECTIONS = 32;
 /** Maximum for the manage port, and for the cluster port. Both have few clients. */
 const MAX_ADMIN_CONNECTIONS = 2048;
 /** Connections of the metadata port for clients that do not wait. */
 const MAX_READING_CLIENTS = 10_000;
-/** The rest of the connections of the metadata port is reserved for reads. */
+/**
+ * The share of the metadata port's connections that waits and streams may use. The rest is reserved for plain reads.
+ */
 const MAX_WAITING_PART = 7 / 8;
 
 /** Maximum number of connections of each port. */

@@ -1,12 +1,13 @@
 import { formatAddress, isLoopback } from '../../common/values/address.ts';
 import type { NodeConfig } from './node-config.ts';
 
-/** A way around the tokens or TLS that the settings leave open. The node runs with it, and warns. */
+/** A gap in the security settings, such as a port without a token or without TLS. The node still runs, and warns. */
 export interface Exposure {
   readonly fault: string;
   readonly remedy: string;
 }
 
+/** The ports that allow writes, and therefore need a token and TLS. */
 export const GUARDED_PORTS = ['cluster', 'manage'] as const;
 export type GuardedPort = (typeof GUARDED_PORTS)[number];
 
@@ -16,7 +17,10 @@ type PortSettings = Pick<
 >;
 
 interface ExposureOptions {
-  /** The first credential closes a port that has no token. Only a running node knows whether one exists. */
+  /**
+   * Whether the cluster has a credential. From the first one on, a port without a token refuses anonymous clients. Only
+   * a running node knows this.
+   */
   readonly hasCredentials?: boolean;
   /** Whether the cluster has other members. */
   readonly hasPeers?: boolean;
@@ -28,10 +32,10 @@ export function findExposures(
   config: PortSettings,
   { hasCredentials = false, hasPeers = false, ports = GUARDED_PORTS }: ExposureOptions = {},
 ): Exposure[] {
-  const isMute = hasCredentials && hasPeers && config.clusterTokens.length === 0;
+  const isClosedToMembers = hasCredentials && hasPeers && config.clusterTokens.length === 0;
   return ports
     .flatMap((port) => [findPlainHttp(config, port), hasCredentials ? null : findMissingToken(config, port)])
-    .concat(isMute ? [CLOSED_TO_MEMBERS] : [])
+    .concat(isClosedToMembers ? [CLOSED_TO_MEMBERS] : [])
     .filter((exposure) => exposure !== null);
 }
 
@@ -57,7 +61,10 @@ function findPlainHttp(config: PortSettings, port: GuardedPort): Exposure | null
   };
 }
 
-/** Both ports allow everything, so a token on one of them protects little. */
+/**
+ * Reports a port without a token. Both ports allow everything, so a token on only one of them protects little, even on
+ * loopback.
+ */
 function findMissingToken(config: PortSettings, port: GuardedPort): Exposure | null {
   if (config[`${port}Tokens`].length > 0) return null;
   const address = config[LISTEN[port]];

@@ -5,15 +5,18 @@ import type { RawValue } from '../../common/values/values.ts';
 import { MAY_BE_EMPTY, ORIGINAL_NAMES } from './original.ts';
 import { describeOpenFile } from './secrets.ts';
 import { SECRET_NAMES, SETTING_NAMES } from './settings.ts';
-import { didYouMean, type Given, type Source, settingNamed } from './source.ts';
+import { didYouMean, type GivenValue, type SettingsSource, settingNamed } from './source.ts';
 
 const MAX_CONFIG_BYTES = 1024 * 1024;
-/** YAML reads the brackets of an IPv6 address as a list. */
+/**
+ * Matches an unquoted value such as `[::1]:80`. It gets quotes before parsing, because YAML would read the brackets as
+ * a list.
+ */
 const BARE_IPV6 =
   /^([\w-]+:[ \t]+|[ \t]*- +|[ \t]+\d+:[ \t]+)(\[[\da-f:.]+\]:\d+[^\s#"\\]*)(?=[ \t]*(?:$| #))/gim;
 
 /** Reads a YAML file with settings. `origin` is the flag or variable that named the file. */
-export function readConfigFile(file: string, origin: string): Source {
+export function readConfigFile(file: string, origin: string): SettingsSource {
   let text: string;
   try {
     text = readUserText(file === '-' ? './-' : file, MAX_CONFIG_BYTES);
@@ -31,7 +34,7 @@ export function readConfigFile(file: string, origin: string): Source {
 }
 
 /** Parses the text of a configuration file. `file` is its name, for messages. */
-export function parseConfigFile(file: string, content: string): Source {
+export function parseConfigFile(file: string, content: string): SettingsSource {
   const text = content.replace(/\r\n?/g, '\n');
   const lines = new LineCounter();
   const at = (offset: number | undefined) => `${file}:${lines.linePos(offset ?? 0).line}`;
@@ -41,7 +44,7 @@ export function parseConfigFile(file: string, content: string): Source {
     lineCounter: lines,
     prettyErrors: false,
   });
-  const given = new Map<string, Given>();
+  const given = new Map<string, GivenValue>();
   const errors = document.errors.map((error) => `${at(error.pos[0])}: ${error.message}`);
   for (const { code, pos } of document.warnings)
     if (code === 'TAG_RESOLVE_FAILED' && !text.includes('!!'))

@@ -1,9 +1,9 @@
 import { Command, CommanderError, Option } from 'commander';
 import { MAY_BE_EMPTY, ORIGINAL_NAMES, ORIGINAL_SWITCHES } from './original.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE } from './settings.ts';
-import { didYouMean, type Given, type Source } from './source.ts';
+import { didYouMean, type GivenValue, type SettingsSource } from './source.ts';
 
-export interface Flags extends Source {
+export interface Flags extends SettingsSource {
   /** The file named by `--config`. */
   readonly configFile: string | null;
   readonly help: boolean;
@@ -38,7 +38,7 @@ export function readFlags(args: readonly string[]): Flags {
   };
 }
 
-/** Go programs such as the original Metad take `-name` for `--name`. */
+/** Rewrites `-name` to `--name`. Go programs such as the original Metad accept both forms. */
 function withTwoDashes(args: readonly string[], { options }: Command): string[] {
   let isValue = false;
   return args.map((word) => {
@@ -56,8 +56,11 @@ export function helpText(): string {
 
 const LISTS: ReadonlySet<string> = new Set(['join', 'trusted_proxies', 'initial_cluster', 'nodes']);
 
-function givenFrom(values: ReadonlyMap<string, readonly string[]>, errors: string[]): Map<string, Given> {
-  const given = new Map<string, Given>();
+function givenFrom(
+  values: ReadonlyMap<string, readonly string[]>,
+  errors: string[],
+): Map<string, GivenValue> {
+  const given = new Map<string, GivenValue>();
   for (const name of [...SETTING_NAMES, ...ORIGINAL_NAMES]) {
     const written = values.get(name);
     if (written === undefined || (written.join() === '' && MAY_BE_EMPTY.includes(name))) continue;

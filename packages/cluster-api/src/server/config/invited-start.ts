@@ -4,13 +4,16 @@ import { reasonOf } from '../../common/process/reason.ts';
 import { type Invitation, MAX_INVITATION_BYTES, parseInvitation } from '../invitations/invitation-text.ts';
 import type { Start } from './node-config.ts';
 import { describeOpenFile } from './secrets.ts';
-import type { Check } from './settings-check.ts';
+import type { SettingsCheck } from './settings-check.ts';
 
-/** A data directory with this file is that of an invited learner. */
+/** The file with an invited learner's private key. Its presence marks the data directory as an invited learner's. */
 export const LEARNER_KEY_FILE = 'learner-key';
 
-/** These would have no effect, and some are secrets that must not be on a learner. */
-const OF_TRUSTED_NODES = [
+/**
+ * The settings that an invited learner rejects. They would have no effect there, and some are secrets that must not be
+ * on an untrusted machine.
+ */
+const TRUSTED_NODE_SETTINGS = [
   'id',
   'standby',
   'initial_cluster',
@@ -25,8 +28,11 @@ const OF_TRUSTED_NODES = [
   'tls_cluster',
 ] as const;
 
-/** Returns the start of an invited learner, or null for any other node. */
-export function chooseInvitedStart(check: Check): Start | null {
+/**
+ * Returns how an invited learner starts, or null for any other node. A node is an invited learner if it has an
+ * `invitation_file`, or a learner key from an earlier start.
+ */
+export function chooseInvitedStart(check: SettingsCheck): Start | null {
   const { settings, named, originOf, fail, warn } = check;
   const { invitation_file: file, data_dir: dataDir } = settings;
   const hasKey = existsSync(join(dataDir, LEARNER_KEY_FILE));
@@ -38,7 +44,7 @@ export function chooseInvitedStart(check: Check): Start | null {
   if (!hasKey && existsSync(join(dataDir, 'log.db')))
     fail(`${named('invitation_file')}: ${dataDir} has the data of another node; use an empty data_dir`);
   const why = file === null ? `${dataDir} belongs to one` : `${named('invitation_file')} makes this node one`;
-  for (const name of OF_TRUSTED_NODES) {
+  for (const name of TRUSTED_NODE_SETTINGS) {
     if (originOf(name) !== 'default' && settings[name] !== false)
       fail(`${named(name)}: an invited learner does not take this setting, and ${why}`);
   }
@@ -56,6 +62,7 @@ export function chooseInvitedStart(check: Check): Start | null {
   };
 }
 
+/** Returns the invitation in the file, or an error message. */
 function readInvitation(file: string): Invitation | string {
   try {
     const stats = statSync(file);

@@ -5,11 +5,12 @@ import { type Flags, helpText, readFlags } from './flags.ts';
 import { describeLiteralPaths, describeMissingUnits } from './likely-mistakes.ts';
 import type { NodeConfig } from './node-config.ts';
 import { checkOriginal } from './original.ts';
-import { checkTogether, type Trust } from './rules.ts';
+import { checkTogether, type TrustSettings } from './rules.ts';
 import { CONFIG_FLAG, SETTING_NAMES, SETTING_TABLE, SETTINGS, variableOf } from './settings.ts';
 import { addSingleTokens } from './single-tokens.ts';
-import { didYouMean, type Given, type Source } from './source.ts';
+import { didYouMean, type GivenValue, type SettingsSource } from './source.ts';
 
+/** The result of `loadConfig`: a valid configuration, or a text to print before the process exits. */
 export type ConfigOutcome =
   | {
       readonly type: 'config';
@@ -24,8 +25,11 @@ export type ConfigOutcome =
       readonly type: 'exit';
       readonly code: number;
       readonly output: string;
-      /** From the settings that are valid by themselves. A running node still applies it: see `planReload`. */
-      readonly trust?: Trust;
+      /**
+       * The tokens and authorities from those settings that are valid. A running node applies them even if other
+       * settings are invalid; see `planReload`.
+       */
+      readonly trust?: TrustSettings;
     };
 
 /** Exit code for an invalid configuration. */
@@ -70,19 +74,20 @@ export function loadConfig(args: readonly string[], env: NodeJS.ProcessEnv): Con
   return { type: 'config', config: addSingleTokens(checked.config), warnings, isCheck: flags.check };
 }
 
-function fileSource(flags: Flags, env: NodeJS.ProcessEnv): Source[] {
+function fileSource(flags: Flags, env: NodeJS.ProcessEnv): SettingsSource[] {
   const variable = variableOf(CONFIG_FLAG);
   const file = flags.configFile ?? env[variable] ?? '';
   const origin = flags.configFile === null ? variable : `--${CONFIG_FLAG}`;
   return file === '' ? [] : [readConfigFile(file, origin)];
 }
 
-function firstOfEach(sources: readonly Source[]): Map<string, Given> {
+/** Merges the sources. For each setting, the first source that has a value wins. */
+function firstOfEach(sources: readonly SettingsSource[]): Map<string, GivenValue> {
   return new Map(sources.toReversed().flatMap((source) => [...source.given]));
 }
 
 /** Removes the settings whose value is an invitation, and returns an error for each. */
-function takeInvitations(given: Map<string, Given>): string[] {
+function takeInvitations(given: Map<string, GivenValue>): string[] {
   const misplaced = [...given].filter(([, { value }]) => hasInvitation(JSON.stringify(value)));
   for (const [name] of misplaced) given.delete(name);
   return misplaced.map(
@@ -91,19 +96,22 @@ function takeInvitations(given: Map<string, Given>): string[] {
   );
 }
 
-function rawSettings(given: ReadonlyMap<string, Given>): Record<string, unknown> {
+function rawSettings(given: ReadonlyMap<string, GivenValue>): Record<string, unknown> {
   return Object.fromEntries(
     SETTING_TABLE.map(({ name, default: preset }) => [name, given.get(name)?.value ?? preset]),
   );
 }
 
-function describe(name: string, given: ReadonlyMap<string, Given>, message: string): string {
+function describe(name: string, given: ReadonlyMap<string, GivenValue>, message: string): string {
   const { value, origin } = given.get(name) ?? { value: '', origin: 'default' };
   const secret = SETTING_TABLE.some((setting) => setting.name === name && setting.secret);
   return `${name} (${origin}): ${message}${secret ? '' : `, not ${JSON.stringify(value)}`}`;
 }
 
-/** Includes the warnings: a setting may be missing because its variable is misspelled. */
+/**
+ * Returns the exit for an invalid configuration. Its output includes the warnings, because a setting may be missing
+ * only because its variable is misspelled.
+ */
 export function refusal(
   errors: readonly string[],
   warnings: readonly string[],
@@ -125,9 +133,9 @@ const SERVICE_LINK =
  * Reads the METAD_ variables. Ignores empty ones. An unknown variable is only a warning: a container image may use the
  * prefix for its own variables.
  */
-export function readEnvironment(env: NodeJS.ProcessEnv): Source {
+export function readEnvironment(env: NodeJS.ProcessEnv): SettingsSource {
   const names = new Map(SETTING_NAMES.map((name) => [variableOf(name), name]));
-  const given = new Map<string, Given>();
+  const given = new Map<string, GivenValue>();
   const warnings: string[] = [];
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith(PREFIX) || variable === variableOf(CONFIG_FLAG) || value === undefined) continue;

@@ -21,12 +21,15 @@ export type Start =
   /** Founds a cluster with these members. This node is one of them. */
   | { readonly type: 'initialCluster'; readonly members: ReadonlyMap<NodeId, string> };
 
-/** A learner that joins by an invitation, or has done so. Its id follows from its key; see `withLearnerId`. */
+/**
+ * A learner that joins with an invitation, or has joined with one earlier. Its id is derived from its key; see
+ * `withLearnerId`.
+ */
 export interface InvitedStart {
   readonly type: 'invited';
-  /** Null: it can only continue as the member that it is. */
+  /** Null if no invitation was given. The learner can then only continue as a member, or return after an absence. */
   readonly invitation: Invitation | null;
-  /** `HOST:PORT` at which it looks for voters, besides their own addresses. */
+  /** Further `HOST:PORT` addresses at which the learner looks for voters, besides those in its voter list. */
   readonly addresses: readonly string[];
   readonly leavesOnStop: boolean;
 }
@@ -57,27 +60,37 @@ export interface NodeConfig {
   /** The backup to restore, and the `HOST:PORT` of the only member of the new cluster. */
   readonly restore: { readonly file: string; readonly addr: string } | null;
 
+  /** Whether the client's address is read from the `X-Forwarded-For` header. */
   readonly xff: boolean;
-  /** IP addresses and ranges. Empty: proxies on this machine. */
+  /**
+   * The addresses and ranges of the proxies whose `X-Forwarded-For` header is trusted. Empty: proxies on this machine.
+   */
   readonly trustedProxies: readonly string[];
-  /** The first is sent, all are accepted. Empty: no token is needed. */
+  /** The cluster tokens. The node proves itself with the first one, and accepts all. Empty: no token is needed. */
   readonly clusterTokens: readonly string[];
-  /** All are accepted. Empty: no token is needed. */
+  /** The tokens that the manage port accepts. Empty: no token is needed. */
   readonly manageTokens: readonly string[];
   /** @deprecated Use `clusterTokens`. */
   readonly clusterToken?: string | null;
   /** @deprecated Use `manageTokens`. */
   readonly manageToken?: string | null;
-  /** All are accepted. Empty or absent: no signed instance id is. */
+  /**
+   * The secrets with which OpenStack's metadata proxy may sign instance ids. Empty or absent: no signed instance id is
+   * accepted.
+   */
   readonly neutronSecrets?: readonly string[] | undefined;
   readonly tls: TlsConfig;
   /** The files with tokens, certificates and keys. When one changes, the configuration must be read again. */
   readonly secretFiles: readonly string[];
   readonly insecure: boolean;
-  /** Host names that requests to the manage and the cluster port may use, in lower case. Includes the node's own names. */
+  /**
+   * Host names that requests to the manage and the cluster port may use, in lower case. Includes the node's own names.
+   */
   readonly allowedHosts: readonly string[];
   readonly allowedOrigins: readonly string[];
-  /** Default: false. */
+  /**
+   * The setting `aws_versions`: whether `/` lists EC2's versions for requests with EC2's token header. Default: false.
+   */
   readonly listsEc2Versions?: boolean;
   /** Whether the manage port serves the web console. Default: it does. */
   readonly console?: boolean;
@@ -104,7 +117,7 @@ export interface NodeLimits {
   readonly leaderWaitMs: number;
   readonly proposeTimeoutMs: number;
   readonly catchUpWaitMs: number;
-  /** 0: never. */
+  /** How long a restarted node without a leader waits before it serves the state on its disk. 0: it never does. */
   readonly lastStateAfterMs: number;
   readonly drainMs: number;
   readonly waitTimeoutMs: number;
@@ -122,9 +135,9 @@ export interface NodeLimits {
   /** 0: no limit. */
   readonly maxStateBytes: number;
   readonly maxUndoBytes: number;
-  /** 0: none. */
+  /** Disk space to keep free. 0: no reserve. */
   readonly diskReserveBytes: number;
-  /** Default: see `defaultCacheBytes`. */
+  /** Memory for all caches. Default: see `defaultCacheBytes`. */
   readonly cacheBytes?: number;
   readonly maxWaiters: number;
   readonly maxWaitersPerAddress: number;
@@ -182,12 +195,17 @@ export function raftConfig(config: NodeConfig, { instance }: NodeIdentity): Raft
   };
 }
 
-/** An election takes up to two timeouts, and the last probe before it may be one timeout old. */
+/**
+ * An election takes up to two timeouts, and the node's last read barrier before the election may be one timeout old.
+ */
 const STALE_AFTER_ELECTION_TIMEOUTS = 5;
 
-/** Shorter pauses are normal on a busy machine, however fast its elections are. */
+/**
+ * Lower bound for `staleAfterMs`. Shorter pauses are normal on a busy machine, however short the election timeout is.
+ */
 const MIN_STALE_AFTER_MS = 2000;
 
+/** Returns how long after its last successful read barrier a node counts as stale. */
 export function staleAfterMs({ electionTimeoutMs }: NodeConfig): number {
   return Math.max(STALE_AFTER_ELECTION_TIMEOUTS * electionTimeoutMs, MIN_STALE_AFTER_MS);
 }

@@ -1,9 +1,11 @@
-import type { Given } from './source.ts';
+import type { GivenValue } from './source.ts';
 
-// The command line and the configuration file of the original Metad work here, too.
+// This service replaces an older Go program, "the original Metad", which kept its data in etcd. The command lines and
+// configuration files of that program are accepted here too.
 
-/** Its settings that have no meaning here. Most of them say how to reach etcd. */
+/** The switches of the original Metad that have no meaning here. */
 export const ORIGINAL_SWITCHES: readonly string[] = ['basic_auth', 'pprof'];
+/** All settings of the original Metad that have no meaning here. Most of them say how to reach etcd. */
 export const ORIGINAL_NAMES: readonly string[] = [
   ...ORIGINAL_SWITCHES,
   ...[
@@ -19,7 +21,7 @@ export const ORIGINAL_NAMES: readonly string[] = [
   ],
 ];
 
-/** Its settings that we have too, and for which it takes an empty value as none. */
+/** Settings that both programs have, and for which the original Metad treats an empty value as not set. */
 export const MAY_BE_EMPTY: readonly string[] = ['pid_file', 'log_level'];
 
 const DEFAULT_ETCD = 'http://127.0.0.1:2379';
@@ -32,8 +34,14 @@ const IMPORT_FLAGS = {
   client_key: '--source-key',
 } as const;
 
-/** A setting that points at etcd is an error, because the node would serve an empty tree. The others are ignored. */
-export function checkOriginal(given: ReadonlyMap<string, Given>): { errors: string[]; warnings: string[] } {
+/**
+ * Checks the settings of the original Metad. A setting that points at etcd is an error, because the node would serve an
+ * empty tree. The other settings are ignored with a warning.
+ */
+export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
+  errors: string[];
+  warnings: string[];
+} {
   const textOf = (name: string): string => {
     const value = given.get(name)?.value ?? '';
     return typeof value === 'string' ? value : (Object.values(value)[0] ?? '');
@@ -59,6 +67,7 @@ export function checkOriginal(given: ReadonlyMap<string, Given>): { errors: stri
   };
 }
 
+/** Returns the command that copies the data from the etcd that these settings name. */
 function importCommand(textOf: (name: string) => string): string {
   const node = textOf('nodes').split(',')[0] || DEFAULT_ETCD;
   const hasTls = textOf('client_ca_keys') !== '' || textOf('client_cert') !== '';

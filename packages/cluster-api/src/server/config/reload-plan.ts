@@ -4,7 +4,7 @@ import { isLoopback, parseAddress } from '../../common/values/address.ts';
 import { NOT_YET_VALID } from '../certificates/causes.ts';
 import type { ConfigOutcome } from './load-config.ts';
 import type { NodeConfig } from './node-config.ts';
-import type { Trust } from './rules.ts';
+import type { TrustSettings } from './rules.ts';
 import { isStrongToken } from './secrets.ts';
 import { PORT_NAMES, type TlsConfig } from './tls.ts';
 import { describeFaults, findTlsFaults } from './tls-faults.ts';
@@ -15,8 +15,8 @@ export interface ReloadPlan {
   readonly warnings: readonly string[];
   /** Why a part of the settings was refused, and what is in effect. Null: all are applied. */
   readonly error: string | null;
-  /** A refused certificate is not yet valid, so the same files can succeed later. */
-  readonly isEarly: boolean;
+  /** Whether a certificate was refused because it is not yet valid. The same files can then succeed later. */
+  readonly isNotYetValid: boolean;
 }
 
 /**
@@ -29,23 +29,26 @@ export async function planReload(running: NodeConfig, outcome: ConfigOutcome): P
     const plan = outcome.trust
       ? await applyTrust(running, outcome.trust, reason)
       : { config: running, error: reason };
-    return { ...plan, warnings: [], isEarly: false };
+    return { ...plan, warnings: [], isNotYetValid: false };
   }
-  const { config, warnings } = withinRunning(running, outcome);
-  const { all, added } = await compare(running.tls, config.tls);
-  const reasons = [...describeFaults(added), ...findLosses(running, outcome.config)];
+  const { config, warnings } = takeReloadable(running, outcome);
+  const { all, added } = await compareTlsFaults(running.tls, config.tls);
+  const reasons = [...describeFaults(added), ...findDowngrades(running, outcome.config)];
   if (reasons.length === 0)
-    return { config, warnings: [...warnings, ...describeFaults(all)], error: null, isEarly: false };
+    return { config, warnings: [...warnings, ...describeFaults(all)], error: null, isNotYetValid: false };
   const secretFiles = [...new Set([...running.secretFiles, ...config.secretFiles])];
   const kept = { ...running, logLevel: config.logLevel, secretFiles };
   const plan = await applyTrust(kept, { ...config, ca: config.tls.ca }, `${reasons.join('. ')}.`);
-  return { ...plan, warnings, isEarly: added.some(({ kind }) => kind === NOT_YET_VALID) };
+  return { ...plan, warnings, isNotYetValid: added.some(({ kind }) => kind === NOT_YET_VALID) };
 }
 
 type Loaded = Pick<ReloadPlan, 'config' | 'warnings'>;
 
-/** Takes only what a running node can change. A port that was opened without TLS can't get it. */
-function withinRunning(running: NodeConfig, { config, warnings }: Loaded): Loaded {
+/**
+ * Returns the running configuration with the new values of the settings that can change at run time. A port that was
+ * opened without TLS gets TLS only after a restart.
+ */
+function takeReloadable(running: NodeConfig, { config, warnings }: Loaded): Loaded {
   const { logLevel, secretFiles, manageTokens, clusterTokens, neutronSecrets, tls } = config;
   const ports = { ...tls.ports };
   const plain = PORT_NAMES.filter(
@@ -69,8 +72,11 @@ function withinRunning(running: NodeConfig, { config, warnings }: Loaded): Loade
   };
 }
 
-/** An empty file, or that of another node, is valid by itself. It must neither open this node nor lock its clients out. */
-function findLosses(running: NodeConfig, wanted: NodeConfig): string[] {
+/**
+ * Returns a reason if the new settings would remove a protection of this node, or lock its clients out. An empty
+ * configuration file or another node's file is valid by itself, so only this comparison catches such a mistake.
+ */
+function findDowngrades(running: NodeConfig, wanted: NodeConfig): string[] {
   const [before, after] = [running.tls.ports, wanted.tls.ports];
   const addresses = [
     running.listenManage,
@@ -78,39 +84,49 @@ function findLosses(running: NodeConfig, wanted: NodeConfig): string[] {
     parseAddress(running.advertiseCluster ?? ''),
   ];
   const hosts = addresses.flatMap((address) => address?.host ?? []);
-  const lostHost = hosts.find((host) => isFor(host, before.manage) && !isFor(host, after.manage));
-  const losses = {
+  const lostHost = hosts.find(
+    (host) => hasCertificateFor(host, before.manage) && !hasCertificateFor(host, after.manage),
+  );
+  const downgrades = {
     [`change the id to ${wanted.id}`]: wanted.id !== running.id && running.start.type !== 'invited',
     'remove the manage token': running.manageTokens.length > 0 && wanted.manageTokens.length === 0,
     'remove or weaken the cluster token':
-      isEnough(running.clusterTokens, running) && !isEnough(wanted.clusterTokens, running),
+      hasSafeClusterToken(running.clusterTokens, running) &&
+      !hasSafeClusterToken(wanted.clusterTokens, running),
     'remove the Neutron secret': hasNeutronSecret(running) && !hasNeutronSecret(wanted),
     'remove tls_ca': running.tls.ca !== null && wanted.tls.ca === null,
     'turn TLS off': PORT_NAMES.some((name) => before[name].mode !== 'off' && after[name].mode === 'off'),
     [`leave the manage port without a certificate for ${lostHost}`]: lostHost !== undefined,
   };
-  const found = Object.keys(losses).filter((text) => losses[text]);
+  const found = Object.keys(downgrades).filter((text) => downgrades[text]);
   return found.length === 0 ? [] : [`They would ${found.join(', and ')}; if you want that, restart the node`];
 }
 
-function hasNeutronSecret({ neutronSecrets = [] }: Pick<Trust, 'neutronSecrets'>): boolean {
+function hasNeutronSecret({ neutronSecrets = [] }: Pick<TrustSettings, 'neutronSecrets'>): boolean {
   return neutronSecrets.length > 0;
 }
 
-function isFor(host: string, { mode, certificate }: TlsConfig['ports']['manage']): boolean {
+function hasCertificateFor(host: string, { mode, certificate }: TlsConfig['ports']['manage']): boolean {
   if (mode === 'off' || certificate === null) return false;
   const leaf = new X509Certificate(certificate.cert);
   const address = host.replace(/%.*/, '');
   return (isIP(address) ? leaf.checkIP(address) : leaf.checkHost(host)) !== undefined;
 }
 
-function isEnough(clusterTokens: readonly string[], { listenCluster, insecure, tls }: NodeConfig): boolean {
+/** Whether there is a cluster token, and all tokens are strong wherever they alone protect links between machines. */
+function hasSafeClusterToken(
+  clusterTokens: readonly string[],
+  { listenCluster, insecure, tls }: NodeConfig,
+): boolean {
   const allowsWeak = isLoopback(listenCluster) || insecure || tls.ports.cluster.certificate !== null;
   return clusterTokens.length > 0 && (allowsWeak || clusterTokens.every(isStrongToken));
 }
 
-/** A fault with which the node already runs does not prevent a renewal. */
-async function compare(running: TlsConfig, wanted: TlsConfig) {
+/**
+ * Returns all faults of the wanted certificates, and those that the running ones do not have. Only such added faults
+ * prevent a reload.
+ */
+async function compareTlsFaults(running: TlsConfig, wanted: TlsConfig) {
   const all = await findTlsFaults(wanted, running);
   const known = all.length === 0 ? [] : await findTlsFaults(running);
   const added = all.filter(
@@ -119,18 +135,21 @@ async function compare(running: TlsConfig, wanted: TlsConfig) {
   return { all, added };
 }
 
-/** Keeps the certificates, and applies the tokens and authorities that work with them. Never leaves a port without a token. */
+/**
+ * Plans a partial reload after an error: keeps the running certificates, and applies the new tokens and authorities
+ * that work with them. Never leaves a port without a token.
+ */
 async function applyTrust(
   running: NodeConfig,
-  trust: Trust,
+  trust: TrustSettings,
   reason: string,
 ): Promise<Pick<ReloadPlan, 'config' | 'error'>> {
   const tls = { ...running.tls, ca: trust.ca };
   const isUsable = {
-    cluster_token: isEnough(trust.clusterTokens, running),
+    cluster_token: hasSafeClusterToken(trust.clusterTokens, running),
     manage_token: trust.manageTokens.length > 0,
     neutron_secret: hasNeutronSecret(trust),
-    tls_ca: trust.ca !== null && (await compare(running.tls, tls)).added.length === 0,
+    tls_ca: trust.ca !== null && (await compareTlsFaults(running.tls, tls)).added.length === 0,
   };
   const config = {
     ...running,

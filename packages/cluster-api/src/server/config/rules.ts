@@ -20,26 +20,29 @@ import { chooseInvitedStart } from './invited-start.ts';
 import type { NodeConfig, Start } from './node-config.ts';
 import { describeOpenDirectory, isStrongToken, readTokens, TOKEN_FILES } from './secrets.ts';
 import type { Settings } from './settings.ts';
-import type { Check } from './settings-check.ts';
+import type { SettingsCheck } from './settings-check.ts';
 import { readTls, TLS_FILES, type TlsConfig } from './tls.ts';
 
 export interface CheckedConfig {
   /** Valid only if `errors` is empty. */
   readonly config: NodeConfig;
   readonly errors: readonly string[];
-  /** For the log. They do not keep the node from starting. */
+  /** Warnings for the log. They do not keep the node from starting. */
   readonly warnings: readonly string[];
 }
 
 /** The tokens and authorities that a node accepts. Empty or null: not set, or the file can't be used. */
-export type Trust = Pick<NodeConfig, 'clusterTokens' | 'manageTokens' | 'neutronSecrets'> &
+export type TrustSettings = Pick<NodeConfig, 'clusterTokens' | 'manageTokens' | 'neutronSecrets'> &
   Pick<TlsConfig, 'ca'>;
 
-/** Checks settings that depend on each other, and derives the configuration of the node. Each value is valid by itself. */
+/**
+ * Checks the settings that depend on each other, reads the files that they name, and derives the configuration of the
+ * node. The schemas in settings.ts have already checked each single value.
+ */
 export function checkTogether(settings: Settings, originOf: (name: keyof Settings) => string): CheckedConfig {
   const errors: string[] = [];
   const warnings: string[] = [];
-  const check: Check = {
+  const check: SettingsCheck = {
     settings,
     originOf,
     named: (name) => `${name} (${originOf(name)})`,
@@ -79,7 +82,7 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
 
 const MIN_HEARTBEATS_PER_ELECTION = 5;
 
-function checkTiming({ settings, named, fail }: Check): void {
+function checkTiming({ settings, named, fail }: SettingsCheck): void {
   const least = MIN_HEARTBEATS_PER_ELECTION * settings.heartbeat_interval;
   if (settings.election_timeout < least) {
     fail(
@@ -101,7 +104,7 @@ function checkTiming({ settings, named, fail }: Check): void {
   }
 }
 
-function checkSizes({ settings, named, fail }: Check): void {
+function checkSizes({ settings, named, fail }: SettingsCheck): void {
   if (settings.max_uncommitted_size >= settings.max_body_size) return;
   fail(
     `${named('max_uncommitted_size')}: expected at least max_body_size, which is ` +
@@ -109,7 +112,7 @@ function checkSizes({ settings, named, fail }: Check): void {
   );
 }
 
-function checkLog({ settings, named, fail }: Check): void {
+function checkLog({ settings, named, fail }: SettingsCheck): void {
   const most = Math.floor(settings.snapshot_log_entries / 2);
   if (settings.snapshot_keep_entries <= most) return;
   fail(
@@ -118,7 +121,7 @@ function checkLog({ settings, named, fail }: Check): void {
   );
 }
 
-function checkPorts({ settings, named, fail }: Check, hasClusterPort: boolean): void {
+function checkPorts({ settings, named, fail }: SettingsCheck, hasClusterPort: boolean): void {
   const ports = [
     ...(['listen', 'listen_manage', 'listen_cluster'] as const)
       .filter((name) => hasClusterPort || name !== 'listen_cluster')
@@ -140,7 +143,7 @@ function overlaps(one: ListenAddress, other: ListenAddress): boolean {
   return one.host === other.host || isWildcard(one) || isWildcard(other);
 }
 
-function checkProxies({ settings, named, fail, warn }: Check): void {
+function checkProxies({ settings, named, fail, warn }: SettingsCheck): void {
   const { trusted_proxies: proxies, xff } = settings;
   if (proxies !== null && !xff) {
     fail(
@@ -157,13 +160,13 @@ function checkProxies({ settings, named, fail, warn }: Check): void {
   }
 }
 
-function checkDirectory({ settings, named, warn }: Check): void {
+function checkDirectory({ settings, named, warn }: SettingsCheck): void {
   const open = describeOpenDirectory(settings.data_dir);
   if (open !== null) warn(`${named('data_dir')}: ${open}`);
 }
 
 /** Warns when `ulimit -n` allows less than half of `max_waiters`. */
-function checkOpenFiles({ settings, named, warn }: Check): ConnectionLimits {
+function checkOpenFiles({ settings, named, warn }: SettingsCheck): ConnectionLimits {
   const openFiles = readOpenFilesLimit();
   const connections = connectionLimits(
     openFiles - (settings.network_listen?.length ?? 0),
@@ -180,7 +183,7 @@ function checkOpenFiles({ settings, named, warn }: Check): ConnectionLimits {
 }
 
 /** A port that other machines can reach needs a token and TLS. With `insecure` this is only a warning. */
-function checkExposure(check: Check, port: GuardedPort, config: NodeConfig): void {
+function checkExposure(check: SettingsCheck, port: GuardedPort, config: NodeConfig): void {
   const { settings, named, fail, warn } = check;
   const name = `listen_${port}` as const;
   const needs = (port === 'cluster' ? clusterNeeds : manageNeeds)(check, config[`${port}Tokens`], config.tls);
@@ -195,8 +198,15 @@ function checkExposure(check: Check, port: GuardedPort, config: NodeConfig): voi
   else fail(`${reached}; set ${needs.join(' and ')}, listen on 127.0.0.1, or allow this with insecure`);
 }
 
-/** What the cluster port lacks. A strong token is enough, as it also encrypts the connections between nodes. */
-function clusterNeeds({ settings }: Check, tokens: readonly string[], { ports }: TlsConfig): string[] {
+/**
+ * Returns the settings that the cluster port still needs before other machines may reach it. A strong token is enough,
+ * because a key derived from it also encrypts the connections between nodes.
+ */
+function clusterNeeds(
+  { settings }: SettingsCheck,
+  tokens: readonly string[],
+  { ports }: TlsConfig,
+): string[] {
   // A token file that can't be used is already reported as an error.
   if (tokens.length === 0)
     return settings.cluster_token_file === null ? ['cluster_token or cluster_token_file'] : [];
@@ -205,7 +215,7 @@ function clusterNeeds({ settings }: Check, tokens: readonly string[], { ports }:
   return certificate === null && !tokens.every(isStrongToken) ? ['a cluster_token of 128 random bits'] : [];
 }
 
-function manageNeeds({ settings }: Check, tokens: readonly string[], { ports }: TlsConfig): string[] {
+function manageNeeds({ settings }: SettingsCheck, tokens: readonly string[], { ports }: TlsConfig): string[] {
   const hasToken = tokens.length > 0 || settings.manage_token_file !== null;
   return [
     ...(hasToken ? [] : ['manage_token or manage_token_file']),
@@ -213,11 +223,12 @@ function manageNeeds({ settings }: Check, tokens: readonly string[], { ports }: 
   ];
 }
 
-function chooseStart({ settings, named, fail }: Check): Start {
-  const ways = (['standby', 'join', 'initial_cluster', 'restore'] as const).filter((name) =>
+function chooseStart({ settings, named, fail }: SettingsCheck): Start {
+  const startSettings = (['standby', 'join', 'initial_cluster', 'restore'] as const).filter((name) =>
     Boolean(settings[name]),
   );
-  if (ways.length > 1) fail(`${ways.map(named).join(' and ')}: use only one of these settings`);
+  if (startSettings.length > 1)
+    fail(`${startSettings.map(named).join(' and ')}: use only one of these settings`);
   const { initial_cluster: initial, join, standby, id } = settings;
   if (initial !== null) {
     if (!initial.has(id)) {
@@ -231,7 +242,8 @@ function chooseStart({ settings, named, fail }: Check): Start {
   return { type: standby ? 'standby' : 'single' };
 }
 
-function chooseAdvertised({ settings, named, fail }: Check, start: Start): string | null {
+/** Returns the address at which other nodes reach this node. Null if the system chooses the port. */
+function chooseAdvertised({ settings, named, fail }: SettingsCheck, start: Start): string | null {
   const given = settings.advertise_cluster;
   const listed = start.type === 'initialCluster' ? (start.members.get(settings.id) ?? null) : null;
   if (given !== null && listed !== null && given !== listed) {
@@ -252,7 +264,7 @@ function chooseAdvertised({ settings, named, fail }: Check, start: Start): strin
   return port === 0 ? null : localAddress(settings.listen_cluster);
 }
 
-function chooseRestore({ settings, fail }: Check, addr: string | null): NodeConfig['restore'] {
+function chooseRestore({ settings, fail }: SettingsCheck, addr: string | null): NodeConfig['restore'] {
   if (settings.restore === null) return null;
   if (addr !== null) return { file: settings.restore, addr };
   fail(

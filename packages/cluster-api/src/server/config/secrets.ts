@@ -2,7 +2,7 @@ import { readFileSync, type Stats, statSync } from 'node:fs';
 import { withoutTokens } from '../../common/process/hidden-secrets.ts';
 import { reasonOf } from '../../common/process/reason.ts';
 import { isToken, TOKEN_FORM } from '../../common/values/values.ts';
-import type { Check } from './settings-check.ts';
+import type { SettingsCheck } from './settings-check.ts';
 
 /** Returns a warning when other users can read a file with a token, else null. */
 export function describeOpenFile(file: string): string | null {
@@ -25,7 +25,10 @@ const OTHERS = 0o077;
 
 const GROUP_READ = 0o040;
 
-/** Whether another user lets this process read the file through its group, and allows no more. Kubernetes mounts secrets so. */
+/**
+ * Whether the file belongs to another user, and only a group of this process may read it besides. Kubernetes mounts
+ * secrets that way.
+ */
 function isSharedByGroup({ mode, uid, gid }: Stats): boolean {
   const isInGroup = process.getgroups?.().includes(gid) ?? false;
   return (mode & OTHERS) === GROUP_READ && uid !== process.geteuid?.() && isInGroup;
@@ -50,11 +53,14 @@ type TokenName = 'cluster_token' | 'manage_token' | 'neutron_secret';
 /** The settings that name a file with tokens. */
 export const TOKEN_FILES = ['cluster_token_file', 'manage_token_file', 'neutron_secret_file'] as const;
 
-/** A shorter token is only a warning: an existing cluster may use one, and all its nodes need the same token. */
+/** A shorter token causes only a warning: an existing cluster may use one, and all its nodes need the same token. */
 const MIN_TOKEN_LENGTH = 16;
 
-/** Returns the tokens from the setting or from its file; see {@link readTokenFile}. Warns about tokens that are not safe. */
-export function readTokens(check: Check, name: TokenName): readonly string[] {
+/**
+ * Returns the tokens from the setting or from its file; see {@link readTokenFile}. Warns about tokens that are not
+ * safe.
+ */
+export function readTokens(check: SettingsCheck, name: TokenName): readonly string[] {
   const { settings, originOf, named, warn } = check;
   const file = `${name}_file` as const;
   const isInFile = settings[file] !== null;
@@ -73,7 +79,7 @@ export function readTokens(check: Check, name: TokenName): readonly string[] {
   return tokens;
 }
 
-function readGivenFile({ settings, named, fail, warn }: Check, name: TokenName): readonly string[] {
+function readGivenFile({ settings, named, fail, warn }: SettingsCheck, name: TokenName): readonly string[] {
   const setting = `${name}_file` as const;
   const file = settings[setting] ?? '';
   if (settings[name] !== null) fail(`${named(setting)} and ${named(name)}: use only one of these settings`);
@@ -88,8 +94,8 @@ function readGivenFile({ settings, named, fail, warn }: Check, name: TokenName):
 }
 
 /**
- * Reads the tokens of a file, one in each line. The first is sent, and both are accepted: so the token of a running cluster can
- * be changed. Returns a message if the file can't be used.
+ * Reads one or two tokens from a file, one per line. A node sends the first and accepts both, so that the token of a
+ * running cluster can be rotated. Returns an error message if the file can't be used.
  */
 export function readTokenFile(file: string): readonly string[] | string {
   let text: string;
@@ -104,14 +110,14 @@ export function readTokenFile(file: string): readonly string[] | string {
   return `expected ${file} to contain ${TOKEN_FORM}, and at most one more on the next line`;
 }
 
-/** The new one and the old one. */
+/** During a rotation: the new token and the old token. */
 const MAX_TOKENS = 2;
 
 const STRONG_TOKEN_BITS = 128;
 
 /**
- * Whether a token can have 128 random bits. Links are encrypted with a key that is derived from the token. From a recorded
- * connection, an attacker could find a weaker one.
+ * Whether a token is long enough to contain 128 random bits. Links are encrypted with a key that is derived from the
+ * token, so an attacker who records a connection could find a weaker token by brute force.
  */
 export function isStrongToken(token: string): boolean {
   const bitsPerCharacter = /^[0-9a-f]*$/i.test(token) ? 4 : 6;

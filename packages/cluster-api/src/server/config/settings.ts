@@ -51,8 +51,8 @@ const GIB = 1024 ** 3;
 const MINUTE = 60_000;
 
 /**
- * All settings. The flags, the METAD_ variables, the keys of the configuration file, `--help` and docs/configuration.md are
- * generated from this list.
+ * All settings. The flags, the METAD_ variables, the keys of the configuration file, `--help` and docs/configuration.md
+ * are generated from this list.
  */
 export const SETTINGS = z.object({
   id: node(identifier(), '<id>', '1', 'Number of this node. Never use it again for another node'),
@@ -394,7 +394,7 @@ export const SETTINGS = z.object({
 });
 
 export type SettingName = keyof typeof SETTINGS.shape;
-/** The parsed values of all settings. See rules.ts for checks that need several settings. */
+/** The parsed values of all settings. See derive-config.ts for checks that need several settings. */
 export type Settings = z.output<typeof SETTINGS>;
 
 /** Every setting with its description, in the order of `--help`. */
@@ -423,6 +423,7 @@ type Describe = <Schema extends z.ZodType>(
   help: string,
 ) => Schema;
 
+/** Returns a function that registers the description of a setting under this heading, and returns its schema. */
 function section(section: string): Describe {
   return (schema, placeholder, defaultValue, help) => {
     descriptions.add(schema, { section, placeholder, default: defaultValue, help });

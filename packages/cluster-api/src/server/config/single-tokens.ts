@@ -1,8 +1,9 @@
-// The deprecated members `clusterToken` and `manageToken` of a NodeConfig. A node reads only the lists.
+// Keeps the deprecated members `clusterToken` and `manageToken` of a NodeConfig working. A node itself reads only the
+// lists `clusterTokens` and `manageTokens`.
 
 import type { NodeConfig } from './node-config.ts';
 
-/** Adds both members, as views of the lists. */
+/** Adds `clusterToken` and `manageToken` as accessors for the first token of each list. */
 export function addSingleTokens(config: NodeConfig): NodeConfig {
   // Not enumerable: in a copy with other `manageTokens`, they would bring the replaced token back.
   return Object.defineProperties(config, {
@@ -22,9 +23,12 @@ function firstOf<Name extends string>(name: Name): PropertyDescriptor & ThisType
   };
 }
 
-/** Returns a copy without both members. One that the caller has put in replaces its list. */
+/**
+ * Returns a copy without the deprecated members. If the caller has set one of them as a plain property, it replaces its
+ * list.
+ */
 export function withTokenLists(given: NodeConfig): NodeConfig {
-  // The inner copy drops the views.
+  // The inner spread drops the accessors of `addSingleTokens`, which are not enumerable.
   const { clusterToken, manageToken, ...config } = { ...given };
   if (clusterToken !== undefined) config.clusterTokens = clusterToken === null ? [] : [clusterToken];
   if (manageToken !== undefined) config.manageTokens = manageToken === null ? [] : [manageToken];

@@ -2,19 +2,19 @@ import type { RawValue } from '../../common/values/values.ts';
 import { SETTING_NAMES } from './settings.ts';
 
 /** The value of a setting in one source. */
-export interface Given {
+export interface GivenValue {
   readonly value: RawValue;
-  /** For messages: `--id`, `METAD_ID` or `metad.yaml:3`. */
+  /** Where the value was given, for messages: `--id`, `METAD_ID` or `metad.yaml:3`. */
   readonly origin: string;
 }
 
 /** The settings from the flags, the environment or the file. */
-export interface Source {
+export interface SettingsSource {
   /** By name of the setting. The values are not parsed yet. */
-  readonly given: ReadonlyMap<string, Given>;
-  /** For example about unknown names. */
+  readonly given: ReadonlyMap<string, GivenValue>;
+  /** Errors in the source itself, such as unknown names. */
   readonly errors: readonly string[];
-  /** For the log. They do not keep the node from starting. */
+  /** Warnings for the log. They do not keep the node from starting. */
   readonly warnings: readonly string[];
 }
 

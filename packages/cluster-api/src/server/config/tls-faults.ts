@@ -1,26 +1,32 @@
 import { X509Certificate } from 'node:crypto';
 import {
-  type Cause,
   type Chain,
   explainChain,
   explainDates,
   explainRefusal,
   explainUsage,
   quoteName,
+  type RefusalCause,
 } from '../certificates/causes.ts';
 import { findChain, isRoot, isSignedBy, readCertificates } from '../certificates/chain.ts';
 import { tryHandshake } from '../certificates/trial-handshake.ts';
 import { type Certificate, PORT_NAMES, type PortName, type TlsConfig } from './tls.ts';
 
 /** A reason for which peers or clients would refuse a certificate. `text` begins with the setting. */
-export interface TlsFault extends Cause {
-  /** Null: a fault of `tls_ca` alone. */
+export interface TlsFault extends RefusalCause {
+  /** The port whose certificate has the fault. Null: the fault is in `tls_ca` alone. */
   readonly port: PortName | null;
-  /** The links that need the certificate and can't open. One direction is enough if the peer's certificate is right. */
+  /**
+   * Which links between nodes can't open because of the fault. With `oneDirection`, two nodes still work together if
+   * the peer's certificate is correct.
+   */
   readonly brokenLinks: 'none' | 'oneDirection' | 'all';
 }
 
-/** Verifies the certificates of all ports with TLS. `running` is the configuration that `tls` should replace. */
+/**
+ * Verifies the certificates of all ports that use TLS. During a reload, `running` is the configuration that `tls`
+ * should replace.
+ */
 export async function findTlsFaults(tls: TlsConfig, running: TlsConfig = tls): Promise<TlsFault[]> {
   const ca = tls.ca ?? '';
   const faults = verifyAuthorities(ca);
@@ -39,13 +45,13 @@ export async function findTlsFaults(tls: TlsConfig, running: TlsConfig = tls): P
   return faults;
 }
 
-/** Several ports can share a certificate. This names each fault once. */
+/** Returns the text of each fault once, although several ports may share a certificate. */
 export function describeFaults(faults: readonly TlsFault[]): string[] {
   return [...new Set(faults.map(({ text }) => text))];
 }
 
-interface Verdict {
-  readonly causes: readonly Cause[];
+interface CertificateResult {
+  readonly causes: readonly RefusalCause[];
   readonly broken: TlsFault['brokenLinks'];
 }
 
@@ -59,7 +65,7 @@ function verifyAuthorities(ca: string): TlsFault[] {
       'damaged',
       `certificate ${certificates.length + 1} in the file is damaged or incomplete; copy the file again`,
     );
-  // OpenSSL's own format can mark any certificate as an end of chains.
+  // OpenSSL's TRUSTED CERTIFICATE format can make any certificate a trust anchor, not only a root.
   if (ca === '' || certificates.some(isRoot) || ca.includes('BEGIN TRUSTED')) return [];
   return fault(
     'no root',
@@ -67,8 +73,11 @@ function verifyAuthorities(ca: string): TlsFault[] {
   );
 }
 
-/** Assumes that the peers have the same `tls_ca`. */
-async function verifyForPeers({ cert, key }: Certificate, ca: string): Promise<Verdict> {
+/**
+ * Verifies the certificate of the cluster port as a server and as a client. Assumes that the peers have the same
+ * `tls_ca`.
+ */
+async function verifyForPeers({ cert, key }: Certificate, ca: string): Promise<CertificateResult> {
   const { server, client } = await tryHandshake({ cert, key, ca });
   const refusal = server ?? client;
   if (refusal === null) return { causes: [], broken: 'none' };
@@ -87,11 +96,14 @@ async function verifyForPeers({ cert, key }: Certificate, ca: string): Promise<V
   };
 }
 
-/** Clients may trust other authorities than `tls_ca`, so the chain need not lead there. */
+/**
+ * Verifies the certificate of the manage or the metadata port. Clients may trust other authorities than those in
+ * `tls_ca`, so the chain need not end there. `before` is the certificate that this one replaces.
+ */
 async function verifyForClients(
   { cert, key }: Certificate,
   { ca, before }: { readonly ca: string; readonly before: Certificate },
-): Promise<Verdict> {
+): Promise<CertificateResult> {
   const [leaf, ...others] = chainIn(cert);
   const issuer = [...others, ...readCertificates(ca).certificates].find((other) => isSignedBy(leaf, other));
   const chain = issuer !== undefined && !isRoot(issuer) ? [leaf, issuer] : [leaf];

@@ -5,14 +5,14 @@ import { reasonOf } from '../../common/process/reason.ts';
 import { quoteName } from '../certificates/causes.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
 import { describeOpenFile } from './secrets.ts';
-import type { Check } from './settings-check.ts';
+import type { SettingsCheck } from './settings-check.ts';
 
 export const PORT_NAMES = ['metadata', 'manage', 'cluster'] as const;
 export type PortName = (typeof PORT_NAMES)[number];
 
 /**
- * `off`: a port accepts no TLS. `only`: it accepts only TLS. `both`: it accepts connections with and without TLS. `links`,
- * only for the cluster port: nodes must use TLS, other clients can.
+ * `off`: a port accepts no TLS. `only`: it accepts only TLS. `both`: it accepts connections with and without TLS.
+ * `links`, only for the cluster port: nodes must use TLS, other clients can.
  */
 export type TlsMode = 'off' | 'both' | 'links' | 'only';
 
@@ -20,9 +20,9 @@ export type TlsMode = 'off' | 'both' | 'links' | 'only';
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
-  /** When the first certificate of its chain to `tls_ca` expires, in ms since 1970. */
+  /** The earliest expiry of any certificate in the chain up to `tls_ca`, in ms since 1970. */
   readonly expiresAt: number;
-  /** The name of that certificate if it is an authority, for messages. */
+  /** The name of the certificate that expires first, if that is an authority. For messages. */
   readonly expiringAuthority?: string;
   /** The setting that names its file, for messages. */
   readonly setting: string;
@@ -36,7 +36,7 @@ export interface PortTls {
 
 export interface TlsConfig {
   readonly ports: Readonly<Record<PortName, PortTls>>;
-  /** The certificates of the authorities that sign those of the nodes, as a PEM text. */
+  /** The content of `tls_ca` as a PEM text: the authorities that sign the certificates of nodes and clients. */
   readonly ca: string | null;
 }
 
@@ -52,7 +52,7 @@ export const TLS_FILES = [...Object.values(OWN_FILES).flat(), 'tls_ca'] as const
 type FileSetting = (typeof TLS_FILES)[number];
 
 /** Reads and checks the certificates, and determines the mode of each port. */
-export function readTls(check: Check, hasClusterToken: boolean): TlsConfig {
+export function readTls(check: SettingsCheck, hasClusterToken: boolean): TlsConfig {
   const { settings, named, fail, warn } = check;
   const ca = readAuthorities(check);
   const shared = readCertificate(check, OWN_FILES.cluster, ca);
@@ -101,7 +101,10 @@ export function describeExpiry({ ports }: Pick<TlsConfig, 'ports'>, now = Date.n
   });
 }
 
-/** Repeats these warnings once a day: nobody reads the log of a start that was months ago. Returns a function that stops this. */
+/**
+ * Repeats the warnings of `describeExpiry` once a day, because nobody reads the log of a start that was months ago.
+ * Returns a function that stops the timer.
+ */
 export function warnOfExpiryDaily(tls: () => TlsConfig, warn: (message: string) => void): () => void {
   const timer = setInterval(() => {
     for (const message of describeExpiry(tls())) warn(message);
@@ -111,7 +114,7 @@ export function warnOfExpiryDaily(tls: () => TlsConfig, warn: (message: string) 
 }
 
 function readCertificate(
-  check: Check,
+  check: SettingsCheck,
   [certName, keyName]: readonly [FileSetting, FileSetting],
   ca: string | null,
 ): Certificate | null {
@@ -153,8 +156,8 @@ function readExpiry(
 }
 
 /**
- * TLS refuses more than `X509Certificate` does: a chain of which only a part is written yet, and weak keys. Without this check,
- * such a file would end a running node that loads it.
+ * Returns why TLS can't load the certificate and its key, or null. TLS refuses more than `X509Certificate` does: a
+ * partly written chain, and weak keys. Without this check, such a file would crash a running node that reloads it.
  */
 function findTlsProblem(own: Pick<Certificate, 'cert' | 'key'>): string | null {
   try {
@@ -165,15 +168,15 @@ function findTlsProblem(own: Pick<Certificate, 'cert' | 'key'>): string | null {
   }
 }
 
-function readAuthorities(check: Check): string | null {
+function readAuthorities(check: SettingsCheck): string | null {
   const file = check.settings.tls_ca;
   return file === null
     ? null
     : (readPem(check, 'tls_ca', file, (pem) => new X509Certificate(pem))?.pem ?? null);
 }
 
-/** Other nodes refuse a certificate without the id of this node. */
-function checkNodeName({ settings, named, fail }: Check, { cert }: Certificate): void {
+/** Checks that the certificate names this node. Other nodes would refuse it otherwise. */
+function checkNodeName({ settings, named, fail }: SettingsCheck, { cert }: Certificate): void {
   const expected = nodeUri(settings.id);
   const uris = urisOf(new X509Certificate(cert).subjectAltName ?? '');
   if (uris.includes(expected)) return;
@@ -184,7 +187,7 @@ function checkNodeName({ settings, named, fail }: Check, { cert }: Certificate):
 }
 
 function readPem<T>(
-  { named, fail }: Check,
+  { named, fail }: SettingsCheck,
   name: FileSetting,
   file: string,
   parse: (pem: string) => T,

@@ -6,8 +6,9 @@ import type { NodeConfig } from './node-config.ts';
 import { describeFaults, findTlsFaults, type TlsFault } from './tls-faults.ts';
 
 /**
- * Adds the faults of the certificates to the outcome of `loadConfig`. `--check` fails for each one that breaks links. A start
- * fails only if the node would be useless: with data or without peers, it can serve until the files are corrected.
+ * Adds the faults of the certificates to the outcome of `loadConfig`. `--check` fails for each fault that breaks links.
+ * A real start fails only if the node would be useless: a node that has data, or needs no peers, can serve until the
+ * files are corrected.
  */
 export async function verifyStart(outcome: ConfigOutcome): Promise<ConfigOutcome> {
   if (outcome.type === 'exit') return outcome;

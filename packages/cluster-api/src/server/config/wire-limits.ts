@@ -2,7 +2,7 @@
 export const MAX_BODY_BYTES = 64 * 1024 * 1024;
 /** A command can be larger than its request: many short names below a long path repeat that path. */
 const ENTRY_BYTES_PER_BODY_BYTE = 2;
-/** For the fields of a peer message around one entry. */
+/** Allowance for the fields of the peer message that carries one entry. */
 const FRAME_OVERHEAD_BYTES = 64 * 1024;
 
 /** Maximum size of the command in a log entry. */
@@ -11,7 +11,7 @@ export function entryBytesLimit({ limits }: { readonly limits: { readonly maxBod
 }
 
 /**
- * Maximum size of a frame from a peer. It does not depend on settings: a node with a small `max_body_size` must still accept
- * entries from a node with a larger one.
+ * Maximum size of a frame from a peer. It does not depend on settings: a node with a small `max_body_size` must still
+ * accept entries from a node with a larger one.
  */
 export const MAX_FRAME_BYTES = MAX_BODY_BYTES * ENTRY_BYTES_PER_BODY_BYTE + FRAME_OVERHEAD_BYTES;

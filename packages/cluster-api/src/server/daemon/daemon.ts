@@ -20,31 +20,41 @@ import { type BoundPorts, NodePorts } from './node-ports.ts';
 const CALLS_GRACE_MS = 2_000;
 /** How long a stopping node lets clients of the cluster port read their answers. */
 const STOP_GRACE_MS = 5_000;
-/** A peer may refuse the new credentials, so a reload does not wait longer for its links. */
+/**
+ * Maximum time that a reload waits for the links to be renewed. A peer may refuse the new credentials, so they may
+ * never be.
+ */
 const RENEWAL_WAIT_MS = 2_000;
 const RENEWAL_CHECK_MS = 10;
+/** Delay between catching up and loading the code of the cluster port's routes. */
 const LOAD_DELAY_MS = 500;
 
 export interface DaemonOptions {
   readonly config: NodeConfig;
   readonly logger: Logger;
-  /** The node cannot continue: the process must end with this reason. */
+  /** Called when the node cannot continue. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;
   /** Aborts a start that waits for free space on the disk. */
   readonly signal?: AbortSignal;
 }
 
-/** The settings that a running node applies anew. */
+/** The settings that can change without a restart. */
 export type ReloadedConfig = Reloaded & Pick<NodeConfig, 'clusterTokens'>;
 
-/** A running node: starts its parts and its ports in order, and stops them in order. */
+/**
+ * A running node: starts its parts and its ports in order, and stops them in order.
+ *
+ * It lives in the consensus thread, which runs Raft, writes both databases and serves the cluster port. A second
+ * thread, the HTTP thread, serves the metadata and the manage port. It reads `state.db` by itself, so many reads never
+ * delay a heartbeat.
+ */
 export class Daemon {
   readonly #config: NodeConfig;
   readonly #credentials: ClusterCredentials;
   readonly #parts: NodeParts;
   readonly #ports: NodePorts;
 
-  /** Rejects when any part of the node can't start; then everything is closed again. */
+  /** Starts a node. Rejects when any part can't start; then everything is closed again. */
   static async start(given: DaemonOptions): Promise<Daemon> {
     const options = {
       signal: new AbortController().signal,
@@ -86,6 +96,7 @@ export class Daemon {
     this.#ports = node.ports;
   }
 
+  /** The port numbers in use. They differ from the settings where a setting has port 0. */
   get ports(): BoundPorts {
     return this.#ports.bound;
   }
@@ -118,7 +129,10 @@ export class Daemon {
     parts.self.start();
   }
 
-  /** Loading this code blocks the consensus thread, so the writes that have waited for the start go first. */
+  /**
+   * Loads the routes of the cluster port after a delay. Loading blocks the consensus thread, so the writes that have
+   * waited for the start go first.
+   */
   async #loadClusterApi(): Promise<void> {
     const { node, clusterApi } = this.#parts;
     await setTimeout(LOAD_DELAY_MS, undefined, { ref: false });
@@ -158,7 +172,10 @@ export class Daemon {
     this.#ports.reload(settings, this.#credentials);
   }
 
-  /** Resolves when the links use the reloaded credentials, so that the next step of a rotation cuts none. */
+  /**
+   * Resolves when all links use the reloaded tokens and certificates, or after two seconds. The next step of a rotation
+   * then closes no link.
+   */
   async linksRenewed(): Promise<void> {
     const deadline = performance.now() + RENEWAL_WAIT_MS;
     while (this.#parts.transport.hasOutdatedLinks() && performance.now() < deadline)
@@ -166,8 +183,8 @@ export class Daemon {
   }
 
   /**
-   * Hands over leadership, then serves for the drain time, while `/ready` fails and clients are told to leave. Then answers
-   * all open requests, waits included, and closes the ports and the databases.
+   * Hands over leadership, then serves for the drain time, while `/ready` fails and clients are told to leave. Then
+   * answers all open requests, waits included, and closes the ports. The databases close last.
    */
   async stop(): Promise<void> {
     const parts = this.#parts;
@@ -216,7 +233,7 @@ function createParts(
   const store = Store.open(config.dataDir, { cacheBytes: cacheSizes(config.limits).writerBytes });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
-    const handlers = { signToken: http.signToken.bind(http), survey: http.survey.bind(http) };
+    const handlers = { signToken: http.signToken.bind(http), answerPeerQuery: http.survey.bind(http) };
     return new NodeParts({ ...options, store, advertise, http: handlers });
   } catch (error) {
     store.close();

@@ -11,7 +11,10 @@ interface TickedParts {
   readonly ownMembership: Pick<OwnMembership, 'start' | 'tick' | 'leaveIfAsked'> | null;
 }
 
-/** Looks after the invited learners, or after this node's membership as one. */
+/**
+ * Runs the periodic work for invited learners. A trusted node updates the voter list and removes absent learners. An
+ * invited learner saves its voter list and its refusal.
+ */
 export class LearnerTicker {
   readonly #parts: TickedParts;
   #timer: NodeJS.Timeout | null = null;
@@ -32,6 +35,7 @@ export class LearnerTicker {
     }, TICK_MS);
   }
 
+  /** Stops the timer. An invited learner with `leave_on_stop` then leaves the cluster. */
   async stop(): Promise<void> {
     if (this.#timer) clearInterval(this.#timer);
     await this.#parts.ownMembership?.leaveIfAsked();

@@ -48,8 +48,9 @@ export interface NodePartsOptions {
   /** `HOST:PORT` at which the other nodes reach this one. */
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
-  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'survey'>>;
-  /** The node cannot continue: the process must end with this reason. */
+  /** The requests of peers that the HTTP thread answers. */
+  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
+  /** Called when the node cannot continue. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;
 }
 
@@ -82,11 +83,13 @@ export class NodeParts {
   readonly #gate: PeerGate;
   readonly #levels: SupportedLevels;
   readonly #key: KeyPair | null;
-  readonly #rosters: Rosters;
+  readonly #voterLists: Rosters;
   readonly #replicated: Replicated;
   readonly #features: FeatureLevels;
 
-  /** Creates the parts in order of dependency. A part that needs a later one gets a function that returns it, or `this`. */
+  /**
+   * Creates the parts in order of dependency. A part that needs a later one gets a function that returns it, or `this`.
+   */
   constructor(options: NodePartsOptions) {
     const { config, logger, store } = options;
     this.#options = options;
@@ -101,9 +104,9 @@ export class NodeParts {
     this.#gate = new PeerGate(this, { levels: this.#levels, key: this.#key, http: options.http });
     this.quarantine = new Quarantine(this, { ...options, dataDir: config.dataDir });
     this.state = StateDatabase.open(store.stateFile);
-    this.#rosters = new Rosters(this.state, () => store.state.version);
+    this.#voterLists = new Rosters(this.state, () => store.state.version);
     this.#replicated = {
-      read: (look) => this.state.read(look),
+      read: (reader) => this.state.read(reader),
       membership: () => store.state.membership,
       applied: () => store.state.applied,
       now: () => this.clocks.now() ?? Date.now(),
@@ -160,7 +163,7 @@ export class NodeParts {
     return new InvitedLearners({
       node: this.node,
       state: this.#replicated,
-      rosters: this.#rosters,
+      rosters: this.#voterLists,
       key: this.#key,
       identity: () => this.#gate.identity(),
       keyOf: (member) => this.transport.linkedPeer(member)?.key,
@@ -183,7 +186,7 @@ export class NodeParts {
       dataDir: config.dataDir,
       node: this.node,
       state: this.#replicated,
-      rosters: this.#rosters,
+      rosters: this.#voterLists,
       handlers: { ...this.#gate.handlers(), status: () => this.clusterApi.statusText() },
       clusterId: () => this.self.current.cluster,
       onEvent: (event) => this.#gate.note(event),
@@ -354,10 +357,10 @@ export class NodeParts {
       disk: this.reserve,
       diskReports: this.diskWatch.reports,
       syncProbe: this.syncProbe,
-      strays: this.#gate.strays,
+      strays: this.#gate.otherClusterNodes,
       learners: this.learners,
       replicated: this.#replicated,
-      rosters: this.#rosters,
+      rosters: this.#voterLists,
       tickMs: this.#options.config.heartbeatIntervalMs,
       security: this.#options.credentials,
     });

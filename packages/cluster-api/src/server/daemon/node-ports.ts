@@ -19,7 +19,7 @@ export interface ClusterHandlers {
 
 /** The port numbers in use. They differ from the settings where a setting has port 0. */
 export interface BoundPorts extends HttpPorts {
-  /** 0 on an invited learner, which has none. */
+  /** 0 on an invited learner, which has no cluster port. */
   readonly cluster: number;
 }
 
@@ -87,7 +87,7 @@ export class NodePorts {
     this.bound = bound;
   }
 
-  /** Applies what can change while the node runs: certificates, the manage token and the log level. */
+  /** Applies the settings that can change while the node runs: certificates, tokens and the log level. */
   reload(settings: Reloaded, credentials: ClusterCredentials): void {
     this.#cluster?.reload(credentials.server);
     this.http.reload(settings);
@@ -97,7 +97,7 @@ export class NodePorts {
     this.#handlers = handlers;
   }
 
-  /** Goes on serving, but closes each connection after its next answer. */
+  /** Keeps serving, but closes each connection after its next answer. */
   drain(): void {
     this.http.drain();
     this.#cluster?.drain();

@@ -19,7 +19,7 @@ import { Strays } from '../peers/strays.ts';
 import type { PeerHandlers, PeerTransport } from '../peers/transport.ts';
 import type { Quarantine } from './quarantine.ts';
 
-interface ReachedParts {
+interface PeerGateParts {
   readonly self: OwnIdentity;
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
@@ -36,19 +36,27 @@ interface ReachedParts {
 
 interface PeerGateOptions {
   readonly levels: SupportedLevels;
+  /**
+   * The key by which invited learners know this node. Null on an invited learner, or if a full disk kept it from being
+   * saved.
+   */
   readonly key: KeyPair | null;
-  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'survey'>>;
+  /** The requests of peers that the HTTP thread answers. */
+  readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
 }
 
-/** This node as its peers meet it: says who it is, admits them, and passes what they send to its parts. */
+/**
+ * Connects the peer transport to the parts of this node. It supplies the node's identity for handshakes, admits or
+ * refuses peers, and passes each frame to the part that handles it.
+ */
 export class PeerGate {
-  readonly strays = new Strays();
-  readonly #parts: ReachedParts;
+  readonly otherClusterNodes = new Strays();
+  readonly #parts: PeerGateParts;
   readonly #options: PeerGateOptions;
   readonly #run = randomUUID();
 
   /** The members of `parts` need not exist before the transport starts. */
-  constructor(parts: ReachedParts, options: PeerGateOptions) {
+  constructor(parts: PeerGateParts, options: PeerGateOptions) {
     this.#parts = parts;
     this.#options = options;
   }
@@ -102,16 +110,18 @@ export class PeerGate {
       unreachable: (peer) => parts.node.reportUnreachable(peer),
       down: (peer) => {
         const { node, transport } = parts;
-        // A node that has lost other links too may be the one that is cut off. It waits for its election timeout.
+        // Treat the leader as crashed only if this node still reaches a quorum. A node that has lost other links too
+        // may itself be cut off, so it waits for its election timeout.
         if (node.state.leader === peer && reachesQuorum(node.status(), transport)) node.reportDown(peer);
       },
     };
   }
 
+  /** Passes an event of the transport to the metrics, the log, and the list of nodes of other clusters. */
   note(event: PeerEvent): void {
     this.#parts.metrics.peerLinks.inc({ event: event.type });
     this.#parts.peerLog.write(event);
-    this.strays.note(event);
+    this.otherClusterNodes.note(event);
   }
 
   /** Checks the peer, then whether this node's disk has lost something that the peer remembers. */

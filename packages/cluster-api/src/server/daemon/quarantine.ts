@@ -17,13 +17,14 @@ interface StoppedParts {
 interface QuarantineOptions {
   readonly dataDir: string;
   readonly logger: Logger;
-  /** The quarantine can't be recorded: the process must end with this reason. */
+  /** Called if the quarantine can't be recorded on disk. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;
 }
 
 /**
- * For a node whose data can't be trusted, or that of the other nodes. It stops voting, acknowledging and serving, and so
- * does every later process on this data directory. The process stays up to report the reason.
+ * Puts this node into quarantine, when its data differ from a quorum's, or its disk or the disks of other nodes were
+ * rolled back. The node stops voting, acknowledging and serving, and so does every later process on this data
+ * directory. The process stays up to report the reason.
  */
 export class Quarantine {
   readonly #parts: StoppedParts;
@@ -35,7 +36,10 @@ export class Quarantine {
     this.#options = options;
   }
 
-  /** Waits for the end of the current turn: the caller may be inside the consensus loop. Only the first reason counts. */
+  /**
+   * Enters the quarantine after the current turn of the event loop, because the caller may be inside the consensus
+   * loop. Only the first reason counts.
+   */
   enterSoon(message: string): void {
     setImmediate(() => {
       if (this.#parts.node.state.quarantine === null) this.#enter(message);

@@ -3,12 +3,18 @@ import { z } from 'zod';
 import { KEY } from './key-pair.ts';
 import { ROSTER } from './voter-list.ts';
 
+// An invitation is the secret string that `metadctl member invite` prints, and with which a learner joins a cluster by
+// itself. Its text is a prefix, JSON in base64url, and a checksum. The cluster stores only the public key that belongs
+// to its secret.
+
+// `secret` is the private key of the invitation. `roster` is the voter list at the time when the invitation was made.
+// Both member names are part of the text, so they must not change.
 const INVITATION = z.object({ secret: KEY, roster: ROSTER });
 
-/** What a learner needs to find the cluster, to verify it, and to be admitted. */
+/** Everything that a learner needs to find the cluster, to verify it, and to be admitted. */
 export type Invitation = z.output<typeof INVITATION>;
 
-/** By it people and secret scanners recognise an invitation. */
+/** Lets people and secret scanners recognise an invitation. */
 const PREFIX = 'metad_invitation_';
 const WORD = new RegExp(`${PREFIX}[\\w-]+`, 'g');
 const CHECKSUM_CHARS = 8;
@@ -20,8 +26,8 @@ export function formatInvitation(invitation: Invitation): string {
 }
 
 /**
- * Ignores white space, which editors and mails add, and what else `metadctl member invite` prints. Returns what is wrong with
- * any other text, without quoting it.
+ * Parses an invitation. Ignores white space, which editors and mail programs add, and the other output of `metadctl
+ * member invite`. For any other text it returns an error message, which never quotes the text.
  */
 export function parseInvitation(given: string): Invitation | string {
   const joined = given.replace(/\s/g, '');
@@ -37,7 +43,7 @@ export function parseInvitation(given: string): Invitation | string {
   }
 }
 
-/** Null unless the text is one whole invitation. */
+/** Returns the base64url part, or null unless the text is exactly one invitation with a correct checksum. */
 function bodyOf(text: string): string | null {
   const body = text.slice(PREFIX.length, -CHECKSUM_CHARS);
   return text.startsWith(PREFIX) && text.endsWith(checksumOf(body)) ? body : null;

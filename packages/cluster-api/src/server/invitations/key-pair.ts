@@ -13,14 +13,25 @@ import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { writeDurably } from '../../common/files/text-file.ts';
 
+// Voters and invited learners authenticate each other with Ed25519 keys. The replicated state has only the public keys.
+//
+// - A voter's private key is the file `node-key` in its data directory. Its public key is in the voter list.
+// - A learner's private key is the file `learner-key`. Its public key is the `instance` of its membership record.
+// - An invitation's private key is in the text that the operator gets. Its public key is in the stored invitation.
+//
+// No key depends on the certificate authority or the cluster token, so rotating those affects no learner.
+
 /** A public key or a secret: 32 bytes in base64url. */
 export const KEY = z.string().regex(/^[\w-]{43}$/);
 export const SIGNATURE = z.string().regex(/^[\w-]{86}$/);
 
-/** What is signed. The first word names the purpose, so a signature is of no use for another. */
+/**
+ * The content of a signature. The first word names the purpose, so that a signature can't be reused for another
+ * purpose. Other releases verify the same bytes, so existing statements must not change.
+ */
 export type Statement = readonly [purpose: string, ...fields: unknown[]];
 
-/** RFC 8410, section 7: an Ed25519 key in PKCS #8 is this, followed by the secret. */
+/** An Ed25519 private key in PKCS #8 consists of these bytes, followed by the secret (RFC 8410, section 7). */
 const PKCS8_START = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** An Ed25519 key of a node or an invitation. */
@@ -34,7 +45,7 @@ export class KeyPair {
     this.publicKey = createPublicKey(this.#privateKey).export({ format: 'jwk' }).x ?? '';
   }
 
-  /** Reads the key in a file, which it makes if there is none. Throws a StoreError. */
+  /** Reads the key from a file. Creates the file with a new key if it is missing. Throws a StoreError. */
   static inFile(file: string): KeyPair {
     const secret = namingFile(file, () => {
       if (!existsSync(file)) writeDurably(file, `${newSecret()}\n`);
@@ -53,7 +64,7 @@ export function newSecret(): string {
   return randomBytes(32).toString('base64url');
 }
 
-/** `publicKey` must match {@link KEY}. */
+/** Verifies a signature. `publicKey` must match {@link KEY}. */
 export function isSigned(statement: Statement, publicKey: string, signature: string): boolean {
   const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: publicKey }, format: 'jwk' });
   return verify(null, bytesOf(statement), key, Buffer.from(signature, 'base64url'));
@@ -65,7 +76,11 @@ function bytesOf(statement: Statement): Buffer {
 
 const FIRST_LEARNER_ID = 100_000_000;
 
-/** Nine digits that follow from the key. So a learner needs nobody to give it an id, and can't choose that of another. */
+/**
+ * Derives the nine-digit node id of an invited learner from its key. The learner saves its key before it dials, so it
+ * knows its id from the start, and a repeated join finds its own record. Nobody has to assign an id, and a learner
+ * can't pass as another one.
+ */
 export function learnerIdOf(publicKey: string): NodeId {
   return nodeId(
     FIRST_LEARNER_ID + (hash('sha256', publicKey, 'buffer').readUIntBE(0, 6) % (9 * FIRST_LEARNER_ID)),

@@ -2,6 +2,13 @@ import { nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from './key-pair.ts';
 
+// The voter list tells an invited learner which voters to dial and to trust, with their addresses and public keys. Each
+// list has a serial, and is signed by a voter of the list before it. An invitation contains the list of its time. From
+// there the learner follows the chain of signatures, and saves the last list that it has reached. So its trust outlasts
+// the replacement of all voters, and a voter that it knows as removed can't come back with an old list.
+//
+// Stored and transmitted data call a voter list a "roster".
+
 export const ROSTER = z.object({
   cluster: z.string().max(128),
   serial: z.int().min(1),
@@ -11,14 +18,17 @@ export const ROSTER = z.object({
 /** The voters that an invited learner dials and trusts. */
 export type Roster = z.output<typeof ROSTER>;
 
-export const SIGNED_ROSTER = ROSTER.extend({ signer: KEY, signature: SIGNATURE });
-export type SignedRoster = z.output<typeof SIGNED_ROSTER>;
+export const SIGNED_VOTER_LIST = ROSTER.extend({ signer: KEY, signature: SIGNATURE });
+export type SignedRoster = z.output<typeof SIGNED_VOTER_LIST>;
 
-export function signRoster(roster: Roster, key: KeyPair): SignedRoster {
-  return { ...roster, signer: key.publicKey, signature: key.sign(statementOf(roster)) };
+export function signRoster(list: Roster, key: KeyPair): SignedRoster {
+  return { ...list, signer: key.publicKey, signature: key.sign(statementOf(list)) };
 }
 
-/** Returns the last roster to which signatures lead from a trusted one. */
+/**
+ * Follows the chain of signatures from a trusted list through the offered lists, oldest first. Skips each list that
+ * does not continue the chain. Returns the last list that is reached.
+ */
 export function followRosters(trusted: Roster, offered: readonly SignedRoster[]): Roster {
   return offered.reduce((last: Roster, { signer, signature, ...next }) => {
     const isNext = next.cluster === last.cluster && next.serial > last.serial && hasKey(last, signer);
@@ -31,5 +41,6 @@ export function hasKey({ voters }: Pick<Roster, 'voters'>, publicKey: string | u
 }
 
 function statementOf({ cluster, serial, voters }: Roster): Statement {
+  // 'roster' is part of the signed bytes. With another word, all existing signatures would be invalid.
   return ['roster', cluster, serial, voters.map(({ id, addr, key }) => [id, addr, key])];
 }

@@ -2,6 +2,9 @@ import http, { type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { connect, type Ways } from '../tls/connect.ts';
 
+// A small HTTP client for a node's cluster port, used for joining, for asking a member for its status, and by metadctl.
+// Unlike `fetch`, it can use a pre-shared key, and try several ways to connect.
+
 /** No answer began within `headersTimeoutMs`. */
 export class HeadersTimeoutError extends Error {}
 
@@ -16,7 +19,7 @@ export interface RequestOptions {
   /** Maximum pause within the answer. */
   readonly silenceTimeoutMs: number;
   readonly signal: AbortSignal;
-  /** The ways to connect, in order; see `connect`. Default: without TLS. */
+  /** The TLS settings to try, in order; see `connect`. Default: a plain connection. */
   readonly ways?: Ways;
 }
 
@@ -49,7 +52,7 @@ export async function sendRequest(url: URL, options: RequestOptions): Promise<In
   }
 }
 
-/** Rejects with the reason of the signal if that is aborted first. */
+/** Connects to the host of the URL. If the signal is aborted first, rejects with its reason. */
 function openConnection({ hostname, port }: URL, ways: Ways, signal: AbortSignal): Promise<Socket> {
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
   return new Promise((resolve, reject) => {

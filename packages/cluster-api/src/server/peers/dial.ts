@@ -24,6 +24,7 @@ export type DialOutcome =
       readonly protocol: number;
       readonly proof: LinkProof;
     }
+  /** The node was asked only for its identity, and has sent it. */
   | { readonly type: 'identified'; readonly peer: PeerIdentity }
   /** A node answered and refused this one. */
   | RefusedPeer
@@ -38,19 +39,22 @@ export interface DialOptions {
   readonly protocols: ProtocolRange;
   /** The cluster token, or null: neither end has to prove one. */
   readonly token: string | null;
-  /** Plain, unless given. */
+  /** The TLS settings to try, in order; see `connect`. Default: a plain connection. */
   readonly ways?: Ways;
-  /** For the whole exchange. */
+  /** Time limit for the whole exchange. */
   readonly timeoutMs: number;
 }
 
 /**
- * Sends an HTTP Upgrade request. With a token it first asks for a challenge, over a connection of its own. Calls
- * `settle` once, later, unless the returned function is called before. That function closes everything that is open.
+ * Runs the dialling end of the handshake (handshake/handshake.ts): sends an HTTP Upgrade request, and reads the answer.
+ * With a token, it first asks for a challenge on a separate connection.
+ *
+ * Calls `settle` once and asynchronously. The returned function cancels the dial and closes its connection; `settle` is
+ * not called after that.
  */
 export function dial(options: DialOptions, settle: (outcome: DialOutcome) => void): () => void {
   const { timeoutMs } = options;
-  /** Closes what is open. */
+  /** Closes the connection or the request of the current step. */
   let close = (): void => undefined;
   const timer = setTimeout(() => finish(failed(`no answer within ${timeoutMs} ms`)), timeoutMs);
   let isOpen = true;

@@ -12,9 +12,9 @@ export class PeerDialer {
   readonly #limits: Pick<PeerLimits, 'redialMinMs' | 'redialMaxMs'>;
   readonly #random: () => number;
   #state: DialerState = { type: 'idle' };
-  /** The pause doubles this many times. */
+  /** Number of recent failures. The pause before the next dial doubles for each one. */
   #failures = 0;
-  /** Links in a row that were closed at once. */
+  /** Number of consecutive links that were closed soon after they had opened. */
   #shortLinks = 0;
 
   constructor(options: {
@@ -33,7 +33,10 @@ export class PeerDialer {
     if (this.#state.type === 'idle') this.#dial();
   }
 
-  /** Dials now: the peer has just connected, so it can be reached. */
+  /**
+   * Ends the pause between two dials. Call it when a dial is likely to succeed, for example because the peer has just
+   * connected.
+   */
   wake(): void {
     if (this.#state.type !== 'waiting') return;
     clearTimeout(this.#state.timer);
@@ -46,8 +49,12 @@ export class PeerDialer {
   }
 
   /**
-   * The link is closed. One that was closed at once counts as a failure, or two nodes could open and close links in a
-   * loop. Failed dials before it no longer count: the next dial shows whether the peer has crashed.
+   * Reports that the link is closed, and schedules the next dial. A short-lived link counts as a failure; otherwise two
+   * nodes could open and close links in a tight loop. Failed dials before the link no longer count, because the next
+   * dial must soon show whether the peer has crashed.
+   *
+   * Even after a stable link there is a short pause. If all links of this node have failed, that shows before the dial
+   * does.
    */
   linkLost(wasStable: boolean): void {
     if (this.#state.type !== 'linked') return;

@@ -21,7 +21,7 @@ export type PeerEvent =
       readonly direction: LinkDirection;
       readonly reason: string;
     }
-  /** The token or the certificate of an open link no longer counts. `linkClosed` follows. */
+  /** The token or the certificate of an open link is no longer trusted. `linkClosed` follows. */
   | {
       readonly type: 'linkDistrusted';
       readonly node: NodeId;
@@ -42,7 +42,7 @@ export type PeerEvent =
   | { readonly type: 'dialFailed'; readonly node: NodeId; readonly remote: string; readonly reason: string }
   /** The peer sent an invalid frame. Its connection is closed. */
   | { readonly type: 'frameRejected'; readonly node: NodeId; readonly reason: string }
-  /** Raft repeats such messages. */
+  /** Raft messages could not be sent. Raft tolerates that, and sends them again. */
   | {
       readonly type: 'messagesDropped';
       readonly node: NodeId;
@@ -54,7 +54,10 @@ export type PeerEvent =
 const MAX_REMEMBERED = 256;
 type Problem = Extract<PeerEvent, { type: 'linkRefused' | 'dialFailed' | 'frameRejected' }>;
 
-/** In the log, `node` is the node that writes the line. */
+/**
+ * Returns the fields of a log line. `node` is logged as `peer`, because in the log `node` is the node that writes the
+ * line.
+ */
 function fieldsOf({ node, ...others }: PeerEvent): object {
   return { peer: node, ...others };
 }
@@ -111,7 +114,10 @@ export class PeerEventLog {
     this.#logger[known ? 'info' : 'debug'](fieldsOf(event), `connected with node ${event.node}`);
   }
 
-  /** A problem that was left out is logged the next time. */
+  /**
+   * Logs a problem as a warning, unless it is a repetition. A problem that the rate limit drops is not remembered, so
+   * it is logged the next time.
+   */
   #logProblem(key: string, event: Problem, message: string): void {
     if (this.#logged.get(key) === event.reason) {
       this.#logger.debug(fieldsOf(event), message);
@@ -122,7 +128,7 @@ export class PeerEventLog {
     this.#logged.set(key, event.reason);
   }
 
-  /** Returns false if the line exceeds the limit of this minute. */
+  /** Logs a warning. Returns false if the rate limit has dropped it. */
   #warn(event: Problem, message: string): boolean {
     // Dials of this node have a limit of their own, so that other nodes can't use it up.
     const kind = event.type === 'linkRefused' ? `${event.type} ${event.direction}` : event.type;

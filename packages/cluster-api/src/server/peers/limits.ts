@@ -2,7 +2,7 @@
 export interface PeerLimits {
   /** Maximum size of a frame, without its length prefix. */
   readonly maxFrameBytes: number;
-  /** A lower limit for the frames of the other end. */
+  /** Maximum size of a frame from the other end, if that is less than `maxFrameBytes`. */
   readonly maxReceivedFrameBytes?: number;
   /**
    * Maximum size of the data that waits to be sent on one connection. Beyond it messages are dropped and calls
@@ -20,7 +20,7 @@ export interface PeerLimits {
   /** Interval between pings. */
   readonly pingIntervalMs: number;
   /** Number of ping intervals without data from the peer after which its connection is closed. */
-  readonly maxSilentIntervals: number;
+  readonly maxUnresponsiveIntervals: number;
   /**
    * How long links stay open to a node that was removed from the membership. It may still need an answer or the entry
    * that removes it.
@@ -40,7 +40,7 @@ export const DEFAULT_PEER_LIMITS: PeerLimits = {
   redialMinMs: 50,
   redialMaxMs: 2000,
   pingIntervalMs: 2000,
-  maxSilentIntervals: 3,
+  maxUnresponsiveIntervals: 3,
   unlistedLingerMs: 2000,
   retireTimeoutMs: 60_000,
   closeTimeoutMs: 1000,

@@ -10,8 +10,8 @@ import type { DigestMark } from './wire/frame.ts';
 import { silent } from './wire/peer-query-call.ts';
 import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
-/** The links that invited learners open with this node. */
-export interface LearnerPort {
+/** The transport's view of the links that invited learners open with this node. `LearnerLinks` implements it. */
+export interface LearnerAcceptor {
   start(): void;
   stop(): void;
   /** Takes an Upgrade request of the cluster port. Returns false if it is not a learner's. Never throws. */
@@ -20,10 +20,13 @@ export interface LearnerPort {
   sendDigests(marks: readonly DigestMark[]): void;
 }
 
-/** The part of a transport that sends to one node, over whichever link is open. */
+/**
+ * The base class of both transports, that of a trusted node and that of an invited learner. It sends messages and calls
+ * to a node over whichever link is open, and supplies the outcome if there is no link.
+ */
 export abstract class LinkRouting {
   protected abstract linkTo(node: NodeId): PeerLink | null;
-  /** Messages for this node were dropped. */
+  /** Called when messages for `node` were dropped. */
   protected abstract dropped(node: NodeId): void;
 
   send(messages: readonly Message[]): void {
@@ -46,7 +49,8 @@ export abstract class LinkRouting {
 
   survey(to: NodeId, question: string, timeoutMs: number): Promise<SurveyOutcome> {
     return (
-      this.linkTo(to)?.survey(question, timeoutMs) ?? Promise.resolve(silent('there is no connection to it'))
+      this.linkTo(to)?.queryPeer(question, timeoutMs) ??
+      Promise.resolve(silent('there is no connection to it'))
     );
   }
 

@@ -8,8 +8,9 @@ import type { PeerLink } from './link.ts';
 type LinkOutcome = Exclude<DialOutcome, { type: 'identified' }>;
 
 /**
- * Compares links with the tokens and certificates in effect. A link is closed when its credentials are withdrawn, and its
- * open calls are lost. So it is renewed earlier, as soon as one end has new credentials: then a rotation closes none.
+ * Checks open links against the tokens and certificates in effect. A link is closed when its credentials are withdrawn,
+ * and its open calls are then lost. To avoid that, the dialling end renews the link as soon as either end has new
+ * credentials: it opens a new link, and retires the old one after its calls. So a rotation loses no call.
  */
 export class LinkTrust {
   readonly #token: ClusterToken;
@@ -21,15 +22,15 @@ export class LinkTrust {
   }
 
   /** Returns why a link may not stay open, or null. */
-  judge(proof: LinkProof, node: NodeId): string | null {
+  check(proof: LinkProof, node: NodeId): string | null {
     if (!this.#token.accepts(proof.token)) return 'the peer has not proved a current cluster token';
-    return this.#security.judgeLink(proof, node);
+    return this.#security.checkLink(proof, node);
   }
 
-  /** A dial uses the credentials of its beginning. This lets it fail if they were withdrawn meanwhile. */
+  /** Turns a successful dial into a failure if its credentials were withdrawn while it was in progress. */
   confirm(outcome: LinkOutcome): LinkOutcome {
     if (outcome.type !== 'opened') return outcome;
-    const reason = this.judge(outcome.proof, outcome.peer.node);
+    const reason = this.check(outcome.proof, outcome.peer.node);
     if (reason === null) return outcome;
     outcome.socket.destroy();
     return { type: 'failed', reason };
@@ -38,20 +39,27 @@ export class LinkTrust {
   /** Whether this node would use other credentials for the link now. The dialling end chooses the token. */
   isOutdated({ proof, direction }: PeerLink): boolean {
     if (direction === 'dialled' && proof.token !== this.#token.value) return true;
-    return proof.own !== null && proof.own !== this.#security.certificate;
+    return proof.ownCertificate !== null && proof.ownCertificate !== this.#security.certificate;
   }
 
-  /** Only the dialling end can renew a link. It sees a new certificate of the peer on the link that the peer renews. */
+  /**
+   * Whether this node should replace the link that it has dialled. Only the dialling end can renew a link. It learns of
+   * a new certificate of the peer from the link in the other direction, which the peer renews: `announced` is the proof
+   * of that link.
+   */
   needsRenewal(dialled: PeerLink, announced: LinkProof | null): boolean {
-    const newest = announced?.shown?.leaf.fingerprint256;
+    const newest = announced?.presented?.leaf.fingerprint256;
     return (
       this.isOutdated(dialled) ||
-      (newest !== undefined && newest !== dialled.proof.shown?.leaf.fingerprint256)
+      (newest !== undefined && newest !== dialled.proof.presented?.leaf.fingerprint256)
     );
   }
 }
 
-/** Whether a peer may have opened a link to renew an older one. Not every change of a chain is visible at this end. */
+/**
+ * Whether a peer's new link may be the renewal of its older link. That is assumed for each link with a certificate,
+ * because this end can't see every change of the peer's chain.
+ */
 export function mayRenew(newer: LinkProof, older: LinkProof): boolean {
-  return newer.token !== older.token || newer.shown !== null;
+  return newer.token !== older.token || newer.presented !== null;
 }

@@ -27,7 +27,7 @@ import { type TokenOutcome, unsigned } from './wire/token-call.ts';
 
 export type LinkHandlers = Pick<
   PeerHandlers,
-  'receive' | 'call' | 'signToken' | 'status' | 'survey' | 'snapshot' | 'digests' | 'clock' | 'disk'
+  'receive' | 'call' | 'signToken' | 'status' | 'answerPeerQuery' | 'snapshot' | 'digests' | 'clock' | 'disk'
 >;
 
 export interface LinkOptions {
@@ -61,19 +61,19 @@ export class PeerLink {
   readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
   readonly #tokenCalls = new OpenCalls(unsigned);
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
-  readonly #surveys = new OpenCalls(silent);
+  readonly #peerQueries = new OpenCalls(silent);
   readonly #closeSignal = new AbortController();
   /** Number of the peer's calls that are being carried out. */
   #answering = 0;
-  /** The same for its calls for tokens, which must not crowd out its writes. */
+  /** Number of the peer's token calls in progress. They are counted apart, so they can't crowd out its writes. */
   #signing = 0;
-  /** The same for its surveys and its calls for the status. */
-  #telling = 0;
+  /** Number of the peer's status calls and peer queries in progress. */
+  #answeringQueries = 0;
   #closed = false;
   #closeReason: string | null = null;
   #closeTimer: NodeJS.Timeout | null = null;
   #retireTimer: NodeJS.Timeout | null = null;
-  #silentIntervals = 0;
+  #unresponsiveIntervals = 0;
 
   constructor(options: LinkOptions) {
     this.peer = options.peer;
@@ -123,11 +123,11 @@ export class PeerLink {
   }
 
   sendDigests(marks: readonly DigestMark[]): void {
-    this.#sendIfRoom({ type: 'digests', marks });
+    this.#sendOrDrop({ type: 'digests', marks });
   }
 
   sendWritableBytes(bytes: number): void {
-    this.#sendIfRoom({ type: 'disk', writableBytes: bytes });
+    this.#sendOrDrop({ type: 'disk', writableBytes: bytes });
   }
 
   call(call: Call, timeoutMs: number): Promise<CallOutcome> {
@@ -145,7 +145,7 @@ export class PeerLink {
     if (bytes.length - FRAME_HEADER_BYTES > maxFrameBytes) {
       const maxBytes = maxFrameBytes - CALL_OVERHEAD_BYTES;
       this.#calls.settle(id, { type: 'refused', error: { type: 'tooLarge', maxBytes } });
-    } else if (!this.#hasRoom(bytes.length)) {
+    } else if (!this.#hasCapacity(bytes.length)) {
       this.#calls.settle(id, { type: 'refused', error: { type: 'overloaded' } });
     } else {
       this.#socket.write(bytes);
@@ -155,8 +155,8 @@ export class PeerLink {
 
   /** Asks the peer to sign an identity token. */
   signToken(order: TokenOrder, timeoutMs: number): Promise<TokenOutcome> {
-    const hasRoom = this.#tokenCalls.size < this.#options.limits.maxCallsPerLink && this.#hasRoom(1);
-    if (!this.#canSend() || !hasRoom || this.peer.levels.known < HOSTS_LEVEL)
+    const hasCapacity = this.#tokenCalls.size < this.#options.limits.maxCallsPerLink && this.#hasCapacity(1);
+    if (!this.#canSend() || !hasCapacity || this.peer.levels.known < HOSTS_LEVEL)
       return Promise.resolve(unsigned(`node ${this.peer.node} can't be asked for a token`));
     const { id, outcome } = this.#tokenCalls.expect(timeoutMs);
     this.#socket.write(encodeFrame({ type: 'tokenCall', id, order }));
@@ -166,28 +166,25 @@ export class PeerLink {
   /** Asks an invited learner for its status. Null: it has not answered. */
   askStatus(timeoutMs: number): Promise<string | null> {
     const { id, outcome } = this.#statusCalls.expect(timeoutMs);
-    this.#sendIfRoom({ type: 'statusCall', id });
+    this.#sendOrDrop({ type: 'statusCall', id });
     return outcome;
   }
 
-  /** Asks the peer about its request log. */
-  survey(question: string, timeoutMs: number): Promise<SurveyOutcome> {
+  /** Sends a peer query: a question about the request log. A release that does not know such frames gets none. */
+  queryPeer(question: string, timeoutMs: number): Promise<SurveyOutcome> {
     if (this.peer.levels.known < SURVEYS_LEVEL)
       return Promise.resolve(silent('its release records no requests'));
-    const { id, outcome } = this.#surveys.expect(timeoutMs);
-    this.#sendIfRoom({ type: 'surveyCall', id, question });
+    const { id, outcome } = this.#peerQueries.expect(timeoutMs);
+    this.#sendOrDrop({ type: 'peerQueryCall', id, question });
     return outcome;
   }
 
-  /**
-   * Called after each ping interval. It counts intervals, not time: after this process was stalled, they count as
-   * one.
-   */
+  /** Pings the peer, or closes an unresponsive link. Intervals are counted, not timed, so a stall counts as one. */
   tick(): void {
-    const { maxSilentIntervals } = this.#options.limits;
+    const { maxUnresponsiveIntervals } = this.#options.limits;
     this.wasStable = true;
-    this.#silentIntervals += 1;
-    if (this.#silentIntervals > maxSilentIntervals) {
+    this.#unresponsiveIntervals += 1;
+    if (this.#unresponsiveIntervals > maxUnresponsiveIntervals) {
       this.destroy('the peer has been silent for too long');
       return;
     }
@@ -205,11 +202,13 @@ export class PeerLink {
     this.#endIfRetired();
   }
 
-  /** The dialling end switches to the newer link last, so only it knows that no further call will come. */
+  /**
+   * Ends a retired link without open calls. The dialling end switches last, so only it knows that no more will come.
+   */
   #endIfRetired(): void {
     if (this.#retireTimer === null || this.direction !== 'dialled') return;
-    const asked = this.#calls.size + this.#tokenCalls.size + this.#statusCalls.size + this.#surveys.size;
-    if (asked + this.#answering + this.#signing + this.#telling === 0) this.end(REPLACED);
+    const asked = this.#calls.size + this.#tokenCalls.size + this.#statusCalls.size + this.#peerQueries.size;
+    if (asked + this.#answering + this.#signing + this.#answeringQueries === 0) this.end(REPLACED);
   }
 
   /** Closes the connection after its queue is sent, or after `closeTimeoutMs`. */
@@ -227,7 +226,7 @@ export class PeerLink {
     this.#finish();
   }
 
-  /** Keeps the first reason. Later ones are its effects. */
+  /** Records why the link closes. Keeps the first reason, because later ones are its effects. */
   #closing(reason: string): void {
     this.#closeReason ??= reason;
   }
@@ -241,7 +240,7 @@ export class PeerLink {
     this.#calls.abandon(`the connection to node ${this.peer.node} broke: ${reason}`);
     this.#tokenCalls.abandon(reason);
     this.#statusCalls.abandon(reason);
-    this.#surveys.abandon('its connection has closed');
+    this.#peerQueries.abandon('its connection has closed');
     this.#closeSignal.abort();
     this.#options.onClosed(this, reason);
   }
@@ -250,8 +249,8 @@ export class PeerLink {
     return !this.#closed && this.#socket.writable;
   }
 
-  /** An empty queue accepts any frame, so that every frame can be sent, whatever the limits are. */
-  #hasRoom(bytes: number): boolean {
+  /** Whether the send queue can take `bytes` more. An empty queue accepts any frame, whatever the limits are. */
+  #hasCapacity(bytes: number): boolean {
     const queued = this.#socket.writableLength;
     return queued === 0 || queued + bytes <= this.#options.limits.maxQueuedBytes;
   }
@@ -262,15 +261,16 @@ export class PeerLink {
   }
 
   /** Sends a frame that may be lost. */
-  #sendIfRoom(frame: PeerFrame): void {
+  #sendOrDrop(frame: PeerFrame): void {
     const translated = this.#translate(frame);
-    if (translated && this.#canSend() && this.#hasRoom(1)) this.#socket.write(encodeFrame(translated));
+    if (translated && this.#canSend() && this.#hasCapacity(1)) this.#socket.write(encodeFrame(translated));
   }
 
   #ping(): void {
     const now = Math.floor(performance.now());
-    this.#sendIfRoom({ type: 'ping', sentAt: now });
-    // A peer with the first protocol does not tell its time. Without one from most voters, a leader could accept no write.
+    this.#sendOrDrop({ type: 'ping', sentAt: now });
+    // A peer with the first protocol sends no time, so this node's clock stands in for it. Without the time of most
+    // voters, a leader could accept no write.
     if (this.#options.protocol === FIRST_PROTOCOL)
       this.#options.handlers.clock({ time: Date.now(), askedAt: now, answeredAt: now }, this.peer);
   }
@@ -305,16 +305,16 @@ export class PeerLink {
     // The connection is closing, which is reported separately.
     if (!this.#canSend()) return null;
     // Checked first, to save the encoding.
-    if (!this.#hasRoom(1)) return 'queueFull';
+    if (!this.#hasCapacity(1)) return 'queueFull';
     const bytes = encodeFrame({ type: 'messages', messages });
     if (bytes.length - FRAME_HEADER_BYTES > maxFrameBytes) return 'tooLarge';
-    if (!this.#hasRoom(bytes.length)) return 'queueFull';
+    if (!this.#hasCapacity(bytes.length)) return 'queueFull';
     this.#socket.write(bytes);
     return null;
   }
 
   #receive(chunk: Buffer): void {
-    this.#silentIntervals = 0;
+    this.#unresponsiveIntervals = 0;
     const { frames, error } = this.#parse(chunk);
     for (const frame of frames) {
       if (this.#closed) return;
@@ -375,7 +375,7 @@ export class PeerLink {
         this.#tokenCalls.settle(frame.id, frame.outcome);
         return;
       case 'statusCall':
-        void this.#tell(this.#options.handlers.status?.(), (text) => ({
+        void this.#answerQuery(this.#options.handlers.status?.(), (text) => ({
           type: 'statusAnswer',
           id: frame.id,
           text,
@@ -384,15 +384,15 @@ export class PeerLink {
       case 'statusAnswer':
         this.#statusCalls.settle(frame.id, frame.text);
         return;
-      case 'surveyCall':
-        void this.#tell(this.#options.handlers.survey?.(frame.question), (outcome) => ({
-          type: 'surveyAnswer',
+      case 'peerQueryCall':
+        void this.#answerQuery(this.#options.handlers.answerPeerQuery?.(frame.question), (outcome) => ({
+          type: 'peerQueryAnswer',
           id: frame.id,
           outcome,
         }));
         return;
-      case 'surveyAnswer':
-        this.#surveys.settle(frame.id, frame.outcome);
+      case 'peerQueryAnswer':
+        this.#peerQueries.settle(frame.id, frame.outcome);
         return;
       case 'snapshot':
         this.#options.handlers.snapshot(frame.frame, this.snapshots);
@@ -404,7 +404,7 @@ export class PeerLink {
         this.#options.handlers.disk(frame.writableBytes, this.peer);
         return;
       case 'ping':
-        if (frame.sentAt !== null) this.#sendIfRoom({ type: 'pong', sentAt: frame.sentAt, time: Date.now() });
+        if (frame.sentAt !== null) this.#sendOrDrop({ type: 'pong', sentAt: frame.sentAt, time: Date.now() });
         return;
       case 'pong':
         this.#options.handlers.clock(
@@ -416,8 +416,8 @@ export class PeerLink {
   }
 
   /**
-   * Answers a call. Answers are not dropped when the queue is full: they may use as much room again. A peer that
-   * sends calls and never reads the answers loses its connection.
+   * Answers a call. Answers are not dropped when the queue is full: they may fill it to twice its limit. A peer
+   * that sends calls and never reads the answers loses its connection.
    */
   async #answer(id: number, call: Call): Promise<void> {
     const frame = this.#translate({ type: 'answer', id, outcome: await this.#outcomeOf(call) });
@@ -427,24 +427,24 @@ export class PeerLink {
     else this.#socket.write(encodeFrame(frame));
   }
 
-  /** The answer may be lost: the peer then asks another voter. */
+  /** Answers a token call. The answer may be dropped: the peer then asks another voter. */
   async #answerTokenCall(id: number, order: TokenOrder): Promise<void> {
     const { handlers, limits } = this.#options;
     this.#signing += 1;
     const signed = this.#signing <= limits.maxCallsPerLink ? await handlers.signToken?.(order) : undefined;
     this.#signing -= 1;
-    this.#sendIfRoom({
+    this.#sendOrDrop({
       type: 'tokenAnswer',
       id,
       outcome: signed ?? unsigned('this node signs no token now'),
     });
   }
 
-  async #tell<T>(answer: Promise<T> | undefined, frameOf: (answer: T) => PeerFrame): Promise<void> {
+  async #answerQuery<T>(answer: Promise<T> | undefined, frameOf: (answer: T) => PeerFrame): Promise<void> {
     if (answer === undefined) return;
-    this.#telling += 1;
-    this.#sendIfRoom(frameOf(await answer));
-    this.#telling -= 1;
+    this.#answeringQueries += 1;
+    this.#sendOrDrop(frameOf(await answer));
+    this.#answeringQueries -= 1;
   }
 
   async #outcomeOf(call: Call): Promise<CallOutcome> {

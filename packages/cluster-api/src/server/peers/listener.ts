@@ -5,7 +5,7 @@ import { bindingOf } from '../tls/connect.ts';
 import type { PeerEvent } from './events.ts';
 import type { LinkSecurity } from './handshake/cluster-credentials.ts';
 import { CHALLENGE, type ClusterToken } from './handshake/cluster-token.ts';
-import { answerHead, judgeUpgrade, type Refusal, type UpgradeVerdict } from './handshake/handshake.ts';
+import { answerHead, checkUpgrade, type Refusal, type UpgradeDecision } from './handshake/handshake.ts';
 import { acceptedProof, type LinkProof } from './handshake/link-proof.ts';
 import { type Admission, identityHeaders, type PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerHandlers } from './transport.ts';
@@ -35,8 +35,8 @@ export interface AcceptedConnection {
 }
 
 /**
- * Accepts peer connections: answers each Upgrade request on the cluster port. All incoming connections between nodes
- * arrive in `handle`, as any kind of duplex stream.
+ * The accepting end of the handshake (handshake/handshake.ts): answers each Upgrade request on the cluster port, except
+ * those of invited learners. The connection may be any kind of duplex stream.
  */
 export class PeerListener {
   readonly #options: ListenerOptions;
@@ -65,26 +65,26 @@ export class PeerListener {
     // A connection that breaks needs no answer. The 'close' event cleans up.
     socket.on('error', () => socket.destroy());
     const remote = remoteOf(socket);
-    const verdict = this.#judge(request, socket);
-    switch (verdict.type) {
+    const decision = this.#decide(request, socket);
+    switch (decision.type) {
       case 'accepted':
-        socket.write(answerHead('101 Switching Protocols', this.#upgradeHeaders(verdict)));
-        onOpened(verdict.peer, {
+        socket.write(answerHead('101 Switching Protocols', this.#upgradeHeaders(decision)));
+        onOpened(decision.peer, {
           socket,
           head,
           remote,
-          protocol: verdict.protocol,
-          proof: acceptedProof(socket, verdict.token),
+          protocol: decision.protocol,
+          proof: acceptedProof(socket, decision.token),
         });
         return;
       case 'identify':
-        this.#answer(socket, '200 OK', verdict.sign(identityHeaders(handlers.identity())));
+        this.#answer(socket, '200 OK', decision.sign(identityHeaders(handlers.identity())));
         return;
       case 'challenge':
-        this.#answer(socket, STATUS[401], { [CHALLENGE]: verdict.challenge });
+        this.#answer(socket, STATUS[401], { [CHALLENGE]: decision.challenge });
         return;
       case 'refused': {
-        const { node, status, reason, headers, isOtherCluster } = verdict;
+        const { node, status, reason, headers, isOtherCluster } = decision;
         onEvent({
           type: 'linkRefused',
           node,
@@ -99,15 +99,15 @@ export class PeerListener {
     }
   }
 
-  #judge(request: IncomingMessage, socket: Duplex): UpgradeVerdict {
+  #decide(request: IncomingMessage, socket: Duplex): UpgradeDecision {
     if (!this.#running) return this.#notRunning;
     const { handlers, protocols, token, security } = this.#options;
-    return judgeUpgrade({
+    return checkUpgrade({
       protocols,
       headers: request.headers,
       gate: token.gate,
       binding: bindingOf(socket),
-      judgeLink: (node) => security.judgeLink(acceptedProof(socket, null), node),
+      checkLink: (node) => security.checkLink(acceptedProof(socket, null), node),
       self: handlers.identity(),
       admit: (peer) => handlers.admit(peer),
     });
@@ -117,7 +117,7 @@ export class PeerListener {
     peer,
     protocol,
     sign,
-  }: Extract<UpgradeVerdict, { type: 'accepted' }>): Record<string, string> {
+  }: Extract<UpgradeDecision, { type: 'accepted' }>): Record<string, string> {
     const identity = identityHeaders(this.#options.handlers.identity(peer.node));
     return { Connection: 'Upgrade', ...sign({ Upgrade: protocolName(protocol), ...identity }) };
   }

@@ -2,7 +2,7 @@ import type { LogId, NodeId, NodeRecord } from '@metad/raft-core';
 import { type DialOptions, type DialOutcome, dial } from './dial.ts';
 import type { LinkSecurity } from './handshake/cluster-credentials.ts';
 import type { ClusterToken } from './handshake/cluster-token.ts';
-import { type DialPurpose, dialHeaders, judgeAnswer } from './handshake/handshake.ts';
+import { checkAnswer, type DialPurpose, dialHeaders } from './handshake/handshake.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import type { IdentifyOutcome, PeerHandlers } from './transport.ts';
 import type { ProtocolRange } from './wire/protocol.ts';
@@ -20,7 +20,7 @@ export interface MemberDialsOptions {
   readonly token: ClusterToken;
   readonly security: LinkSecurity;
   readonly protocols: ProtocolRange;
-  /** For opening a link. */
+  /** Time limit for opening a link. */
   readonly timeoutMs: number;
 }
 
@@ -36,8 +36,8 @@ export class MemberDials {
   }
 
   /**
-   * Opens a connection to a member. Calls `settle` once, later, unless the returned function is called before. `member`
-   * is called again when a node has answered, as the membership may have changed by then.
+   * Opens a connection to a member. Calls `settle` once and asynchronously, unless the returned function cancels the
+   * dial first. `member` is called again when a node has answered, as the membership may have changed by then.
    */
   dial(
     member: () => DialledMember,
@@ -51,7 +51,7 @@ export class MemberDials {
         settle({ type: 'failed', reason: 'the node sent its identity and opened no connection' });
         return;
       }
-      const admission = outcome.type === 'opened' ? this.#judge(outcome.peer, member()) : null;
+      const admission = outcome.type === 'opened' ? this.#admit(outcome.peer, member()) : null;
       if (outcome.type !== 'opened' || admission === null || admission.type === 'admitted') {
         settle(outcome);
         return;
@@ -97,8 +97,8 @@ export class MemberDials {
     };
   }
 
-  #judge(found: PeerIdentity, member: DialledMember): Admission {
-    const mismatch = judgeAnswer(found, member);
+  #admit(found: PeerIdentity, member: DialledMember): Admission {
+    const mismatch = checkAnswer(found, member);
     return mismatch === null
       ? this.#options.handlers.admit(found, 'dialled')
       : { type: 'refused', reason: mismatch, without: null };

@@ -18,7 +18,7 @@ export class OpenCalls<Outcome> {
     return this.#open.size;
   }
 
-  /** Registers a call. */
+  /** Registers a call. Returns the id to send with it, and its future outcome. */
   expect(timeoutMs: number): { readonly id: number; readonly outcome: Promise<Outcome> } {
     const id = this.#nextId;
     this.#nextId += 1;
@@ -32,7 +32,7 @@ export class OpenCalls<Outcome> {
     return { id, outcome };
   }
 
-  /** Ignores an answer that arrives after the time limit. */
+  /** Resolves a call with its answer. Ignores an answer that arrives after the time limit. */
   settle(id: number, outcome: Outcome): void {
     const call = this.#open.get(id);
     if (!call) return;
@@ -41,6 +41,7 @@ export class OpenCalls<Outcome> {
     call.resolve(outcome);
   }
 
+  /** Resolves all open calls as unanswered. */
   abandon(message: string): void {
     for (const id of [...this.#open.keys()]) this.settle(id, this.#unanswered(message));
   }

@@ -7,12 +7,12 @@ import { type DialResult, PeerDialer } from './dialer.ts';
 import type { LinkDirection, PeerEvent } from './events.ts';
 import { type LinkSecurity, PLAIN_LINKS } from './handshake/cluster-credentials.ts';
 import type { ClusterToken } from './handshake/cluster-token.ts';
-import { isExpectedInstance, judgeRun } from './handshake/handshake.ts';
+import { checkDuplicateProcess, isExpectedInstance } from './handshake/handshake.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
 import type { Admission, PeerIdentity } from './handshake/peer-identity.ts';
 import { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { PeerLink } from './link.ts';
-import { type LearnerPort, LinkRouting } from './link-routing.ts';
+import { type LearnerAcceptor, LinkRouting } from './link-routing.ts';
 import { LinkTrust, mayRenew } from './link-trust.ts';
 import { type AcceptedConnection, PeerListener } from './listener.ts';
 import { type DialledMember, MemberDials } from './member-dials.ts';
@@ -27,7 +27,7 @@ export interface TcpTransportOptions {
   /** Default: plain connections. */
   readonly security?: LinkSecurity;
   /** Default: this node takes no invited learners. */
-  readonly learners?: LearnerPort;
+  readonly learners?: LearnerAcceptor;
   readonly limits?: Partial<PeerLimits>;
   /** The peer protocols of this release, unless given. */
   readonly protocols?: ProtocolRange;
@@ -50,19 +50,25 @@ export interface TcpTransport extends PeerTransport {
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
   /** Starts to dial and to accept connections. `identify` works before. */
   start(): void;
-  /** Call it when tokens or certificates have changed. Closes links that are no longer trusted, and renews outdated ones. */
+  /**
+   * Call it when tokens or certificates have changed. Closes links that are no longer trusted, and renews outdated
+   * ones.
+   */
   reviewLinks(): void;
   /** Whether an open link still uses an earlier token or certificate of this node. */
   hasOutdatedLinks(): boolean;
   /** Asks a voter to sign an identity token. */
   signToken(to: NodeId, order: TokenOrder, timeoutMs: number): Promise<TokenOutcome>;
-  /** Asks a member about its request log. */
+  /** Sends a peer query: a question about the request log of a member. */
   survey(to: NodeId, question: string, timeoutMs: number): Promise<SurveyOutcome>;
   /** How long this node has had no link with a member. Null if it has one, and for an invited learner. */
   awayMs(node: NodeId): number | null;
 }
 
-/** Creates a transport whose connections are opened by an HTTP Upgrade. */
+/**
+ * Creates the transport of a trusted node. Its connections are opened by an HTTP Upgrade on the cluster port. Each node
+ * dials every other trusted member, so two nodes have a link in each direction. Either link can carry all frames.
+ */
 export function createTcpTransport(options: TcpTransportOptions): TcpTransport {
   return new Transport(options);
 }
@@ -76,7 +82,7 @@ class Transport extends LinkRouting implements TcpTransport {
   readonly #listener: PeerListener;
   readonly #dials: MemberDials;
   readonly #trust: LinkTrust;
-  readonly #learners: LearnerPort | null;
+  readonly #learners: LearnerAcceptor | null;
   readonly #peers = new Map<NodeId, Peer>();
   /** All links that are not closed yet, including those that are no longer used. */
   readonly #links = new Set<PeerLink>();
@@ -166,7 +172,7 @@ class Transport extends LinkRouting implements TcpTransport {
   #closeDistrusted(): void {
     for (const link of this.#links) {
       const { direction, peer } = link;
-      const reason = this.#trust.judge(link.proof, peer.node);
+      const reason = this.#trust.check(link.proof, peer.node);
       if (reason === null) continue;
       this.#onEvent({ type: 'linkDistrusted', node: peer.node, direction, reason });
       link.destroy(reason);
@@ -234,6 +240,7 @@ class Transport extends LinkRouting implements TcpTransport {
     return peer;
   }
 
+  /** Records a member. Closes links with an outdated instance or address, and dials a new address. */
   #list(peer: Peer, record: NodeRecord): void {
     if (peer.linger) clearTimeout(peer.linger);
     peer.linger = null;
@@ -257,7 +264,10 @@ class Transport extends LinkRouting implements TcpTransport {
     if (this.#state === 'running') peer.dialer.start();
   }
 
-  /** An empty membership removes nobody: this node has not joined a cluster yet. */
+  /**
+   * Stops dialling a node that is not a member, and closes its links after `unlistedLingerMs`. An empty membership
+   * closes no link: this node has not joined a cluster yet.
+   */
   #unlist(peer: Peer, records: ReadonlyMap<NodeId, NodeRecord>): void {
     peer.record = null;
     peer.dialer?.stop();
@@ -305,26 +315,28 @@ class Transport extends LinkRouting implements TcpTransport {
   #settleDial(
     peer: Peer,
     remote: string,
-    judged: Exclude<DialOutcome, { type: 'identified' }>,
+    outcome: Exclude<DialOutcome, { type: 'identified' }>,
     settle: (result: DialResult) => void,
   ): void {
     const { node } = peer;
-    if (judged.type === 'opened') {
+    if (outcome.type === 'opened') {
       // Must come first: opening the link processes data that has already arrived, which may close the link again.
       settle('linked');
-      this.#closeOtherRun(peer, judged.peer);
-      this.#open({ peer, identity: judged.peer, direction: 'dialled', connection: { ...judged, remote } });
+      this.#closeOtherRun(peer, outcome.peer);
+      this.#open({ peer, identity: outcome.peer, direction: 'dialled', connection: { ...outcome, remote } });
       return;
     }
-    const { type, reason } = judged;
+    const { type, reason } = outcome;
     settle(type);
     if (type === 'failed') {
       this.#onEvent({ type: 'dialFailed', node, remote, reason });
     } else {
       this.#onEvent({ type: 'linkRefused', node, direction: 'dialled', remote, reason });
-      if (judged.without !== null) this.#handlers.notMember(judged.without);
-      if (judged.isOtherCluster) this.#handlers.otherCluster?.(node);
+      if (outcome.without !== null) this.#handlers.notMember(outcome.without);
+      if (outcome.isOtherCluster) this.#handlers.otherCluster?.(node);
     }
+    // The peer counts as down only if no link is left and a new dial has failed. One closed link is no sign of a crash,
+    // because a proxy may carry only one of the two directions.
     if (openLinks(peer).length > 0) return;
     this.#lost(node);
     this.#handlers.down?.(node);
@@ -333,10 +345,11 @@ class Transport extends LinkRouting implements TcpTransport {
   /** Refuses a second process with the identity of a member, if the first one runs at the member's address. */
   #admitDialler(identity: PeerIdentity): Admission {
     const peer = this.#peers.get(identity.node);
-    const twin = judgeRun(identity, peer?.links.dialled?.peer, peer?.record?.addr);
-    return twin ?? this.#handlers.admit(identity, 'accepted');
+    const duplicate = checkDuplicateProcess(identity, peer?.links.dialled?.peer, peer?.record?.addr);
+    return duplicate ?? this.#handlers.admit(identity, 'accepted');
   }
 
+  /** Closes the accepted link if it comes from another process than the one that answers at the member's address. */
   #closeOtherRun({ links }: Peer, found: PeerIdentity): void {
     if (links.accepted && links.accepted.peer.run !== found.run)
       links.accepted.destroy('another process of this node runs at its address');
@@ -387,7 +400,8 @@ class Transport extends LinkRouting implements TcpTransport {
   #detach(peer: Peer, link: PeerLink): void {
     peer.links[link.direction] = null;
     if (link.direction === 'dialled') {
-      // A new process is no part of a loop of short links, so its crash is noticed as soon as any other.
+      // Short links slow down the dialer only if they lead to the same process again. So the crash of a restarted peer
+      // is noticed as soon as any other.
       peer.dialer?.linkLost(link.wasStable || link.peer.run !== peer.lostRun);
       peer.lostRun = link.peer.run;
     }
@@ -419,9 +433,12 @@ interface Peer {
   dialer: PeerDialer | null;
   /** At most one link in each direction. */
   readonly links: Record<LinkDirection, PeerLink | null>;
-  /** That of the last link that the peer has opened since this node began to dial it. */
+  /**
+   * The proof of the last link that the peer has opened since this node began its latest dial. It may show a new
+   * certificate of the peer.
+   */
   announced: LinkProof | null;
-  /** The process at the other end of the last dialled link that was closed. */
+  /** The run id of the process at the other end of the last dialled link that was closed. */
   lostRun: string | null;
   /** When its last link was closed, or when this node first knew of it. */
   seenAt: number;

@@ -7,6 +7,10 @@ import type { DigestMark } from './wire/frame.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import type { TokenOutcome } from './wire/token-call.ts';
 
+// The interfaces between a node and its peer connections. A link is an open, authenticated connection with one peer. It
+// carries frames: Raft messages, calls that expect an answer, snapshots, digests and pings. tcp-transport.ts implements
+// the transport of a trusted node, and invited/voter-links.ts that of an invited learner.
+
 /** The callbacks of a transport to its node. */
 export interface PeerHandlers {
   /**
@@ -19,25 +23,27 @@ export interface PeerHandlers {
    */
   admit(peer: PeerIdentity, direction: LinkDirection): Admission;
   /**
-   * Takes messages, in the order in which the peer sent them. Returns why a correct node can't have sent one of them, which
-   * closes the link, or null.
+   * Takes messages, in the order in which the peer sent them. Returns why a correct node can't have sent one of them,
+   * which closes the link, or null.
    */
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
   /** Carries out a call that another node has forwarded. Never rejects. */
   call(call: Call, from: PeerIdentity): Promise<CallOutcome>;
   /** Signs an identity token for a peer. Never rejects. Default: refuses. */
   signToken?(order: TokenOrder): Promise<TokenOutcome>;
-  /** Returns the status of an invited learner, as JSON. Never rejects. Default: no answer. */
+  /**
+   * Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no answer.
+   */
   status?(): Promise<string>;
-  /** Answers a question about this node's request log. Never rejects. Default: no answer. */
-  survey?(question: string): Promise<SurveyOutcome>;
+  /** Answers a peer query: a question about this node's request log. Never rejects. Default: no answer. */
+  answerPeerQuery?(question: string): Promise<SurveyOutcome>;
   /** Takes a frame of a snapshot transfer. Answers go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
   /** Takes the digests of what a peer has applied. */
   digests(marks: readonly DigestMark[], from: PeerIdentity): void;
   /** Takes a reading of a peer's clock. One arrives when a connection opens, and one after each ping. */
   clock(reading: ClockReading, from: PeerIdentity): void;
-  /** Takes how many bytes of writes fit on a peer's disk. */
+  /** Takes a peer's report of its free disk space, as the bytes of writes that still fit. */
   disk(writableBytes: number, from: PeerIdentity): void;
   /** A member has refused this node, because the committed membership at `without` does not contain it. */
   notMember(without: LogId): void;
@@ -67,8 +73,8 @@ export interface PeerTransport {
   /** Sends to every peer how many bytes of writes fit on this node's disk. It may be lost, like messages. */
   sendWritableBytes(bytes: number): void;
   /**
-   * Sends a call to one peer. The outcome is `refused` if it was never sent, and `unknown` if the link breaks or the
-   * time is over after that.
+   * Sends a call to one peer. The outcome is `refused` if the call was never sent. It is `unknown` if the call was
+   * sent, and the link breaks or the time limit passes before the answer.
    */
   call(to: NodeId, call: Call, timeoutMs: number): Promise<CallOutcome>;
   /** Returns the identity that a connected peer presented when the link was opened. null: it is not connected. */
@@ -90,7 +96,10 @@ export interface SnapshotChannel {
   readonly closed: AbortSignal;
   /** Does nothing if the connection is closing. */
   send(frame: SnapshotFrame): void;
-  /** Resolves once the connection has little queued data, or is closed. This way messages go first. */
+  /**
+   * Resolves once the connection has little queued data, or is closed. A sender waits for this before each chunk, so
+   * that Raft messages do not queue behind a snapshot.
+   */
   quiet(): Promise<void>;
   /** Closes the connection, because the peer violates the protocol. */
   destroy(reason: string): void;

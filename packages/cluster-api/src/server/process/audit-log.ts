@@ -4,7 +4,10 @@ import { LogLimit } from './log-limit.ts';
 
 const REFUSED = new Set([401, 403]);
 
-/** Returns what writes the audit log of a port. Anybody can be refused, so the lines about refusals are limited. */
+/**
+ * Returns a function that writes the audit log of a port. Anybody can cause a refusal, so the lines about refusals are
+ * rate-limited.
+ */
 export function auditLog(logger: Logger): (entry: AuditEntry) => void {
   const limit = new LogLimit(logger);
   return (audit) => {

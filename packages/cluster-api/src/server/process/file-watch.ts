@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const INTERVAL_MS = 2_000;
 
 /**
- * Calls `onChange` when files have changed and then stayed the same for two seconds: a certificate and its key are replaced
- * one after the other. Polls the files until `signal` is aborted, because file events miss replaced links, which Kubernetes
- * uses.
+ * Calls `onChange` when files have changed and then stayed the same for two seconds: a certificate and its key are
+ * replaced one after the other. Polls the files until `signal` is aborted, because file events miss replaced symlinks,
+ * which Kubernetes uses.
  */
 export async function watchFiles(
   files: () => readonly string[],
@@ -27,7 +27,10 @@ export async function watchFiles(
   }
 }
 
-/** One file at a time: a hung mount then holds only one thread of the pool, which fsync needs too. */
+/**
+ * Returns a text that changes when any of the files changes. Checks one file at a time: a hung mount then blocks only
+ * one thread of libuv's pool, which fsync needs too.
+ */
 async function describe(files: readonly string[]): Promise<string> {
   const lines: string[] = [];
   for (const file of files) lines.push(await describeFile(file));

@@ -1,9 +1,14 @@
 import { setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
 
+// V8's memory settings. Two further ones are left alone on purpose. The memory reducer stays on, although it discards
+// compiled code in a quiet moment: without it, the next writes take up to a sixth less CPU, but an idle node keeps up
+// to 50 MiB more. And earlier optimization would slow a node that has just started.
+
 /**
- * By default V8 lets the young generation of a busy thread grow to 192 MiB. It derives the limit of the old one from the memory of the
- * container, and would end the thread although its caches and long polls fit.
+ * Heap limits of the HTTP thread. By default V8 lets the young generation of a busy thread grow to 192 MiB. It derives
+ * the limit of the old generation from the container's memory, and would end the thread although its caches and long
+ * polls fit.
  */
 export const HTTP_THREAD_HEAP: ResourceLimits = {
   maxYoungGenerationSizeMb: 48,
@@ -14,10 +19,11 @@ export const HTTP_THREAD_HEAP: ResourceLimits = {
  * Keeps the heaps of all threads close to their live size. On a machine with much memory, V8 by default collects old garbage
  * only when a heap has grown fourfold. A heap limit would also change that, but would end the node at a peak.
  *
- * Call it after the start: with changed flags, V8 rejects the compiled code that it has saved.
+ * Call it after the start: with changed flags, V8 rejects the code in its compile cache.
  */
 export function limitHeapGrowth(): void {
   setFlagsFromString('--heap-growing-percent=30');
-  // After the caches or thousands of long polls were filled, V8 would put the objects of every later request into the old heap.
+  // Without this flag, V8 learns from filling the caches or from thousands of long polls that such objects live long.
+  // It would then allocate the objects of every later request in the old generation.
   setFlagsFromString('--no-allocation-site-pretenuring');
 }

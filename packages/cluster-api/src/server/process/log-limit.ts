@@ -4,7 +4,10 @@ import type { Logger } from 'pino';
 const MAX_LINES = 10;
 const MINUTE_MS = 60_000;
 
-/** Limits the lines that others can cause in the log. Says at the end of a minute how many were left out. */
+/**
+ * Rate-limits the log lines that clients or peers can cause. At the end of each minute, it logs how many lines were
+ * left out.
+ */
 export class LogLimit {
   readonly #logger: Logger;
   /** The current minute of each kind. */
@@ -14,7 +17,10 @@ export class LogLimit {
     this.#logger = logger;
   }
 
-  /** Returns whether one more line of this kind may be logged now. There must be few kinds. */
+  /**
+   * Returns whether one more line of this kind may be logged now. Each kind takes memory and a timer, so callers must
+   * use few kinds.
+   */
   allows(kind: string): boolean {
     const minute = this.#minutes.get(kind) ?? this.#beginMinute(kind);
     if (minute.lines >= MAX_LINES) {

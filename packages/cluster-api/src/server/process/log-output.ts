@@ -4,13 +4,16 @@ import { limitExitTime } from '../../common/process/exit.ts';
 import { LogQueue } from './log-queue.ts';
 import { countDroppedLogLines, droppedLogLines } from './vitals.ts';
 
+// A slow reader of the log must not delay heartbeats or requests. So all threads add their lines to a bounded queue in
+// shared memory (log-queue.ts), and only the log thread (log-worker.ts) waits for standard output.
+
 /** How long an exit waits for the reader of the log. */
 const FLUSH_TIMEOUT_MS = 3_000;
 const REPORT_INTERVAL_MS = 1_000;
 
 const queue = new LogQueue();
 
-/** Returns standard output as a stream that never waits. */
+/** Returns standard output as a stream that never blocks. It drops and counts lines while the queue is full. */
 export function logStream(): DestinationStream {
   startLogThread();
   return {
@@ -20,16 +23,18 @@ export function logStream(): DestinationStream {
   };
 }
 
-/** Starts the log thread, unless it runs. It ends with the calling thread. */
+/** Starts the log thread, unless it already runs. The log thread ends with the calling thread. */
 export function startLogThread(): void {
-  if (!queue.claimWriter()) return;
+  if (!queue.maybeBecomeWriter()) return;
   startWorker(import.meta.url, 'log-worker', {}).unref();
   process.once('exit', () => {
     if (!queue.waitUntilWritten(FLUSH_TIMEOUT_MS)) limitExitTime();
   });
 }
 
-/** Logs how many lines were dropped, at any log level, whenever the log flows again. */
+/**
+ * Logs how many lines were dropped, once standard output accepts lines again. The log level does not hide this warning.
+ */
 export function reportDroppedLines(logger: Logger): void {
   const unfiltered = logger.child({}, { level: 'warn' });
   let reported = 0;
@@ -47,8 +52,8 @@ export function reportDroppedLines(logger: Logger): void {
 }
 
 /**
- * Sends standard error to the log. Node.js prints the warnings of all threads through this stream of the main thread, and
- * would wait there for a terminal or a file.
+ * Redirects standard error to the log. Node.js prints the warnings of all threads through this stream of the main
+ * thread, and a write to a terminal or a file would block that thread.
  */
 export function logStandardError(logger: Logger): void {
   const unfiltered = logger.child({ stream: 'stderr' }, { level: 'warn' });

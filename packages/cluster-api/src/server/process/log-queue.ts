@@ -7,7 +7,7 @@ const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 const LOCK = 0;
 /** Bytes that the writer has not taken yet. */
 const QUEUED = 1;
-/** Queued bytes, and those that the writer is busy with. */
+/** Queued bytes, plus the bytes that the writer has taken but not yet written. */
 const UNWRITTEN = 2;
 const HAS_WRITER = 3;
 const IS_FLOWING = 4;
@@ -28,11 +28,11 @@ export class LogQueue {
   }
 
   /** Returns true to the first caller only, which must start the writer. */
-  claimWriter(): boolean {
+  maybeBecomeWriter(): boolean {
     return Atomics.exchange(this.#cells, HAS_WRITER, 1) === 0;
   }
 
-  /** Adds a line if there is room for all of it. */
+  /** Adds a line if all of it fits. Returns whether it was added. */
   maybeAdd(text: string): boolean {
     const line = Buffer.from(text);
     const isAdded = this.#locked(() => {
@@ -67,7 +67,7 @@ export class LogQueue {
     return false;
   }
 
-  /** Serving threads wait for this lock, so `copy` must do no I/O. */
+  /** Runs `copy` under the lock. Threads that serve requests wait for this lock, so `copy` must do no I/O. */
   #locked<T>(copy: () => T): T {
     while (Atomics.exchange(this.#cells, LOCK, 1) === 1) Atomics.wait(this.#cells, LOCK, 1);
     try {

@@ -6,13 +6,17 @@ import { countDroppedLogLines } from './vitals.ts';
 
 const STDOUT = 1;
 const RETRY_MS = 10;
-/** The reader is slow, or the disk is full. After any other error, such as a closed pipe, the line is dropped. */
+/**
+ * Errors after which a write is retried: the reader is slow, or the disk is full. After any other error, such as a
+ * closed pipe, the line is dropped.
+ */
 const TEMPORARY_ERRORS: ReadonlySet<unknown> = new Set(['EAGAIN', 'EINTR', 'ENOSPC', 'EDQUOT']);
 const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
 /**
- * A process can't exit while a thread is blocked in a write. On Linux, a terminal or a pipe can be opened again as
- * non-blocking, without an effect on other processes that share it. Node.js itself makes a socket non-blocking.
+ * Returns a descriptor for standard output that does not block, if possible. A process can't exit while a thread is
+ * blocked in a write. On Linux, a terminal or a pipe can be opened again as non-blocking, without an effect on other
+ * processes that share it. Node.js itself makes a socket non-blocking.
  */
 function openOutput(): number {
   try {

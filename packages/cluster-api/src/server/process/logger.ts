@@ -20,7 +20,7 @@ interface PrettyOutput extends Pick<LogOutput, 'stream'> {
 
 const STYLE = { colorize: true, translateTime: 'SYS:HH:MM:ss.l', ignore: 'node', singleLine: true };
 const STDOUT = 1;
-/** The library is loaded only for a terminal, because that makes a start slower. */
+/** pino-pretty is loaded only for a terminal, because loading it slows the start. */
 const TERMINAL_FORMAT = isatty(STDOUT) ? await coloured() : null;
 
 /** Fields with secrets, at the first two levels of a log object. */
@@ -36,8 +36,8 @@ const SECRETS = [
 const REDACTED_PATHS = [...SECRETS, ...SECRETS.map((name) => `*.${name}`), '*.headers.authorization'];
 
 /**
- * Creates the logger of a thread. It writes text to a terminal, and JSON elsewhere. Known fields with tokens are redacted.
- * A call never waits for the output. Nothing else writes to standard output while a node runs.
+ * Creates the logger of a thread. It writes text to a terminal, and JSON elsewhere. Known fields with tokens are
+ * redacted. A call never waits for the output. Nothing else writes to standard output while a node runs.
  */
 export function createLogger(
   config: { readonly id: number; readonly logLevel: Level },
@@ -62,7 +62,7 @@ export async function coloured(): Promise<LineFormat> {
   return prettyFactory(STYLE);
 }
 
-/** Like `coloured`, for a caller that can't wait. The bundled programs never get here. */
+/** A synchronous form of `coloured`, for the deprecated option `pretty`. The bundled programs never call it. */
 function formatOf({ pretty }: PrettyOutput): LineFormat | null {
   if (!pretty) return null;
   const { prettyFactory }: typeof import('pino-pretty') = createRequire(import.meta.url)('pino-pretty');

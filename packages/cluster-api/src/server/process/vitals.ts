@@ -1,5 +1,8 @@
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
+// The health of the process itself: threads that are stuck, and log lines that were dropped. The consensus thread and
+// the HTTP thread watch each other with a `ThreadWatch`.
+
 const PING_INTERVAL_MS = 1_000;
 /** A thread is stuck when a ping is unanswered for this many intervals. */
 const STUCK_INTERVALS = 5;
@@ -7,7 +10,10 @@ const STUCK_INTERVALS = 5;
 const watches = new Set<ThreadWatch>();
 const dropped = new BigInt64Array(processMemory('metad.dropped', BigInt64Array.BYTES_PER_ELEMENT));
 
-/** Returns the names of the threads that don't answer this one. In the main thread, that can be `http`. */
+/**
+ * Returns the names of the threads that don't answer the pings of the calling thread. In the main thread, that can be
+ * `http`.
+ */
 export function stuckThreads(): string[] {
   return [...watches].filter((watch) => watch.isStuck).map((watch) => watch.name);
 }
@@ -30,27 +36,30 @@ export function processMemory(name: string, bytes: number): SharedArrayBuffer {
   return memory;
 }
 
-/** Pings another thread. It counts intervals instead of reading a clock, so a pause of the whole process raises no alarm. */
+/**
+ * Pings another thread. It counts intervals instead of reading a clock, so a pause of the whole process raises no
+ * alarm.
+ */
 export class ThreadWatch {
   readonly name: string;
   readonly #timer: NodeJS.Timeout;
-  #silentIntervals = 0;
+  #unresponsiveIntervals = 0;
 
   constructor(name: string, ping: () => void) {
     this.name = name;
     this.#timer = setInterval(() => {
-      this.#silentIntervals += 1;
-      if (this.#silentIntervals === 1) ping();
+      this.#unresponsiveIntervals += 1;
+      if (this.#unresponsiveIntervals === 1) ping();
     }, PING_INTERVAL_MS).unref();
     watches.add(this);
   }
 
   get isStuck(): boolean {
-    return this.#silentIntervals > STUCK_INTERVALS;
+    return this.#unresponsiveIntervals > STUCK_INTERVALS;
   }
 
   noteAnswer(): void {
-    this.#silentIntervals = 0;
+    this.#unresponsiveIntervals = 0;
   }
 
   stop(): void {

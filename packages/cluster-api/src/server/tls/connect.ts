@@ -8,41 +8,50 @@ import type { SharedKey } from './shared-key.ts';
 /** A certificate with its chain, and its private key, as PEM texts. */
 export type ClientCertificate = Pick<Certificate, 'cert' | 'key'>;
 
-/** How a client encrypts a connection, and how it knows the server. */
+/** How a client encrypts a connection, and how it verifies the server. */
 export type ClientTls =
-  /** Both know a key. Proves no more than that somebody with the token is on the way: the token is proved inside. */
+  /**
+   * Both ends use the key that is derived from the cluster token. This does not prove which node answers: nodes also
+   * prove the token inside the connection (cluster-token.ts).
+   */
   | { readonly type: 'sharedKey'; readonly sharedKey: SharedKey }
   | {
       readonly type: 'certificate';
-      /** A PEM text; null: the authorities that Node.js trusts. */
+      /** The trusted authorities, as a PEM text. Null: the authorities that Node.js trusts. */
       readonly ca: string | null;
-      /** What the client shows when it is asked for a certificate. */
+      /** The certificate that the client presents if the server asks for one. */
       readonly certificate: ClientCertificate | null;
-      /** Returns what is wrong with the server's certificate, which an authority has signed. Absent: it must name the host. */
-      readonly judge?: (alternativeNames: string) => string | null;
+      /**
+       * Checks the alternative names in the server's certificate, after TLS has verified its chain. Returns the
+       * problem, or null. Default: the certificate must name the host.
+       */
+      readonly checkNames?: (alternativeNames: string) => string | null;
     };
 
 /** Only these suites work with a shared key. */
 const SHARED_KEY_SUITES = 'TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256';
 
-/** How to connect, the best way first. null stands for a plain connection. */
+/** The TLS settings to try, in order of preference, until one of them connects. Null stands for a plain connection. */
 export type Ways = readonly (ClientTls | null)[];
 
 /** A connection to a server. */
 export interface Connection {
   readonly socket: Socket;
-  /** How it was opened. */
+  /** The TLS settings with which the connection was opened. Null: it is plain. */
   readonly way: ClientTls | null;
   /**
-   * A secret of the two ends of this connection (RFC 8446, section 7.5). A proof that includes it is worthless on any other
-   * connection. Empty for a plain one.
+   * The channel binding: a secret that only the two ends of this TLS connection know (RFC 8446, section 7.5). A proof
+   * that includes it is worthless on any other connection. Empty for a plain connection.
    */
   readonly binding: string;
 }
 
 /**
- * Connects in the first of the ways that works. Calls `settle` once, later, unless the returned function is called before.
- * That function closes what is open. An error is that of the first way.
+ * Opens a connection, trying each of `ways` in order. All outgoing connections of a node begin here, except those of an
+ * invited learner.
+ *
+ * Calls `settle` once and asynchronously, with the connection or with the error of the first way. The returned function
+ * cancels the attempt and closes the socket; `settle` is not called after that.
  */
 export function connect(
   target: { readonly host: string; readonly port: number },
@@ -62,8 +71,8 @@ export function connect(
   else
     socket.once('secureConnect', () => {
       // A server that does not know the key can show a certificate instead.
-      const isStranger = way.type === 'sharedKey' && shownCertificate(socket) !== undefined;
-      if (isStranger) socket.destroy(new SharedKeyError());
+      const lacksKey = way.type === 'sharedKey' && presentedCertificate(socket) !== undefined;
+      if (lacksKey) socket.destroy(new SharedKeyError());
       else finish({ socket, way, binding: bindingOf(socket) });
     });
   // The listener stays: without one, an error would end the process.
@@ -80,7 +89,7 @@ export function connect(
   };
 }
 
-function shownCertificate(socket: Socket): X509Certificate | undefined {
+function presentedCertificate(socket: Socket): X509Certificate | undefined {
   return (socket as TLSSocket).getPeerX509Certificate();
 }
 
@@ -102,7 +111,9 @@ export class SharedKeyError extends Error {
   }
 }
 
-/** OpenSSL's messages are for its developers. */
+/**
+ * Replaces a TLS error by one that an operator can understand. OpenSSL's own messages are written for its developers.
+ */
 function explain(
   error: Error & { readonly code?: string; readonly reason?: string },
   way: ClientTls | null,
@@ -121,26 +132,26 @@ export function sharedKeyOptions({ name, key }: SharedKey): ConnectionOptions {
     minVersion: 'TLSv1.3',
     ciphers: SHARED_KEY_SUITES,
     pskCallback: () => ({ identity: name, psk: key }),
-    // `connect` accepts no certificate at all.
+    // There is no certificate to verify. `connect` refuses a server that presents one.
     rejectUnauthorized: false,
   };
 }
 
 function certificateOptions(
-  { ca, certificate, judge }: Extract<ClientTls, { type: 'certificate' }>,
+  { ca, certificate, checkNames }: Extract<ClientTls, { type: 'certificate' }>,
   host: string,
 ): ConnectionOptions {
   return {
     minVersion: 'TLSv1.2',
-    // By it a server with several certificates chooses. It may not be an address.
+    // SNI lets a server with several certificates choose one. It must not be an IP address.
     ...(isIP(host) === 0 ? { servername: host } : {}),
     ...(ca === null ? {} : { ca }),
     ...(certificate === null ? {} : { cert: certificate.cert, key: certificate.key }),
-    ...(judge === undefined
+    ...(checkNames === undefined
       ? {}
       : {
           checkServerIdentity: (_host, { subjectaltname = '' }) => {
-            const problem = judge(subjectaltname);
+            const problem = checkNames(subjectaltname);
             return problem === null ? undefined : new Error(problem);
           },
         }),
@@ -150,7 +161,7 @@ function certificateOptions(
 const BINDING_LABEL = 'EXPORTER-metad-cluster-token';
 const BINDING_BYTES = 32;
 
-/** See {@link Connection.binding}; the server's end gets the same. */
+/** Returns the channel binding of a socket; see {@link Connection.binding}. Both ends get the same value. */
 export function bindingOf(socket: Duplex): string {
   return 'exportKeyingMaterial' in socket
     ? (socket as TLSSocket)

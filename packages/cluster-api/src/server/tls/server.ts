@@ -4,57 +4,57 @@ import type { SecureContextOptions, TLSSocket, TlsOptions, Server as TlsServer }
 import { badRequest, type Problem } from '@metad/metad-api';
 import { clientNameIn } from '../../common/certificates/names.ts';
 import type { PortTls } from '../config/tls.ts';
-import { AdmittedConnections, type Handshake, handshakeOf, type TlsPolicy } from './admitted.ts';
-import { ShownCertificates } from './shown-certificate.ts';
+import { AdmittedConnections, handshakeOf, type TlsHandshake, type TlsPolicy } from './admitted.ts';
+import { PresentedCertificates } from './shown-certificate.ts';
 
 /** The first byte of every TLS connection. No HTTP request begins with it. */
 const TLS_HANDSHAKE = 0x16;
 
-/** Why a port with the mode `only` answers no plain request. */
+/** The answer to a plain request on a port with the mode `only`. */
 export const TLS_REQUIRED = badRequest('this port accepts only TLS: use https://');
 
-/** What a port with TLS shows to its clients, and asks of them. */
+/** The TLS settings of a listening port: its own certificate, and the clients that it admits. */
 export interface ServerTls extends PortTls, TlsPolicy {}
 
 /** Counts and limits the connections of a port; see `Connections`. */
 interface ConnectionLimit {
   add(socket: Socket): void;
-  /** From now on, requests arrive through another socket. */
+  /** Reports that the requests of `socket` arrive through its TLS socket from now on. */
   replace(socket: Socket, secure: Socket): void;
   /** Answers each request of the connection with a problem. */
   refuse(socket: Socket, problem: Problem): void;
 }
 
-/** A handshake goes on with the settings of its beginning, even if a reload replaces them. */
-interface BegunHandshake {
+/** A TLS handshake in progress. It keeps the settings with which it began, even if a reload replaces them. */
+interface PendingHandshake {
   readonly plain: Socket;
   readonly tls: ServerTls;
-  readonly certificates: ShownCertificates;
+  readonly certificates: PresentedCertificates;
 }
 
 /**
- * Lets an HTTP server accept TLS connections beside plain ones, or instead of them. The server itself goes on listening,
- * so that it is closed like any other.
+ * Lets an HTTP server accept TLS connections beside plain ones, or instead of them. The first byte of a connection
+ * tells which kind it is. The HTTP server remains the one that listens, so it is closed like a server without TLS.
  */
 export class SecureConnections {
   readonly #server: TlsServer;
   readonly #admitted = new AdmittedConnections(() => this.#tls);
   readonly #keyNames = new WeakMap<TLSSocket, readonly string[]>();
   #tls: ServerTls;
-  #certificates: ShownCertificates;
+  #certificates: PresentedCertificates;
 
   constructor(
     http: Server,
     options: {
       readonly tls: ServerTls;
       readonly connections: ConnectionLimit;
-      /** For the first byte, and again for the handshake. */
+      /** Time limit for the first byte of a connection, and again for its handshake. */
       readonly handshakeTimeoutMs: number;
     },
   ) {
     const { connections, handshakeTimeoutMs } = options;
     this.#tls = options.tls;
-    this.#certificates = new ShownCertificates(options.tls.ca);
+    this.#certificates = new PresentedCertificates(options.tls.ca);
     this.#server = createTlsServer(options.tls, handshakeTimeoutMs, (socket, name) =>
       this.#findKey(socket, name),
     );
@@ -62,16 +62,19 @@ export class SecureConnections {
     if (serve === undefined) throw new Error('an HTTP server serves its connections by a listener');
     http.removeAllListeners('connection');
 
-    /** By their clients' addresses: the TLS server doesn't say which connection it has secured. */
-    const handshakes = new Map<string, BegunHandshake>();
+    /**
+     * The handshakes in progress, by the client's address and port. The TLS server doesn't say which plain socket it
+     * has secured.
+     */
+    const handshakes = new Map<string, PendingHandshake>();
     this.#server.on('secureConnection', (secure) => {
       const client = clientOf(secure);
-      const begun = handshakes.get(client);
+      const pending = handshakes.get(client);
       handshakes.delete(client);
-      if (begun === undefined || !this.#admitted.add(secure, this.#conclude(secure, begun)))
+      if (pending === undefined || !this.#admitted.add(secure, this.#describeHandshake(secure, pending)))
         return secure.destroy();
       secure.allowHalfOpen = true;
-      connections.replace(begun.plain, secure);
+      connections.replace(pending.plain, secure);
       return serve.call(http, secure);
     });
     // Node.js leaves a connection whose handshake fails or takes too long to this listener.
@@ -80,10 +83,11 @@ export class SecureConnections {
       const client = clientOf(socket);
       handshakes.set(client, { plain: socket, tls: this.#tls, certificates: this.#certificates });
       socket.once('close', () => {
-        // The client may use its port again by now.
+        // The client may already have opened a new connection from the same port.
         if (handshakes.get(client)?.plain === socket) handshakes.delete(client);
       });
-      // A client that leaves during the handshake waits for no answer. After it, HTTP decides.
+      // A client that closes its side during the handshake expects no answer. Half-open connections are allowed again
+      // afterwards, for HTTP.
       socket.allowHalfOpen = false;
       this.#server.emit('connection', socket);
     };
@@ -103,7 +107,7 @@ export class SecureConnections {
     const { mode, certificate } = wanted.mode === 'off' ? this.#tls : wanted;
     const tls = { ...wanted, mode, certificate };
     this.#tls = tls;
-    this.#certificates = new ShownCertificates(tls.ca);
+    this.#certificates = new PresentedCertificates(tls.ca);
     // A new context has new ticket keys, so no earlier session can be resumed.
     this.#server.setSecureContext(contextOptions(tls));
     Object.assign(this.#server, { requestCert: tls.ca !== null });
@@ -116,16 +120,17 @@ export class SecureConnections {
     return found?.key ?? null;
   }
 
-  #conclude(secure: TLSSocket, { tls, certificates }: BegunHandshake): Handshake {
+  #describeHandshake(secure: TLSSocket, { tls, certificates }: PendingHandshake): TlsHandshake {
     const verified = certificates.read(secure);
     // A resumed session can outlive its certificate. Like any client with an invalid one, it then needs a token.
-    const shown = verified?.isTrusted(this.#tls.ca) ? verified : null;
-    // A resumed session does not say from which key it comes.
+    const presented = verified?.isTrusted(this.#tls.ca) ? verified : null;
+    // A resumed session does not tell which shared key it came from. On a port without a certificate, it depends on all
+    // of them.
     const possibleKeys = tls.certificate === null ? tls.sharedKeys : [];
     return {
-      shown,
-      clientName: clientNameIn(shown?.leaf.subjectAltName ?? ''),
-      own: tls.certificate?.cert ?? null,
+      presented,
+      clientName: clientNameIn(presented?.leaf.subjectAltName ?? ''),
+      ownCertificate: tls.certificate?.cert ?? null,
       keyNames: this.#keyNames.get(secure) ?? possibleKeys.map(({ name }) => name),
     };
   }
@@ -140,12 +145,12 @@ function createTlsServer(
     ...contextOptions(tls),
     handshakeTimeout,
     ALPNProtocols: ['http/1.1'],
-    // What a certificate allows is decided by each request.
+    // The handshake rejects no client certificate. Each request checks what the certificate allows.
     requestCert: tls.ca !== null,
     rejectUnauthorized: false,
     pskCallback: findKey,
   };
-  // Loaded only here: it takes 30 ms, which every start of a node would pay for.
+  // node:tls is loaded on demand. Loading takes 30 ms, which would otherwise delay every start of a node.
   return process.getBuiltinModule('node:tls').createServer(options);
 }
 
@@ -159,7 +164,10 @@ function contextOptions({ certificate, ca }: ServerTls): SecureContextOptions {
 
 const REQUEST_TIMEOUT = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
 
-/** The byte can still be read afterwards, and the socket is paused. A client that sends nothing in time gets 408. */
+/**
+ * Calls `proceed` with the first byte of a connection, without consuming it. The socket is paused then. A client that
+ * sends nothing in time gets 408.
+ */
 function whenFirstByteArrives(
   socket: Socket,
   timeoutMs: number,
@@ -183,7 +191,7 @@ function whenFirstByteArrives(
 /** Returns the name in the certificate of a client, or null unless that certificate is trusted now. */
 export function clientNameOf(socket: Socket | null): string | null {
   const handshake = socket && handshakeOf(socket);
-  return handshake?.shown?.isTrusted() ? handshake.clientName : null;
+  return handshake?.presented?.isTrusted() ? handshake.clientName : null;
 }
 
 function clientOf({ remoteAddress, remotePort }: Socket): string {

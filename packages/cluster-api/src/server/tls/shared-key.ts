@@ -1,11 +1,12 @@
 import { hkdfSync } from 'node:crypto';
 
 /**
- * The key with which nodes and metadctl encrypt connections when they share a token instead of certificates (TLS 1.3,
- * RFC 8446, section 2.2). It encrypts, and no more: the token itself is proved inside.
+ * The pre-shared key with which nodes and metadctl encrypt connections when they have a cluster token instead of
+ * certificates (TLS 1.3, RFC 8446, section 2.2). It is derived from the token. It only encrypts: the token itself is
+ * proved inside the connection.
  */
 export interface SharedKey {
-  /** Sent in clear. It tells nothing about a random token. */
+  /** The PSK identity, which is sent unencrypted. It reveals nothing about a random token. */
   readonly name: string;
   readonly key: Buffer;
 }

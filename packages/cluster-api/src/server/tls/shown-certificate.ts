@@ -3,19 +3,24 @@ import type { Duplex } from 'node:stream';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
 
-/** A longer chain counts only until `tls_ca` changes. */
+/**
+ * Maximum number of issuers to remember. A certificate with a longer chain stays trusted only until `tls_ca` changes.
+ */
 const MAX_INTERMEDIATES = 8;
 const MAX_REMEMBERED_CERTIFICATES = 1024;
 
-/** The certificate of the other end of a connection. TLS verifies it only once, but trust can end later. */
-export class ShownCertificate {
+/**
+ * The certificate that the other end of a connection has presented. TLS verifies it only during the handshake. This
+ * class checks it again later, because it may expire, or its authority may be removed from `tls_ca`.
+ */
+export class PresentedCertificate {
   readonly leaf: X509Certificate;
   readonly #intermediates: readonly X509Certificate[];
   #ca: string | null;
-  /** Under `#ca`, in ms since 1970. */
+  /** When the chain to an authority in `#ca` expires, in ms since 1970. 0 if there is no such chain. */
   #trustedUntil: number;
 
-  /** TLS has verified the certificate with `ca`. */
+  /** TLS must already have verified the certificate against `ca`. */
   constructor(leaf: X509Certificate, intermediates: readonly X509Certificate[], ca: string) {
     this.leaf = leaf;
     this.#intermediates = intermediates;
@@ -23,7 +28,7 @@ export class ShownCertificate {
     this.#trustedUntil = this.#expiryUnder(ca) ?? expiryOf([leaf]);
   }
 
-  /** Whether it leads to one of these authorities, and no certificate on the way has expired. */
+  /** Whether the certificate has a chain to an authority in `ca`, and no certificate in that chain has expired. */
   isTrusted(ca: string | null = this.#ca): boolean {
     if (ca !== this.#ca) this.#trustedUntil = this.#expiryUnder(ca ?? '') ?? 0;
     this.#ca = ca;
@@ -36,7 +41,7 @@ export class ShownCertificate {
   }
 }
 
-/** A reload asks about all connections with the same text. */
+/** The last parsed `tls_ca`. A reload checks all connections against the same text, so it is parsed only once. */
 let lastRead = { ca: '', ...readCertificates('') };
 
 function authoritiesIn(ca: string): readonly X509Certificate[] {
@@ -45,17 +50,20 @@ function authoritiesIn(ca: string): readonly X509Certificate[] {
 }
 
 /** Reads the certificates of the connections that TLS has verified with one `tls_ca`. */
-export class ShownCertificates {
+export class PresentedCertificates {
   readonly #ca: string | null;
-  /** By fingerprint. A resumed session has no chain, and many connections of one client need only one check. */
-  readonly #known = new Map<string, { readonly chain: string; readonly shown: ShownCertificate }>();
+  /**
+   * The certificates seen so far, by fingerprint. A resumed session does not send its chain again, and many connections
+   * of one client need only one check.
+   */
+  readonly #known = new Map<string, { readonly chain: string; readonly presented: PresentedCertificate }>();
 
   constructor(ca: string | null) {
     this.#ca = ca;
   }
 
-  /** Returns null if the other end has shown no certificate, or one that TLS did not accept. */
-  read(connection: Duplex): ShownCertificate | null {
+  /** Returns the other end's certificate. Null if it has presented none, or one that TLS did not accept. */
+  read(connection: Duplex): PresentedCertificate | null {
     const socket = connection as TLSSocket;
     if (this.#ca === null || !socket.authorized) return null;
     // A client with a shared key is authorized without a certificate.
@@ -63,12 +71,12 @@ export class ShownCertificates {
     if (leaf === undefined) return null;
     const chain = issuers.map(({ fingerprint256 }) => fingerprint256).join();
     const known = this.#known.get(leaf.fingerprint256);
-    if (known && (known.chain === chain || socket.isSessionReused())) return known.shown;
+    if (known && (known.chain === chain || socket.isSessionReused())) return known.presented;
     const intermediates = issuers.map(({ raw }) => new X509Certificate(raw));
-    const shown = new ShownCertificate(new X509Certificate(leaf.raw), intermediates, this.#ca);
+    const presented = new PresentedCertificate(new X509Certificate(leaf.raw), intermediates, this.#ca);
     if (this.#known.size >= MAX_REMEMBERED_CERTIFICATES) this.#known.clear();
-    this.#known.set(leaf.fingerprint256, { chain, shown });
-    return shown;
+    this.#known.set(leaf.fingerprint256, { chain, presented });
+    return presented;
   }
 }
 

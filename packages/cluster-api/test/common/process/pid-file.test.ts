@@ -39,6 +39,6 @@ test.for([
   pidFile.reserve();
   pidFile.remove();
   expect(readFileSync(file, 'utf8')).toBe(`${pid}`);
-  expect(pidFile.claim()).toBe(named);
+  expect(pidFile.acquire()).toBe(named);
   expect(readFileSync(file, 'utf8')).toBe(`${process.pid}\n`);
 });

@@ -24,8 +24,8 @@ const keyFile = join(directory, 'node.key');
 writeFileSync(certFile, own.certificate.toString());
 writeFileSync(keyFile, own.key.export({ type: 'pkcs8', format: 'pem' }));
 const invitationFile = join(directory, 'invitation');
-const roster = { cluster: 'c', serial: 1, voters: [{ id: nodeId(1), addr: 'one:1', key: newSecret() }] };
-writeFileSync(invitationFile, formatInvitation({ secret: newSecret(), roster }));
+const voterList = { cluster: 'c', serial: 1, voters: [{ id: nodeId(1), addr: 'one:1', key: newSecret() }] };
+writeFileSync(invitationFile, formatInvitation({ secret: newSecret(), roster: voterList }));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 interface Example {

@@ -62,7 +62,7 @@ test.for<[string, Files]>([
   expect(await verifyStart(load(files, '--check'))).toMatchObject({ output: expect.stringContaining(cause) });
   expect(await reload({}, { ...files, token: NEW })).toMatchObject({
     error: expect.stringContaining(cause),
-    isEarly: cause === 'is not yet valid',
+    isNotYetValid: cause === 'is not yet valid',
     config: { clusterTokens: [NEW], tls: { ca: root.pem, ports: { cluster: { certificate: good.files } } } },
   });
 });

@@ -41,7 +41,7 @@ describe('an unknown client that connects again and again', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  const stranger = (attempt: number): PeerEvent => ({
+  const unknownClient = (attempt: number): PeerEvent => ({
     type: 'linkRefused',
     node: nodeId(attempt + 1),
     direction: 'accepted',
@@ -57,13 +57,13 @@ describe('an unknown client that connects again and again', () => {
 
   test('causes at most ten lines a minute, and a count of the others', () => {
     const { log, lines } = open();
-    for (let attempt = 0; attempt < 2000; attempt += 1) log.write(stranger(attempt));
+    for (let attempt = 0; attempt < 2000; attempt += 1) log.write(unknownClient(attempt));
     expect(lines).toHaveLength(10);
     vi.advanceTimersByTime(60_000);
     expect(lines.splice(0).at(-1)).toBe('1990 more lines like these were left out');
     vi.advanceTimersByTime(600_000);
     expect(lines).toEqual([]);
-    log.write(stranger(1999));
+    log.write(unknownClient(1999));
     expect(lines).toEqual(['a peer connection was refused']);
     expect(vi.getTimerCount()).toBe(1);
     log.stop();
@@ -71,9 +71,9 @@ describe('an unknown client that connects again and again', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("does not use up the lines for this node's own problems, which are logged when there is room again", () => {
+  test("does not use up the lines for this node's own problems, which are logged when the limit allows it again", () => {
     const { log, lines } = open();
-    for (let attempt = 0; attempt < 20; attempt += 1) log.write(stranger(attempt));
+    for (let attempt = 0; attempt < 20; attempt += 1) log.write(unknownClient(attempt));
     log.write(failed('refused'));
     expect(lines.at(-1)).toBe("node 2 can't be reached");
     for (let node = 3; node < 13; node += 1) log.write(failed('refused', node));

@@ -3,7 +3,7 @@ import { duplexPair } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { nodeId, ZERO_LOG_ID } from '@metad/raft-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KEY_PROOF } from '../../../src/server/peers/invited/dialogue.ts';
+import { INVITED_LINK_PROOF } from '../../../src/server/peers/invited/dialogue.ts';
 import { DEFAULT_PEER_LIMITS } from '../../../src/server/peers/limits.ts';
 import { type LinkHandlers, PeerLink } from '../../../src/server/peers/link.ts';
 import { silent } from '../../../src/server/peers/wire/peer-query-call.ts';
@@ -11,7 +11,7 @@ import { PEER_PROTOCOL_VERSION } from '../../../src/server/peers/wire/protocol.t
 import { DONE, TestPeer, until } from '../../support/peer-harness.ts';
 
 const LONG_MS = 3_600_000;
-const SURVEYED = silent('it is not serving');
+const QUERY_OUTCOME = silent('it is not serving');
 const ignore = (): void => undefined;
 
 /** Both ends of one link. Each answers a question when `gate` resolves. */
@@ -20,7 +20,7 @@ function linkedEnds(gate: () => Promise<void>) {
     receive: () => null,
     call: async () => DONE,
     status: () => gate().then(() => 'well'),
-    survey: () => gate().then(() => SURVEYED),
+    answerPeerQuery: () => gate().then(() => QUERY_OUTCOME),
     snapshot: ignore,
     digests: ignore,
     clock: ignore,
@@ -35,7 +35,7 @@ function linkedEnds(gate: () => Promise<void>) {
       self: nodeId(1 + at),
       peer: { node: nodeId(2 - at), instance: '', run: '', cluster: '', membership: ZERO_LOG_ID, levels },
       protocol: PEER_PROTOCOL_VERSION,
-      proof: KEY_PROOF,
+      proof: INVITED_LINK_PROOF,
       limits: DEFAULT_PEER_LIMITS,
       handlers,
       onEvent: ignore,
@@ -49,8 +49,8 @@ function linkedEnds(gate: () => Promise<void>) {
 }
 
 test.for([
-  ['dialled', 'survey'],
-  ['accepted', 'survey'],
+  ['dialled', 'peer query'],
+  ['accepted', 'peer query'],
   ['dialled', 'status'],
   ['accepted', 'status'],
 ] as const)('a retired link stays open while its %s end waits for a %s', async ([end, kind]) => {
@@ -59,12 +59,12 @@ test.for([
     asked.resolve();
     return gate.promise;
   });
-  const answer = kind === 'survey' ? ends[end].survey('{}', LONG_MS) : ends[end].askStatus(LONG_MS);
+  const answer = kind === 'peer query' ? ends[end].queryPeer('{}', LONG_MS) : ends[end].askStatus(LONG_MS);
   await asked.promise;
   ends.dialled.retire();
   expect(ends.socket.writable).toBe(true);
   gate.resolve();
-  expect(await answer).toEqual(kind === 'survey' ? SURVEYED : 'well');
+  expect(await answer).toEqual(kind === 'peer query' ? QUERY_OUTCOME : 'well');
   ends.accepted.tick();
   await until(() => expect(ends.socket.writable).toBe(false));
 });

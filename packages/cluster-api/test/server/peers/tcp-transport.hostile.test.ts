@@ -97,7 +97,7 @@ describe('invalid data closes the connection, and the node goes on', () => {
   });
 });
 
-test('frames before an invalid one are delivered, and later ones are not', async () => {
+test('frames before an invalid one are passed on, and later ones are not', async () => {
   const peer = await TestPeer.start({ node: 1 });
   const socket = await upgradeRaw(peer, 2);
   socket.resume();
@@ -181,7 +181,7 @@ describe('a client that is not a peer', () => {
   });
 });
 
-test('the connection to a silent peer is closed', async () => {
+test('the connection to an unresponsive peer is closed', async () => {
   const peer = await TestPeer.start({ node: 1, limits: { pingIntervalMs: 5 } });
   const socket = await upgradeRaw(peer, 2);
   socket.resume();
@@ -191,7 +191,7 @@ test('the connection to a silent peer is closed', async () => {
 });
 
 test('pings keep an idle connection open', async () => {
-  const limits = { pingIntervalMs: 5, maxSilentIntervals: 20 };
+  const limits = { pingIntervalMs: 5, maxUnresponsiveIntervals: 20 };
   const one = await TestPeer.start({ node: 1, limits });
   const two = await TestPeer.start({ node: 2, limits });
   one.know(two);
@@ -203,7 +203,7 @@ test('pings keep an idle connection open', async () => {
     pings += [...parser.push(chunk)].filter((body) => decodeFrame(body).type === 'ping').length;
     watcher.write(encodeFrame({ type: 'ping', sentAt: 0 }));
   });
-  // Longer than a connection to a silent peer stays open.
+  // Longer than a connection to an unresponsive peer stays open.
   await until(() => expect(pings).toBeGreaterThan(50));
   expect([...one.eventsOf('linkClosed'), ...two.eventsOf('linkClosed')]).toEqual([]);
 });

@@ -479,14 +479,14 @@ describe('identify', () => {
 
   test('ends when the transport stops', async () => {
     const one = await TestPeer.start({ node: 1 });
-    const silent = await TestPeer.start({ node: 2 });
-    silent.server.removeAllListeners('upgrade');
-    silent.server.on('upgrade', () => undefined);
-    const outcome = one.transport.identify(silent.addr, 3_600_000);
+    const unresponsive = await TestPeer.start({ node: 2 });
+    unresponsive.server.removeAllListeners('upgrade');
+    unresponsive.server.on('upgrade', () => undefined);
+    const outcome = one.transport.identify(unresponsive.addr, 3_600_000);
     await one.transport.stop();
     const stopping = { type: 'failed', reason: 'this node is stopping' };
     expect(await outcome).toEqual(stopping);
-    expect(await one.transport.identify(silent.addr, 30_000)).toEqual(stopping);
+    expect(await one.transport.identify(unresponsive.addr, 30_000)).toEqual(stopping);
   });
 });
 

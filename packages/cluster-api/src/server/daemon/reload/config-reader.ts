@@ -4,7 +4,10 @@ import { type ConfigOutcome, loadConfig } from '../../config/load-config.ts';
 // The child process of `readConfig`. It receives the arguments of the node, and answers once.
 
 export interface ReaderAnswer {
-  /** Differs from the node's version if an upgrade has replaced the program's files. */
+  /**
+   * The version of the child process. It differs from the node's version if an upgrade has replaced the program's
+   * files.
+   */
   readonly version: string;
   readonly outcome: ConfigOutcome;
 }

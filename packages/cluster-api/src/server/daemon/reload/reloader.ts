@@ -5,7 +5,10 @@ import { planReload, type ReloadPlan } from '../../config/reload-plan.ts';
 import type { Daemon } from '../daemon.ts';
 import { readConfig } from './read-config.ts';
 
-/** For a certificate that is not yet valid: its file won't change when it becomes valid. */
+/**
+ * Delay before another reload when a certificate is not yet valid. No file changes when it becomes valid, so nothing
+ * else would trigger one.
+ */
 const RETRY_MS = 60_000;
 
 export interface ReloaderOptions {
@@ -34,7 +37,10 @@ export class Reloader {
     return this.#config;
   }
 
-  /** All calls during a reload share one more, so older settings never replace newer ones. */
+  /**
+   * Reloads the settings. Reloads never overlap, so older settings never replace newer ones: all calls that arrive
+   * during a reload share one further reload.
+   */
   async reload(daemon: Daemon): Promise<void> {
     this.#isWanted = true;
     if (this.#isRunning) return;
@@ -57,7 +63,7 @@ export class Reloader {
     }
   }
 
-  #apply({ config, warnings, error, isEarly }: ReloadPlan, daemon: Daemon): void {
+  #apply({ config, warnings, error, isNotYetValid }: ReloadPlan, daemon: Daemon): void {
     const { logger } = this.#options;
     const { logLevel, manageTokens, clusterTokens, neutronSecrets, tls } = config;
     this.#config = config;
@@ -65,7 +71,7 @@ export class Reloader {
     logger.level = logLevel;
     daemon.reload({ logLevel, manageTokens, clusterTokens, neutronSecrets, tls });
     clearTimeout(this.#retry);
-    if (isEarly) this.#retry = setTimeout(() => void this.reload(daemon), RETRY_MS).unref();
+    if (isNotYetValid) this.#retry = setTimeout(() => void this.reload(daemon), RETRY_MS).unref();
     const report = () => logger.info({ logLevel }, 'reloaded the tokens, the certificates and the log level');
     if (error === null) void daemon.linksRenewed().then(report);
     else logger.error(`cannot reload the settings: ${error}`);

@@ -1,5 +1,5 @@
 import type { NodeId } from '@metad/raft-core';
-import { judgeNodeNames } from '../../../common/certificates/names.ts';
+import { findNodeNameProblem } from '../../../common/certificates/names.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import type { ClientTls, Ways } from '../../tls/connect.ts';
@@ -12,19 +12,23 @@ type CredentialSettings = Pick<NodeConfig, 'clusterTokens' | 'tls'>;
 /** How links between nodes are encrypted. */
 export interface LinkSecurity {
   /**
-   * How to connect to the cluster port of a node, the best way first; `node` is null when any node may answer. The next way is
-   * for a node that can't be reached by the one before. null stands for a plain connection.
+   * Returns the TLS settings to try for the cluster port of a node, in order of preference. `node` is null when any
+   * node may answer. There are several only in the mode `both`, in which the peers may have other settings.
    */
   waysTo(node: NodeId | null): Ways;
   /** Returns why a link with that node may not open or stay open, or null. Does not check the token. */
-  judgeLink(proof: LinkProof, node: NodeId): string | null;
-  /** The certificate that this node shows on new links, a PEM text. */
+  checkLink(proof: LinkProof, node: NodeId): string | null;
+  /** The certificate that this node presents on new links, as a PEM text. */
   readonly certificate: string | null;
 }
 
-export const PLAIN_LINKS: LinkSecurity = { waysTo: () => [null], judgeLink: () => null, certificate: null };
+export const PLAIN_LINKS: LinkSecurity = { waysTo: () => [null], checkLink: () => null, certificate: null };
 
-/** What this node and its peers know each other by: the cluster token, certificates, or both. */
+/**
+ * The credentials with which this node and its peers authenticate each other: the cluster token, certificates, or both.
+ * With certificates, nodes use mTLS and check each other's node id. With a token alone, a key that is derived from the
+ * token encrypts the connection.
+ */
 export class ClusterCredentials implements LinkSecurity {
   readonly token: ClusterToken;
   readonly #startedWithTls: boolean;
@@ -36,7 +40,7 @@ export class ClusterCredentials implements LinkSecurity {
     this.#tls = tls;
   }
 
-  /** Afterwards, the port and the transport must review their open connections. */
+  /** Applies reloaded credentials. Afterwards, the port and the transport must review their open connections. */
   set({ clusterTokens, tls }: CredentialSettings): void {
     this.token.set(clusterTokens);
     this.#tls = this.#startedWithTls ? tls : acceptingPlainLinks(tls);
@@ -46,7 +50,7 @@ export class ClusterCredentials implements LinkSecurity {
     return this.#tls;
   }
 
-  /** What the cluster port shows, and accepts. */
+  /** The TLS settings for the server of the cluster port. */
   get server(): ServerTls {
     const { ports, ca } = this.#tls;
     return { ...ports.cluster, ca, sharedKeys: this.token.sharedKeys };
@@ -64,8 +68,8 @@ export class ClusterCredentials implements LinkSecurity {
     const ways: ClientTls[] = [];
     if (certificate !== null && ca !== null) {
       // The address is not checked: it says nothing about which node listens there.
-      const judge = (names: string) => judgeNodeNames(names, node);
-      ways.push({ type: 'certificate', ca, certificate, judge });
+      const checkNames = (names: string) => findNodeNameProblem(names, node);
+      ways.push({ type: 'certificate', ca, certificate, checkNames });
     }
     const [sharedKey] = this.token.sharedKeys;
     if (sharedKey !== undefined && (certificate === null || mode === 'both'))
@@ -73,21 +77,21 @@ export class ClusterCredentials implements LinkSecurity {
     return mode === 'both' ? [...ways, null] : ways;
   }
 
-  judgeLink({ isEncrypted, shown }: LinkProof, node: NodeId): string | null {
-    if (shown !== null && !shown.isTrusted(this.#tls.ca))
+  checkLink({ isEncrypted, presented }: LinkProof, node: NodeId): string | null {
+    if (presented !== null && !presented.isTrusted(this.#tls.ca))
       return 'the certificate of the peer has expired, or tls_ca no longer has its authority';
     const { mode, certificate } = this.#tls.ports.cluster;
     if (mode === 'off' || mode === 'both') return null;
     if (!isEncrypted) return 'this node accepts links only over TLS: set tls_cluster on both';
     if (certificate === null) return null;
-    if (shown === null) return 'this node asks its peers for a certificate of tls_ca';
-    return judgeNodeNames(shown.leaf.subjectAltName ?? '', node);
+    if (presented === null) return 'this node asks its peers for a certificate of tls_ca';
+    return findNodeNameProblem(presented.leaf.subjectAltName ?? '', node);
   }
 }
 
 /**
- * A port that has started without TLS stays without until the next start. So the node must still open and accept plain links:
- * its peers may be in the same state.
+ * Lowers the mode of the cluster port to `both`, unless it is `off`. A port that has started without TLS gets none
+ * until the next start. So the node must still open and accept plain links, because its peers may be in the same state.
  */
 function acceptingPlainLinks({ ports, ca }: TlsConfig): TlsConfig {
   const { cluster } = ports;

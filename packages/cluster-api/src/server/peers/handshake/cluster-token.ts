@@ -26,7 +26,7 @@ export class SignedRequest {
   readonly #token: string;
   readonly #proof: string;
 
-  /** `binding` is that of the connection that carries the request. */
+  /** `binding` is the channel binding of the connection that carries the request; see `bindingOf`. */
   constructor(token: string, challenge: string, headers: Readonly<Record<string, string>>, binding = '') {
     const nonce = randomBytes(24).toString('base64url');
     this.#token = token;
@@ -44,7 +44,7 @@ export type SignAnswer = (headers: Record<string, string>) => Record<string, str
 
 /** The accepting end: creates challenges and checks signatures. Stores nothing for clients without the token. */
 export class TokenGate {
-  /** Any of them opens the gate. Challenges stay valid when they change. */
+  /** The accepted tokens. Issued challenges stay valid when the tokens change. */
   tokens: readonly string[];
   readonly #now: () => number;
   /** Key for signing the challenges, so that they need not be stored. */
@@ -65,7 +65,8 @@ export class TokenGate {
   }
 
   /**
-   * Checks a signed request. Returns null unless it answers an unused challenge of this gate with a valid signature.
+   * Checks a signed request, and returns the function that signs the answer. Returns null unless the request has a
+   * valid signature over an unused challenge of this gate.
    */
   open(headers: SignedHeaders, binding = ''): SignAnswer | null {
     return this.verify(headers, binding)?.sign ?? null;
@@ -81,6 +82,7 @@ export class TokenGate {
     return { token, sign: (answer) => ({ ...answer, [PROOF]: answerProof(token, String(proof), answer) }) };
   }
 
+  /** Marks a challenge as used. Returns false if it is forged, expired or already used. */
   #use(challenge: string): boolean {
     const [random = '', issued = '', seal] = challenge.split('.');
     if (!isEqual(seal, this.#seal(`${random}.${issued}`))) return false;
@@ -145,8 +147,8 @@ function isEqual(found: string | string[] | undefined, expected: string): boolea
 }
 
 /**
- * The secret that all nodes of a cluster share. It can be replaced while the node runs: meanwhile, nodes accept the old and the
- * new one.
+ * The secret that all trusted nodes of a cluster share. It can be rotated while the node runs. During a rotation, a
+ * node accepts two tokens, and uses the first for the connections that it opens.
  */
 export class ClusterToken {
   readonly #gate = new TokenGate([]);
@@ -171,7 +173,10 @@ export class ClusterToken {
     return this.accepted.length === 0 ? null : this.#gate;
   }
 
-  /** The keys that encrypt connections between nodes without certificates: one for each accepted token, in the same order. */
+  /**
+   * The keys that encrypt connections between nodes without certificates: one for each accepted token, in the same
+   * order.
+   */
   get sharedKeys(): readonly SharedKey[] {
     return this.#sharedKeys;
   }

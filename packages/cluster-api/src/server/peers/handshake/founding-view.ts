@@ -2,6 +2,9 @@ import { decodeProposal, encodeProposal, type FoundingProposal } from '@metad/kv
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 
+// Empty nodes agree on a new cluster before any of them writes an entry (node/founding/founding.ts). Each one sends its
+// view as JSON in a handshake header. The member names in `VIEW` are therefore part of the peer protocol.
+
 const NODE_ID = z.int().positive().transform(nodeId);
 const VIEW = z.object({
   members: z.array(z.tuple([NODE_ID, z.string()])),
@@ -12,13 +15,13 @@ const VIEW = z.object({
 
 /** Encodes the view as the value of a header. */
 export function encodeFoundingView({ members, proposal, ...rest }: FoundingView): string {
-  const shown: z.input<typeof VIEW> = {
+  const encoded: z.input<typeof VIEW> = {
     ...rest,
     without: [...rest.without],
     members: [...members],
     proposal: proposal === null ? null : encodeProposal(proposal),
   };
-  return JSON.stringify(shown);
+  return JSON.stringify(encoded);
 }
 
 /** Returns null if the header is missing, or if this release can't read it. */
@@ -36,7 +39,7 @@ export function decodeFoundingView(header: string | string[] | undefined): Found
   }
 }
 
-/** What an empty node shows the other members while it founds a cluster with them. */
+/** The state that an empty node reports to the other members while it founds a cluster with them. */
 export interface FoundingView {
   /** The node's `--initial_cluster`. */
   readonly members: ReadonlyMap<NodeId, string>;

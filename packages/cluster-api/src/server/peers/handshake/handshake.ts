@@ -23,6 +23,7 @@ import { ALL_MOVED, addAdvice, moveAdvice, replaceAdvice } from './repair-advice
 /** The purpose of a dial: a link to a certain member, or only the identity of the node that answers. */
 export type DialPurpose = ({ readonly type: 'link' } & ExpectedPeer) | { readonly type: 'identify' };
 
+/** The member that a dialling node expects at an address. */
 export interface ExpectedPeer {
   readonly node: NodeId;
   readonly record: NodeRecord;
@@ -30,7 +31,8 @@ export interface ExpectedPeer {
   readonly membership: LogId;
 }
 
-export type UpgradeVerdict =
+/** The accepting node's decision about an Upgrade request. `sign` signs the headers of the answer. */
+export type UpgradeDecision =
   /** `protocol` is the newest one that both nodes support. */
   | {
       readonly type: 'accepted';
@@ -44,7 +46,7 @@ export type UpgradeVerdict =
   | { readonly type: 'challenge'; readonly challenge: string }
   | Refusal;
 
-/** `reason` is one line: what is wrong, and what to do about it. */
+/** A refused Upgrade request. `reason` is one line that says what is wrong, and what to do about it. */
 export interface Refusal {
   readonly type: 'refused';
   readonly status: 400 | 401 | 409 | 426 | 503;
@@ -76,18 +78,18 @@ export function dialHeaders(
 }
 
 /** Decides about an Upgrade request. `admit` is called last, for a peer that has proved the token. */
-export function judgeUpgrade(options: {
+export function checkUpgrade(options: {
   readonly headers: IncomingHttpHeaders;
   /** null: no token is needed. */
   readonly gate: TokenGate | null;
-  /** That of the connection that carries the request. */
+  /** The channel binding of the connection that carries the request; see `bindingOf`. */
   readonly binding?: string;
   /** Returns why the connection can't become a link to the node, or null. */
-  readonly judgeLink?: (node: NodeId) => string | null;
+  readonly checkLink?: (node: NodeId) => string | null;
   readonly self: PeerIdentity;
   readonly admit: (peer: PeerIdentity) => Admission;
   readonly protocols?: ProtocolRange;
-}): UpgradeVerdict {
+}): UpgradeDecision {
   const { headers, gate, binding, self, protocols = SUPPORTED_PROTOCOLS } = options;
   const protocol = chooseProtocol(headers.upgrade, protocols);
   if (protocol === null) return refuse(426, noCommonProtocol(headers.upgrade, protocols));
@@ -102,9 +104,10 @@ export function judgeUpgrade(options: {
   const peer = readIdentity(headers);
   if (!peer)
     return refuse(400, `a peer must send its identity in the headers ${NODE}, ${INSTANCE} and ${RUN}`);
-  const insecure = options.judgeLink?.(peer.node) ?? null;
+  const insecure = options.checkLink?.(peer.node) ?? null;
   if (insecure !== null) return refuse(401, insecure, peer.node);
-  // This comes first: a restored node has another data directory too, but nothing is wrong with it.
+  // The cluster is checked before the instance. A restored node also has another data directory, but the advice to
+  // replace it would be wrong.
   const foreign = judgeCluster(self, peer);
   if (foreign !== null)
     return {
@@ -112,7 +115,7 @@ export function judgeUpgrade(options: {
       headers: sign({ [OTHER_CLUSTER]: '1' }),
       isOtherCluster: true,
     };
-  const mismatch = judgeExpectation(headers, self) ?? judgeSelf(peer, self);
+  const mismatch = checkExpectedIdentity(headers, self) ?? checkSameId(peer, self);
   if (mismatch !== null) return refuse(409, mismatch, peer.node);
   const admission = options.admit(peer);
   if (admission.type === 'refused') {
@@ -124,13 +127,16 @@ export function judgeUpgrade(options: {
 }
 
 /** Checks the identity of the node that has answered a dial. Returns the reason for a refusal, or null. */
-export function judgeAnswer(peer: PeerIdentity, expected: ExpectedPeer): string | null {
+export function checkAnswer(peer: PeerIdentity, expected: ExpectedPeer): string | null {
   const { node, record, membership } = expected;
   if (peer.node !== node) return wrongNode(peer.node, node);
   return isExpectedInstance(peer, { instance: record.instance, membership }) ? null : wrongInstance(node);
 }
 
-/** Returns the reason for a refusal if the peer belongs to another cluster, or null. The logs of both nodes show it. */
+/**
+ * Returns the reason for a refusal if the peer belongs to another cluster, or null. The reason appears in the logs of
+ * both nodes.
+ */
 export function judgeCluster(
   self: Pick<PeerIdentity, 'node' | 'cluster'>,
   { node, cluster }: PeerIdentity,
@@ -143,7 +149,7 @@ export function judgeCluster(
   );
 }
 
-/** Reads why the dialling node was refused, from headers that are proven. */
+/** Reads why the dialling node was refused. The caller must have verified the signature of the headers. */
 export function readRefusal(headers: IncomingHttpHeaders): Pick<RefusedPeer, 'without' | 'isOtherCluster'> {
   const without = readLogIdText(headers[WITHOUT]);
   return headers[OTHER_CLUSTER] === undefined ? { without } : { without, isOtherCluster: true };
@@ -179,7 +185,8 @@ function noCommonProtocol(offer: string | undefined, protocols: ProtocolRange): 
   );
 }
 
-function judgeExpectation(headers: IncomingHttpHeaders, self: PeerIdentity): string | null {
+/** Returns a reason if this node is not the node and the instance that the dialling node expects, or null. */
+function checkExpectedIdentity(headers: IncomingHttpHeaders, self: PeerIdentity): string | null {
   const expected = readNode(headers[TO_NODE]);
   if (expected === null)
     return `a peer must send the id of the node that it expects in the header ${TO_NODE}`;
@@ -193,7 +200,8 @@ function judgeExpectation(headers: IncomingHttpHeaders, self: PeerIdentity): str
   return `${wrongInstance(self.node)}${self.cluster === null ? '; after a restore of the cluster, only add it' : ''}`;
 }
 
-function judgeSelf(peer: PeerIdentity, self: PeerIdentity): string | null {
+/** Returns a reason if the peer has this node's own id, or null. */
+function checkSameId(peer: PeerIdentity, self: PeerIdentity): string | null {
   if (peer.node !== self.node) return null;
   return peer.run === self.run
     ? `node ${self.node} has connected to itself: ${addressAdvice}`
@@ -237,10 +245,10 @@ export function isExpectedInstance(
 }
 
 /**
- * Refuses a peer if another process with the same instance runs at the address in the membership. One of the two has
- * a copy of the data directory, and both would vote. Returns null if no such process is known.
+ * Refuses a peer if another process with the same instance runs at the member's recorded address (`atAddress`). One of
+ * the two has a copy of the data directory, and both would vote. Returns null if no such process is known.
  */
-export function judgeRun(
+export function checkDuplicateProcess(
   peer: PeerIdentity,
   atAddress: PeerIdentity | undefined,
   addr: string | undefined,

@@ -4,6 +4,7 @@ import { type LogId, logIndex, type NodeId, nodeId, term, ZERO_LOG_ID } from '@m
 import { KEY } from '../../invitations/key-pair.ts';
 import { decodeFoundingView, encodeFoundingView, type FoundingView } from './founding-view.ts';
 
+// The HTTP headers that carry a `PeerIdentity`. Their names are part of the peer protocol.
 export const NODE = 'x-metad-node';
 export const INSTANCE = 'x-metad-instance';
 export const RUN = 'x-metad-run';
@@ -33,7 +34,7 @@ export interface PeerIdentity {
   readonly key?: string;
   /** Present while the node founds a cluster. */
   readonly founding?: FoundingView;
-  /** What this node remembers of the other node's disk. */
+  /** How much data the sender last knew to be on the receiver's disk. A receiver that has less was rolled back. */
   readonly remembers?: PeerDisk;
 }
 
@@ -56,6 +57,7 @@ export function supportedLevels(maxFeatureLevel: number | null): SupportedLevels
   };
 }
 
+/** Whether this node accepts a link with a peer whose identity it knows. */
 export type Admission = { readonly type: 'admitted' } | RefusedPeer;
 
 export interface RefusedPeer {
@@ -109,7 +111,7 @@ export function readNode(value: string | string[] | undefined): NodeId | null {
   return typeof value === 'string' && /^[1-9]\d{0,14}$/.test(value) ? nodeId(Number(value)) : null;
 }
 
-/** A node that does not report its levels has an old release, which knows only the first level. */
+/** Reads the feature levels. A node that does not report them has an old release, which knows only the first level. */
 function readLevels(headers: IncomingHttpHeaders): SupportedLevels {
   const known = readLevel(headers[KNOWN_LEVEL]) ?? FIRST_FEATURE_LEVEL;
   return { known, allowed: Math.min(known, readLevel(headers[ALLOWED_LEVEL]) ?? FIRST_FEATURE_LEVEL) };

@@ -9,7 +9,10 @@ export function moveAdvice(node: NodeId): string {
   return `correct the address of node ${node} with metadctl member move ${node}=HOST:PORT ${ALL_MOVED}`;
 }
 
-/** A node that can reach no other node needs the others' addresses, not only its own. */
+/**
+ * Ends the advice to move a member. A node that can reach no other node needs the new addresses of the others, not only
+ * its own.
+ */
 export const ALL_MOVED = '(name all nodes that have moved in one command)';
 
 /** For a member whose data directory is lost or was replaced. */
@@ -17,7 +20,7 @@ export function replaceAdvice(node: NodeId): string {
   return `remove it with metadctl member remove ${node}; once that is done, ${addAdvice(node)}`;
 }
 
-/** For a node that was removed. It can keep its data directory, unless its id belongs to another one now. */
+/** For a node that was removed. It can keep its data directory, unless its id belongs to another node now. */
 export function addAgainAdvice(node: NodeId): string {
   return `if no other node has its id, add it again with metadctl member add ${node} HOST:PORT`;
 }

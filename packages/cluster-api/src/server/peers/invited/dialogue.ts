@@ -1,34 +1,49 @@
 import { LAST_FEATURE_LEVEL } from '@metad/kv-store';
 import { z } from 'zod';
 import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from '../../invitations/key-pair.ts';
-import { SIGNED_ROSTER } from '../../invitations/voter-list.ts';
+import { SIGNED_VOTER_LIST } from '../../invitations/voter-list.ts';
 import { bindingOf } from '../../tls/connect.ts';
 import type { LinkProof } from '../handshake/link-proof.ts';
 import type { Encrypted } from './encrypt.ts';
 
-// The four lines of JSON with which a learner and a voter prove their keys, before the first frame.
+// The handshake between an invited learner and a voter. An invited learner is a Raft learner that the voters don't
+// trust: it has neither the cluster token nor a certificate. So both ends prove Ed25519 keys instead, in four lines of
+// JSON. They follow the TLS handshake (encrypted-upgrade.ts), and precede the first frame.
+//
+// 1. The learner names its cluster, and the serial of its voter list.
+// 2. The voter sends the later voter lists, and signs the channel binding, a secret of this TLS connection.
+// 3. The learner checks that signature. It then signs the binding with its own key, and with the key of its invitation.
+// 4. The voter admits or refuses the learner.
+//
+// No secret is sent. verify-voter.ts is the learner's side, and learner-links.ts the voter's. The member names and the
+// roles are part of the peer protocol, so they must not change: `rosters` are voter lists.
 
 const PROOF = z.object({ key: KEY, signature: SIGNATURE });
 const LEVEL = z.int().min(1).max(LAST_FEATURE_LEVEL);
+/** The fields with which each end describes itself. See `PeerIdentity` for `run` and `levels`. */
 const PROCESS = {
   run: z.string().max(128),
   levels: z.object({ known: LEVEL, allowed: LEVEL }),
   proof: PROOF,
 };
 
-/** 1. From the learner: its cluster, and the serial of its roster. */
+/** Line 1, from the learner: its cluster, and the serial of its voter list. */
 export const QUESTION = z.object({ cluster: z.string(), serial: z.int() });
-/** 2. From the voter, with the later rosters. Null: it belongs to another cluster, or to none. */
-export const VOTER = z.object({ ...PROCESS, rosters: z.array(SIGNED_ROSTER) }).nullable();
-/** 3. From the learner. */
+/** Line 2, from the voter, with the later voter lists. Null: the voter belongs to another cluster, or to none. */
+export const VOTER = z.object({ ...PROCESS, rosters: z.array(SIGNED_VOTER_LIST) }).nullable();
+/** Line 3, from the learner. `name` is its host name, for operators. `invitation` is null if it presents none. */
 export const LEARNER = z.object({
   ...PROCESS,
   name: z.string().regex(/^[\w.-]{1,63}$/),
   invitation: PROOF.nullable(),
 });
 /**
- * 4. From the voter. A `final` refusal is the cluster's: no other voter would admit the learner, or the leader serves another
- * process with its key. `isCopy`: such a process runs, and has a link with this voter.
+ * Line 4, from the voter. After `later`, the learner just dials again. A `final` refusal holds for the whole cluster:
+ * no other voter would admit the learner, or the leader serves another process with its key. `isCopy` says that such a
+ * process runs, and has a link with this voter.
+ *
+ * A voter admits a member at once. For any other learner it first passes a read barrier, and the leader checks a join
+ * again. So a `final` refusal never comes from a stale voter, and the learner may act on it.
  */
 export const VERDICT = z.union([
   z.object({ type: z.literal('admitted') }),
@@ -39,15 +54,23 @@ export type Verdict = z.output<typeof VERDICT>;
 type Role = 'voter' | 'learner' | 'invitation';
 type Proof = z.output<typeof PROOF>;
 
-/** From the dial to the verdict, which may wait for an election and for the joins before it. */
+/** Time limit from the dial to the voter's decision. The decision may wait for an election, and for earlier joins. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 
-/** These links depend on no token and no certificate. */
-export const KEY_PROOF: LinkProof = { token: null, isEncrypted: true, shown: null, own: null };
+/**
+ * The `LinkProof` of all links with invited learners. They depend on no token and no certificate, so no rotation closes
+ * them.
+ */
+export const INVITED_LINK_PROOF: LinkProof = {
+  token: null,
+  isEncrypted: true,
+  presented: null,
+  ownCertificate: null,
+};
 
 const NEWLINE = 0x0a;
 
-/** Sends and reads those lines on one connection. */
+/** Sends and receives the lines of the handshake on one connection. */
 export class Dialogue {
   readonly #connection: Encrypted;
   readonly #binding: string;
@@ -65,7 +88,7 @@ export class Dialogue {
     socket.once('close', () => this.#wake());
   }
 
-  /** The proof is worthless on any other connection, and for any other role. */
+  /** Proves that this end has the key. The proof is worthless on any other connection, and for any other role. */
   prove(role: Role, key: KeyPair): Proof {
     return { key: key.publicKey, signature: key.sign(this.#statement(role)) };
   }
@@ -74,11 +97,12 @@ export class Dialogue {
     return isSigned(this.#statement(role), key, signature);
   }
 
+  /** Sends one line. The schema only checks the type of `value` at compile time. */
   say<Line extends z.ZodType>(_line: Line, value: z.output<Line>): void {
     this.#connection.socket.write(`${JSON.stringify(value)}\n`);
   }
 
-  /** Rejects if the connection is closed first, or the next line is not of this kind. */
+  /** Receives the next line. Rejects if the connection is closed first, or if the line does not match the schema. */
   async hear<Line extends z.ZodType>(line: Line): Promise<z.output<Line>> {
     while (!this.#received.includes(NEWLINE)) {
       if (this.#connection.socket.destroyed)
@@ -97,7 +121,10 @@ export class Dialogue {
     }
   }
 
-  /** Stops reading, and returns what has followed the last line. The caller must read on in the same turn. */
+  /**
+   * Stops reading, and returns the bytes that have followed the last line. The caller must attach its own listener in
+   * the same turn of the event loop, or data is lost.
+   */
   handOver(): Buffer {
     this.#connection.socket.off('data', this.#take).off('end', this.#close);
     return this.#received;
@@ -108,7 +135,7 @@ export class Dialogue {
   }
 
   readonly #take = (chunk: Buffer): void => {
-    // Not kept, or a line that ends in this chunk would still be heard.
+    // A chunk beyond the limit is discarded. Otherwise a line that ends in it would still be accepted.
     if (this.#received.length + chunk.length > this.#maxBytes) this.#close();
     else this.#received = Buffer.concat([this.#received, chunk]);
     this.#wake();

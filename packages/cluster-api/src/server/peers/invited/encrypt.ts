@@ -15,17 +15,21 @@ import {
   protocolOffer,
 } from '../wire/protocol.ts';
 
-// The connection of an invited learner is a plain HTTP Upgrade with TLS inside, so it needs to know nothing of the port's own
-// TLS. The pre-shared key only spares the voter a certificate. The secrecy comes from the ephemeral key exchange, without
-// which OpenSSL uses no such key. Nobody is authenticated before the dialogue.
+// Opens the encrypted connection between an invited learner and a voter. It is a plain HTTP Upgrade with TLS 1.3
+// inside, so the learner needs to know nothing about the TLS settings of the cluster port.
+//
+// The pre-shared key is public, and only spares the voter a certificate. The secrecy comes from the ephemeral key
+// exchange, which OpenSSL always combines with such a key. Neither end is authenticated yet: learner-handshake.ts does
+// that next.
 
-const PUBLIC_KEY = sharedKeyOf('invited learners');
+const WELL_KNOWN_KEY = sharedKeyOf('invited learners');
 const INVITED = 'x-metad-invited';
 const PROTOCOLS: ProtocolRange = { oldest: 3, newest: PEER_PROTOCOL_VERSION };
 
+/** An encrypted connection whose ends are not authenticated yet. */
 export interface Encrypted {
   readonly socket: TLSSocket;
-  /** The peer protocol of the frames that follow the dialogue. */
+  /** The peer protocol of the frames that follow the handshake. */
   readonly protocol: number;
 }
 
@@ -33,7 +37,9 @@ export function isFromLearner({ headers }: IncomingMessage): boolean {
   return headers[INVITED] !== undefined;
 }
 
-/** The learner's end. `signal` closes the connection, also after this has resolved. */
+/**
+ * Opens a connection from a learner to a voter. `signal` closes the connection, even after the promise has resolved.
+ */
 export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): Promise<Encrypted> {
   return new Promise((resolve, reject) => {
     const target = parseDialAddress(addr);
@@ -52,7 +58,7 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
     });
     request.on('upgrade', (response, plain) => {
       const protocol = chooseProtocol(response.headers.upgrade, PROTOCOLS);
-      const socket = tls().connect({ socket: plain, ...sharedKeyOptions(PUBLIC_KEY) });
+      const socket = tls().connect({ socket: plain, ...sharedKeyOptions(WELL_KNOWN_KEY) });
       signal.addEventListener('abort', () => socket.destroy());
       whenSecure(socket, 'secureConnect').then(
         () => protocol !== null && resolve({ socket, protocol }),
@@ -71,7 +77,7 @@ const MEANINGS: Readonly<Record<number, string>> = {
 
 let context: SecureContext | undefined;
 
-/** The voter's end. Rejects when the connection is closed first. */
+/** Accepts a learner's Upgrade request on a voter, and starts TLS. Rejects if the connection is closed first. */
 export async function acceptEncrypted({ headers }: IncomingMessage, plain: Duplex): Promise<Encrypted> {
   const protocol = chooseProtocol(headers.upgrade, PROTOCOLS);
   if (protocol === null) {
@@ -82,12 +88,13 @@ export async function acceptEncrypted({ headers }: IncomingMessage, plain: Duple
     answerHead('101 Switching Protocols', { Connection: 'Upgrade', Upgrade: protocolName(protocol) }),
   );
   context ??= tls().createSecureContext({ minVersion: 'TLSv1.3' });
-  const options = { isServer: true, secureContext: context, pskCallback: () => PUBLIC_KEY.key };
+  const options = { isServer: true, secureContext: context, pskCallback: () => WELL_KNOWN_KEY.key };
   const socket = new (tls().TLSSocket)(plain, options);
   await whenSecure(socket, 'secure');
   return { socket, protocol };
 }
 
+/** Answers an Upgrade request with an error status, and closes the connection. */
 export function decline(plain: Duplex, status: string): void {
   plain.end(answerHead(status, { Connection: 'close', 'Content-Length': '0' }), () => plain.destroy());
 }
@@ -101,7 +108,7 @@ function whenSecure(socket: TLSSocket, event: 'secure' | 'secureConnect'): Promi
   });
 }
 
-/** Loaded late, like in `base/tls`. */
+/** Loads node:tls on demand, because loading it would delay every start of a node. */
 function tls(): typeof import('node:tls') {
   return process.getBuiltinModule('node:tls');
 }

@@ -6,13 +6,13 @@ import type { PeerIdentity } from '../handshake/peer-identity.ts';
 import { Dialogue, LEARNER, QUESTION, VERDICT, type Verdict, VOTER } from './dialogue.ts';
 import type { Encrypted } from './encrypt.ts';
 
-/** Enough for all rosters that a voter keeps. */
+/** Enough for all voter lists that a voter keeps. */
 const MAX_LINE_BYTES = 1024 * 1024;
 
-/** A voter that has proved its key. The learner has told it nothing of itself yet. */
-export interface GreetedVoter {
+/** A voter that has proved its key. The learner has not yet sent its own keys or its name. */
+export interface VerifiedVoter {
   readonly peer: PeerIdentity;
-  /** Proves the learner's keys. */
+  /** Proves the keys of the learner and of its invitation. Resolves with the voter's decision. */
   introduce(
     self: Pick<PeerIdentity, 'run' | 'levels'>,
     key: KeyPair,
@@ -22,43 +22,46 @@ export interface GreetedVoter {
   handOver(): Buffer;
 }
 
-/** The learner's trust in the voters. */
+/** The voter list that the learner trusts at present. */
 export interface Trust {
   readonly roster: Roster;
-  /** Ignores a roster that is not later than the present one. */
-  follow(roster: Roster): void;
+  /** Moves on to a later voter list. Ignores a list whose serial is not higher than the present one. */
+  follow(list: Roster): void;
 }
 
-/** The learner's side of the dialogue. Rejects unless the other end is a voter of its cluster. */
-export async function greetVoter(connection: Encrypted, trust: Trust): Promise<GreetedVoter> {
-  const dialogue = new Dialogue(connection, MAX_LINE_BYTES);
+/**
+ * Runs the learner's side of the handshake up to the voter's proof, and follows the voter lists that it receives.
+ * Rejects unless the other end is a voter of the learner's cluster.
+ */
+export async function greetVoter(connection: Encrypted, trust: Trust): Promise<VerifiedVoter> {
+  const handshake = new Dialogue(connection, MAX_LINE_BYTES);
   const { cluster, serial } = trust.roster;
-  dialogue.say(QUESTION, { cluster, serial });
-  const answer = await dialogue.hear(VOTER);
+  handshake.say(QUESTION, { cluster, serial });
+  const answer = await handshake.hear(VOTER);
   if (answer === null)
     throw new Error(
       'it belongs to another cluster; after a restore, start with a new invitation and an empty data_dir',
     );
-  const { rosters, proof, run, levels } = answer;
-  trust.follow(followRosters(trust.roster, rosters));
+  const { rosters: laterLists, proof, run, levels } = answer;
+  trust.follow(followRosters(trust.roster, laterLists));
   const voter = trust.roster.voters.find(({ key }) => key === proof.key);
-  if (voter === undefined || !dialogue.isProved('voter', proof))
+  if (voter === undefined || !handshake.isProved('voter', proof))
     throw new Error('it has not proved that it is a voter of this cluster');
   return {
     peer: { node: voter.id, instance: voter.key, run, cluster, membership: ZERO_LOG_ID, levels },
     introduce(self, key, invitation) {
-      dialogue.say(LEARNER, {
+      handshake.say(LEARNER, {
         run: self.run,
         levels: self.levels,
         name:
           hostname()
             .replace(/\..*|[^\w-]/g, '')
             .slice(0, 63) || 'learner',
-        proof: dialogue.prove('learner', key),
-        invitation: invitation && dialogue.prove('invitation', invitation),
+        proof: handshake.prove('learner', key),
+        invitation: invitation && handshake.prove('invitation', invitation),
       });
-      return dialogue.hear(VERDICT);
+      return handshake.hear(VERDICT);
     },
-    handOver: () => dialogue.handOver(),
+    handOver: () => handshake.handOver(),
   };
 }

@@ -9,14 +9,14 @@ import { printable } from '../handshake/handshake.ts';
 import type { PeerIdentity } from '../handshake/peer-identity.ts';
 import { DEFAULT_PEER_LIMITS, type PeerLimits } from '../limits.ts';
 import { type LinkHandlers, PeerLink } from '../link.ts';
-import type { LearnerPort } from '../link-routing.ts';
+import type { LearnerAcceptor } from '../link-routing.ts';
 import { remoteOf } from '../listener.ts';
 import type { LearnerClaim } from '../wire/call.ts';
 import type { DigestMark } from '../wire/frame.ts';
 import {
   Dialogue,
   HANDSHAKE_TIMEOUT_MS,
-  KEY_PROOF,
+  INVITED_LINK_PROOF,
   LEARNER,
   QUESTION,
   VERDICT,
@@ -28,15 +28,17 @@ import { RefusedLearners } from './refused-learners.ts';
 
 export interface LearnerLinksOptions {
   readonly identity: () => PeerIdentity;
-  /** Null: this node has no key, so no learner would trust it. */
+  /** The key by which learners know this node. Null: it has none, so no learner would trust it. */
   readonly key: KeyPair | null;
-  /** The rosters in the state, the oldest first. */
+  /** Returns the voter lists in the state, the oldest first. */
   readonly rosters: () => readonly SignedRoster[];
-  /** Never rejects. It may add the learner to the cluster. */
-  readonly admit: (claim: LearnerClaim) => Promise<Verdict>;
+  /** Decides whether a learner that has proved its keys is admitted, and may add it to the cluster. Never rejects. */
+  readonly admit: (proof: LearnerClaim) => Promise<Verdict>;
   /** Whether the learner with this id and key is a member. */
   readonly isMember: (node: NodeId, key: string) => boolean;
+  /** Whether this node is the leader. */
   readonly leads: () => boolean;
+  /** Returns the handlers for the frames of a learner. They restrict what it may send (learner-rights.ts). */
   readonly handlersFor: (node: NodeId) => LinkHandlers;
   readonly onEvent: (event: PeerEvent) => void;
 }
@@ -49,19 +51,25 @@ const LIMITS: PeerLimits = {
   maxCallsPerLink: 1024,
 };
 
-/** Anybody can begin a handshake. Many learners may be behind one address; those beyond the limit dial again. */
+/**
+ * Limits for concurrent handshakes, which anybody can begin. Many learners may share one address; those beyond the
+ * limit dial again.
+ */
 const MAX_HANDSHAKES = 64;
 const MAX_HANDSHAKES_PER_ADDRESS = 32;
 const MAX_LINE_BYTES = 4096;
-/** A process that takes longer to answer may be dead. */
-const RIVAL_TIMEOUT_MS = 1_500;
+/** Time limit for the status call that tests whether a linked learner still runs. Without an answer, it may be dead. */
+const COPY_CHECK_TIMEOUT_MS = 1_500;
 
-/** A voter's end of the links with invited learners. */
-export class LearnerLinks implements LearnerPort {
+/**
+ * A voter's end of the links with invited learners. It accepts their connections, runs the handshake
+ * (learner-handshake.ts), and keeps one link for each learner. A voter never dials an invited learner.
+ */
+export class LearnerLinks implements LearnerAcceptor {
   readonly refused = new RefusedLearners();
   readonly #options: LearnerLinksOptions;
   readonly #links = new Map<NodeId, PeerLink>();
-  /** The connections without a link, with the addresses of their clients. */
+  /** The connections whose handshake is in progress, each with its client's IP address. */
   readonly #handshakes = new Map<Duplex, string>();
   #pings: NodeJS.Timeout | null = null;
 
@@ -107,7 +115,7 @@ export class LearnerLinks implements LearnerPort {
     const remote = remoteOf(socket);
     const address = remote.replace(/:\d+$/, '').replace(/^\[::ffff:(.*)\]$/, '$1');
     const { key } = this.#options;
-    if (key === null || this.#pings === null || !this.#hasRoomFor(address)) {
+    if (key === null || this.#pings === null || !this.#hasCapacityFor(address)) {
       decline(socket, '503 Service Unavailable');
       return;
     }
@@ -119,7 +127,7 @@ export class LearnerLinks implements LearnerPort {
     this.#handshakes.set(socket, address);
     socket.once('close', release);
     acceptEncrypted(request, socket)
-      .then((connection) => this.#converse(connection, { key, remote, address }))
+      .then((connection) => this.#runHandshake(connection, { key, remote, address }))
       .then((isLinked) => isLinked && release())
       .catch((error: unknown) => {
         socket.destroy();
@@ -127,7 +135,7 @@ export class LearnerLinks implements LearnerPort {
       });
   }
 
-  #hasRoomFor(address: string): boolean {
+  #hasCapacityFor(address: string): boolean {
     const open = [...this.#handshakes.values()];
     return (
       open.length < MAX_HANDSHAKES &&
@@ -135,25 +143,36 @@ export class LearnerLinks implements LearnerPort {
     );
   }
 
-  /** Returns whether a link is open now. Otherwise the connection ends after the last line. */
-  async #converse(
+  /**
+   * Runs the voter's side of the handshake. Returns whether a link is open now. Otherwise the connection ends after the
+   * last line.
+   */
+  async #runHandshake(
     connection: Encrypted,
     { key, remote, address }: { readonly key: KeyPair; readonly remote: string; readonly address: string },
   ): Promise<boolean> {
-    const dialogue = new Dialogue(connection, MAX_LINE_BYTES);
-    const { cluster, serial } = await dialogue.hear(QUESTION);
+    const handshake = new Dialogue(connection, MAX_LINE_BYTES);
+    const { cluster, serial } = await handshake.hear(QUESTION);
     const self = this.#options.identity();
-    // The cluster's id is not public, so strangers learn nothing about the voters.
+    // The cluster's id is not public, so unauthenticated clients learn nothing about the voters.
     if (cluster !== self.cluster) {
-      dialogue.say(VOTER, null);
+      handshake.say(VOTER, null);
       connection.socket.end();
       this.#report(null, remote, 'an invited learner of another cluster has dialled this node');
       return false;
     }
-    const rosters = this.#options.rosters().filter((roster) => roster.serial > serial);
-    dialogue.say(VOTER, { run: self.run, levels: self.levels, rosters, proof: dialogue.prove('voter', key) });
-    const { proof, invitation, name, run, levels } = await dialogue.hear(LEARNER);
-    if (!dialogue.isProved('learner', proof) || (invitation && !dialogue.isProved('invitation', invitation)))
+    const later = this.#options.rosters().filter((list) => list.serial > serial);
+    handshake.say(VOTER, {
+      run: self.run,
+      levels: self.levels,
+      rosters: later,
+      proof: handshake.prove('voter', key),
+    });
+    const { proof, invitation, name, run, levels } = await handshake.hear(LEARNER);
+    if (
+      !handshake.isProved('learner', proof) ||
+      (invitation && !handshake.isProved('invitation', invitation))
+    )
       throw new Error('a learner has not proved its key');
     const peer = {
       node: learnerIdOf(proof.key),
@@ -163,41 +182,52 @@ export class LearnerLinks implements LearnerPort {
       membership: ZERO_LOG_ID,
       levels,
     };
-    const claim = {
+    const learner = {
       key: proof.key,
       invitationKey: invitation?.key ?? '',
       label: `${name}@${address}`,
       level: levels.known,
     };
-    const admission = await this.#options.admit(claim);
-    const isCopy = admission.type === 'admitted' && (await this.#hasRunningRival(peer));
+    const admission = await this.#options.admit(learner);
+    const isCopy = admission.type === 'admitted' && (await this.#hasRunningCopy(peer));
     if (!connection.socket.writable) return false;
-    const verdict = admission.type === 'admitted' ? this.#judgeLink(peer, isCopy) : admission;
-    dialogue.say(VERDICT, verdict);
-    if (verdict.type === 'admitted') {
+    const decision = admission.type === 'admitted' ? this.#decideOnLink(peer, isCopy) : admission;
+    handshake.say(VERDICT, decision);
+    if (decision.type === 'admitted') {
       this.refused.forget(peer.node);
-      this.#open(peer, connection, remote).start(dialogue.handOver());
+      this.#open(peer, connection, remote).start(handshake.handOver());
       return true;
     }
     connection.socket.end();
-    if (verdict.type === 'final' || verdict.isCopy)
-      this.refused.note({ id: peer.node, name: claim.label, reason: verdict.reason });
-    this.#report(peer.node, remote, verdict.reason);
+    if (decision.type === 'final' || decision.isCopy)
+      this.refused.note({ id: peer.node, name: learner.label, reason: decision.reason });
+    this.#report(peer.node, remote, decision.reason);
     return false;
   }
 
-  /** Whether another process with this key answers. Its link alone proves nothing: that outlasts a power failure by seconds. */
-  async #hasRunningRival({ node, run }: PeerIdentity): Promise<boolean> {
+  /**
+   * Whether the peer is a copy: another process with the same key has a link, and still runs. The link alone does not
+   * prove that, because it outlasts a power failure of the learner by seconds. So only an answer to a status call
+   * counts.
+   */
+  async #hasRunningCopy({ node, run }: PeerIdentity): Promise<boolean> {
     const link = this.#links.get(node);
-    return link !== undefined && link.peer.run !== run && (await link.askStatus(RIVAL_TIMEOUT_MS)) !== null;
+    return (
+      link !== undefined && link.peer.run !== run && (await link.askStatus(COPY_CHECK_TIMEOUT_MS)) !== null
+    );
   }
 
-  #judgeLink({ node, instance, run }: PeerIdentity, isCopy: boolean): Verdict {
+  /**
+   * Decides whether an admitted learner gets its link now. An existing link of another process with its key has
+   * priority.
+   */
+  #decideOnLink({ node, instance, run }: PeerIdentity, isCopy: boolean): Verdict {
     if (!this.#options.isMember(node, instance)) return { type: 'later', reason: 'it was removed meanwhile' };
     if ((this.#links.get(node)?.peer.run ?? run) === run) return { type: 'admitted' };
     const reason = `another process has a link as node ${node}; give each learner a data directory that was empty at its first start`;
     if (!isCopy) return { type: 'later', reason };
-    // Two copies may each have links with some voters. The leader's choice counts, or both would be refused.
+    // Two copies may each have links with some voters. Only the leader's refusal is final, or they could lock each
+    // other out.
     const type = this.#options.leads() ? 'final' : 'later';
     return { type, reason: `this node is a copy of a running learner: ${reason}`, isCopy };
   }
@@ -213,7 +243,7 @@ export class LearnerLinks implements LearnerPort {
       direction,
       peer,
       self: identity().node,
-      proof: KEY_PROOF,
+      proof: INVITED_LINK_PROOF,
       limits: LIMITS,
       handlers: handlersFor(node),
       onEvent,

@@ -1,11 +1,14 @@
 import type { RefusedLearner } from '@metad/metad-api/client';
 
-/** A refused learner dials again after two seconds. */
+/** How long a refusal stays listed. A refused learner that still runs dials again after two seconds. */
 const REMEMBER_MS = 6_000;
-/** Whoever knows the cluster's id can make keys without end. */
+/** Maximum number of entries. Anybody who knows the cluster's id can make any number of keys. */
 const MAX_REFUSED = 32;
 
-/** The invited learners that a voter refuses. They have no link, so their status can't say why they serve nothing. */
+/**
+ * The invited learners that this voter has recently refused, for its status and the health check. They have no link, so
+ * nobody can ask them why they serve nothing.
+ */
 export class RefusedLearners {
   /** By id and name, as copies share an id. The oldest comes first. */
   readonly #seen = new Map<string, { readonly learner: RefusedLearner; readonly at: number }>();
@@ -18,12 +21,15 @@ export class RefusedLearners {
     this.#seen.set(key, { learner, at: performance.now() });
   }
 
-  /** The learner is admitted. If a copy of it still runs, that dials again. */
+  /**
+   * Removes the entries of a learner that was admitted. If a copy of it still runs, the copy dials again and is listed
+   * again.
+   */
   forget(id: number): void {
     for (const [key, { learner }] of this.#seen) if (learner.id === id) this.#seen.delete(key);
   }
 
-  /** Those that have dialled in the last seconds. */
+  /** Returns the learners that were refused in the last seconds. */
   list(): RefusedLearner[] {
     const oldest = performance.now() - REMEMBER_MS;
     return [...this.#seen.values()].filter(({ at }) => at > oldest).map(({ learner }) => learner);

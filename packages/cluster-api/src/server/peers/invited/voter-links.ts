@@ -10,34 +10,40 @@ import { PeerLink } from '../link.ts';
 import { LinkRouting } from '../link-routing.ts';
 import type { TcpTransport } from '../tcp-transport.ts';
 import type { IdentifyOutcome, PeerHandlers } from '../transport.ts';
-import { HANDSHAKE_TIMEOUT_MS, KEY_PROOF } from './dialogue.ts';
+import { HANDSHAKE_TIMEOUT_MS, INVITED_LINK_PROOF } from './dialogue.ts';
 import { dialEncrypted, type Encrypted } from './encrypt.ts';
-import { type GreetedVoter, greetVoter, type Trust } from './greet-voter.ts';
+import { greetVoter, type Trust, type VerifiedVoter } from './greet-voter.ts';
 
 export interface VoterLinksOptions {
   readonly handlers: PeerHandlers;
   readonly trust: Trust;
   readonly key: KeyPair;
   readonly invitation: KeyPair | null;
-  /** `HOST:PORT` to dial besides those of the roster, while a voter has no link. */
+  /** `HOST:PORT` addresses to dial besides those of the voter list, as long as any voter has no link. */
   readonly addresses: readonly string[];
   readonly hasCaughtUp: () => boolean;
   readonly onEvent: (event: PeerEvent) => void;
   /** Reports why a dial has failed, or with null that it has succeeded. */
   readonly onDial: (addr: string, problem: string | null) => void;
-  /** The cluster has refused this learner. It goes on dialling, as that may change. */
+  /** Called when the cluster has refused this learner. The learner keeps dialling, because it may be admitted later. */
   readonly onRefused: (reason: string) => void;
 }
 
 const ignore = (): void => undefined;
 const LIMITS = DEFAULT_PEER_LIMITS;
 
-/** The transport of an invited learner. It dials the voters of its roster, and accepts no connection. */
+/**
+ * The transport of an invited learner. It dials each voter in its voter list, and no other member. It accepts no
+ * connection, because an invited learner has no cluster port.
+ */
 export class VoterLinks extends LinkRouting implements TcpTransport {
   readonly #options: VoterLinksOptions;
   readonly #dialers = new Map<string, PeerDialer>();
   readonly #links = new Map<NodeId, PeerLink>();
-  /** Dropped at the first admission. Otherwise a running learner would undo its removal at once. */
+  /**
+   * The invitation's key. It is dropped at the first admission; otherwise a running learner would undo its removal by
+   * joining again at once.
+   */
   #invitation: KeyPair | null;
   #pings: NodeJS.Timeout | null = null;
   #isDialling = false;
@@ -56,7 +62,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     this.reviewLinks();
   }
 
-  /** Keeps the open links. A learner that leaves must not come back by a new one. */
+  /** Stops dialling, but keeps the open links. A learner that leaves must not rejoin through a new link. */
   stopDialling(): void {
     this.#isDialling = false;
     this.reviewLinks();
@@ -68,7 +74,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     this.#closeAll('this node is stopping');
   }
 
-  /** Call it when the roster has changed. */
+  /** Adjusts the dialers and the links to the voter list. Call it when that list has changed. */
   reviewLinks(): void {
     const { trust, addresses } = this.#options;
     const wanted = new Set(
@@ -92,7 +98,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       if (!hasKey(trust.roster, link.peer.instance)) link.destroy('the node is no longer a voter');
   }
 
-  /** An invited learner surveys nobody. */
+  /** Always null. Only peer queries need this value, and an invited learner sends none. */
   awayMs(): null {
     return null;
   }
@@ -126,16 +132,18 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     const self = handlers.identity();
     // A dialer expects its result later.
     await Promise.resolve();
+    // No dial is needed while all voters have links. The result 'refused' makes the dialer take its longest pause.
     if (trust.roster.voters.every(({ id }) => this.#links.has(id))) return conclude('refused');
     const connection = await dialEncrypted(addr, self.node, signal);
     const voter = await greetVoter(connection, trust);
     if (this.#links.has(voter.peer.node)) return conclude('refused');
-    const verdict = await voter.introduce(self, key, this.#invitation);
-    if (verdict.type === 'later' && !(verdict.isCopy && this.#isOutside())) throw new Error(verdict.reason);
-    if (verdict.type !== 'admitted') {
+    const decision = await voter.introduce(self, key, this.#invitation);
+    if (decision.type === 'later' && !(decision.isCopy && this.#isNotServing()))
+      throw new Error(decision.reason);
+    if (decision.type !== 'admitted') {
       conclude('refused');
       this.#closeAll('the cluster has refused this node');
-      return onRefused(printable(verdict.reason));
+      return onRefused(printable(decision.reason));
     }
     this.#invitation = null;
     if (signal.aborted || !hasKey(trust.roster, voter.peer.instance))
@@ -146,12 +154,15 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     this.#open(voter, connection, addr);
   }
 
-  /** A copy can get to a restarted follower first. That must not stop the learner that serves. */
-  #isOutside(): boolean {
+  /**
+   * Whether this learner has no link and has not caught up. Only then does it believe a follower that refuses it as a
+   * copy. A real copy can reach a restarted follower first, and that must not stop the learner that is serving.
+   */
+  #isNotServing(): boolean {
     return this.#links.size === 0 && !this.#options.hasCaughtUp();
   }
 
-  #open({ peer, handOver }: GreetedVoter, { socket, protocol }: Encrypted, remote: string): void {
+  #open({ peer, handOver }: VerifiedVoter, { socket, protocol }: Encrypted, remote: string): void {
     const { handlers, onEvent } = this.#options;
     const { node } = peer;
     const direction = 'dialled';
@@ -163,7 +174,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       direction,
       peer,
       self: handlers.identity().node,
-      proof: KEY_PROOF,
+      proof: INVITED_LINK_PROOF,
       limits: LIMITS,
       handlers,
       onEvent,
@@ -183,7 +194,8 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     for (const link of this.#links.values()) link.destroy(reason);
   }
 
-  // The roster, not the membership, says whom to dial. And voters take no digests or disk reports from this node.
+  // These methods of the transport do nothing here. The voter list, not the membership, says whom to dial. And voters
+  // ignore digests and disk reports from this node.
   readonly setPeers = ignore;
   readonly sendDigests = ignore;
   readonly sendWritableBytes = ignore;

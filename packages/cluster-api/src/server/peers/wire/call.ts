@@ -16,7 +16,13 @@ import {
   writeMembership,
 } from './record-codec.ts';
 
-/** Lets a node find out what has become of a write that it has forwarded, even if the leader never answers. */
+// Calls are the requests that a node sends to the leader: writes and membership changes. This file has their types and
+// their encoding. The `type` strings are sent, so they must not change.
+
+/**
+ * Lets a node find out what has become of a write that it has forwarded, even if the leader never answers. The leader
+ * puts the tag into the entry, so the node finds the result in its own log (forwarded-writes.ts).
+ */
 export interface Ticket extends Tag {
   /** The leader appends the write only in this term, only once, and with the tag. */
   readonly term: Term;
@@ -24,13 +30,13 @@ export interface Ticket extends Tag {
   readonly oldest: number;
 }
 
-/** What a learner has proved to a voter, and what it says of itself. */
+/** An invited learner's request to join: the keys that it has proved to a voter, and its unverified name and level. */
 export interface LearnerClaim {
-  /** Its public key. */
+  /** The learner's public key. */
   readonly key: string;
-  /** The public key of its invitation; empty if it has shown none. */
+  /** The public key of its invitation; empty if it has presented none. */
   readonly invitationKey: string;
-  /** For people: `NAME@ADDRESS`. */
+  /** `NAME@ADDRESS`, for operators. */
   readonly label: string;
   /** The highest feature level that its release knows. */
   readonly level: number;
@@ -40,13 +46,13 @@ export interface LearnerClaim {
 export type Call =
   | { readonly type: 'propose'; readonly command: Uint8Array; readonly ticket?: Ticket }
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly addr: string }
-  /** Needs feature level 4. */
+  /** Adds an invited learner. Needs feature level 4. */
   | ({ readonly type: 'admitLearner' } & LearnerClaim)
   | { readonly type: 'removeLearner'; readonly node: NodeId }
   | { readonly type: 'changeMembership'; readonly voters: readonly NodeId[] }
   /** New addresses of members. */
   | { readonly type: 'moveMembers'; readonly addresses: ReadonlyMap<NodeId, string> }
-  /** `to` = null: the voter with the most complete log. */
+  /** If `to` is null, the leader chooses the voter with the most complete log. */
   | { readonly type: 'transferLeader'; readonly to: NodeId | null };
 
 export type CallOutcome =
@@ -57,9 +63,9 @@ export type CallOutcome =
       readonly result: WriteResult;
       readonly membership: Membership;
     }
-  /** Definitely has no effect, now or later. */
+  /** The call definitely has no effect, now or later, so it may be repeated. If in doubt, return `unknown`. */
   | { readonly type: 'refused'; readonly error: CallError }
-  /** May take effect, now or later, or not. */
+  /** The call may have taken effect, may still do so, or may not. Repeating it might apply it twice. */
   | { readonly type: 'unknown'; readonly message: string };
 
 export type CallError =
@@ -71,7 +77,7 @@ export type CallError =
   | { readonly type: 'tooLarge'; readonly maxBytes: number }
   /** The state has reached its maximum size, and the command might enlarge it. */
   | { readonly type: 'stateFull'; readonly maxBytes: number }
-  /** Too few voters have room on their disks for the command. `nodes` have none. */
+  /** Too few voters have enough free disk space for the command. `nodes` are those that lack it. */
   | { readonly type: 'disksFull'; readonly nodes: readonly NodeId[] }
   | { readonly type: 'stopping' }
   /** An earlier membership change is not committed yet. */
@@ -226,7 +232,7 @@ function readResult(reader: WireReader): WriteResult {
   throw unknown('result', type, fields);
 }
 
-/** The fields are the type and two more strings. */
+/** Encoded as three strings: the type, and two fields that may be empty. */
 function writeObstacle(obstacle: Obstacle): readonly string[] {
   switch (obstacle.type) {
     case 'notKept':

@@ -11,7 +11,7 @@ import {
   writeCallOutcome,
 } from './call.ts';
 import { readMessage, writeMessage } from './message-codec.ts';
-import { readSurveyOutcome, writeSurveyOutcome } from './peer-query-call.ts';
+import { readPeerQueryOutcome, writePeerQueryOutcome } from './peer-query-call.ts';
 import { readList } from './record-codec.ts';
 import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
 import {
@@ -21,6 +21,9 @@ import {
   writeTokenOrder,
   writeTokenOutcome,
 } from './token-call.ts';
+
+// The frames of a link, and their encoding. A frame is a 32-bit length, followed by a msgpack array whose first element
+// is the number of the frame type. Before you change any encoding, see protocol.ts.
 
 /** The digest of all entries up to `index`, on one node. See `StateMachine.digest` of kv-store. */
 export interface DigestMark {
@@ -34,15 +37,15 @@ export type PeerFrame =
   /** `id` is chosen by the caller, and is unique among its open calls on the connection. */
   | { readonly type: 'call'; readonly id: number; readonly call: Call }
   | { readonly type: 'answer'; readonly id: number; readonly outcome: CallOutcome }
-  /** Like `call` and `answer`, with ids of their own. */
+  /** A node asks a voter to sign an identity token. These ids are independent of those of `call`. */
   | { readonly type: 'tokenCall'; readonly id: number; readonly order: TokenOrder }
   | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
   /** A voter asks an invited learner for its status. The answer is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
-  /** A node asks a member about its request log. Question and answer are JSON. */
-  | { readonly type: 'surveyCall'; readonly id: number; readonly question: string }
-  | { readonly type: 'surveyAnswer'; readonly id: number; readonly outcome: SurveyOutcome }
+  /** A peer query: a node asks a member about its request log. Question and answer are JSON. */
+  | { readonly type: 'peerQueryCall'; readonly id: number; readonly question: string }
+  | { readonly type: 'peerQueryAnswer'; readonly id: number; readonly outcome: SurveyOutcome }
   /** A frame of a snapshot transfer, in either direction. */
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */
@@ -50,8 +53,8 @@ export type PeerFrame =
   /** How many bytes of writes fit on the sender's disk. */
   | { readonly type: 'disk'; readonly writableBytes: number }
   /**
-   * Asks for the other node's wall clock, and shows that this node works. `sentAt` is the sender's monotonic clock. null in the
-   * first protocol, which has no answer.
+   * Asks for the other node's wall clock, and shows that the sender is alive. `sentAt` is the sender's monotonic clock.
+   * It is null in the first protocol, in which a ping gets no answer.
    */
   | { readonly type: 'ping'; readonly sentAt: number | null }
   /** The answer to a ping, with its `sentAt` and the wall clock, both in whole milliseconds. */
@@ -109,8 +112,8 @@ const TOKEN_CALL = 8;
 const TOKEN_ANSWER = 9;
 const STATUS_CALL = 10;
 const STATUS_ANSWER = 11;
-const SURVEY_CALL = 12;
-const SURVEY_ANSWER = 13;
+const PEER_QUERY_CALL = 12;
+const PEER_QUERY_ANSWER = 13;
 
 function writeFrame(frame: PeerFrame): unknown[] {
   switch (frame.type) {
@@ -128,10 +131,10 @@ function writeFrame(frame: PeerFrame): unknown[] {
       return [STATUS_CALL, frame.id];
     case 'statusAnswer':
       return [STATUS_ANSWER, frame.id, frame.text];
-    case 'surveyCall':
-      return [SURVEY_CALL, frame.id, frame.question];
-    case 'surveyAnswer':
-      return [SURVEY_ANSWER, frame.id, writeSurveyOutcome(frame.outcome)];
+    case 'peerQueryCall':
+      return [PEER_QUERY_CALL, frame.id, frame.question];
+    case 'peerQueryAnswer':
+      return [PEER_QUERY_ANSWER, frame.id, writePeerQueryOutcome(frame.outcome)];
     case 'ping':
       return frame.sentAt === null ? [PING] : [PING, frame.sentAt];
     case 'pong':
@@ -164,10 +167,10 @@ function readFrame(reader: WireReader): PeerFrame {
   if (kind === STATUS_CALL && fields === 2) return { type: 'statusCall', id: reader.integer() };
   if (kind === STATUS_ANSWER && fields === 3)
     return { type: 'statusAnswer', id: reader.integer(), text: reader.string() };
-  if (kind === SURVEY_CALL && fields === 3)
-    return { type: 'surveyCall', id: reader.integer(), question: reader.string() };
-  if (kind === SURVEY_ANSWER && fields === 3)
-    return { type: 'surveyAnswer', id: reader.integer(), outcome: readSurveyOutcome(reader) };
+  if (kind === PEER_QUERY_CALL && fields === 3)
+    return { type: 'peerQueryCall', id: reader.integer(), question: reader.string() };
+  if (kind === PEER_QUERY_ANSWER && fields === 3)
+    return { type: 'peerQueryAnswer', id: reader.integer(), outcome: readPeerQueryOutcome(reader) };
   if (kind === PING && fields === 1) return { type: 'ping', sentAt: null };
   if (kind === PING && fields === 2) return { type: 'ping', sentAt: reader.integer() };
   if (kind === PONG && fields === 3)
@@ -207,14 +210,14 @@ export class FrameParser {
     let at = 0;
     while (at < chunk.length) {
       if (this.#body) {
-        at += this.#gather(this.#body, chunk, at);
+        at += this.#copyBody(this.#body, chunk, at);
         if (this.#bodyFilled < this.#body.length) return;
         const body = this.#body;
         this.#reset();
         yield body;
         continue;
       }
-      at += this.#gatherHeader(chunk, at);
+      at += this.#copyHeader(chunk, at);
       if (this.#headerFilled < FRAME_HEADER_BYTES) return;
       const length = this.#bodyLength();
       if (chunk.length - at < length) {
@@ -227,13 +230,13 @@ export class FrameParser {
     }
   }
 
-  #gather(body: Buffer, chunk: Buffer, at: number): number {
+  #copyBody(body: Buffer, chunk: Buffer, at: number): number {
     const copied = chunk.copy(body, this.#bodyFilled, at);
     this.#bodyFilled += copied;
     return copied;
   }
 
-  #gatherHeader(chunk: Buffer, at: number): number {
+  #copyHeader(chunk: Buffer, at: number): number {
     const copied = chunk.copy(this.#header, this.#headerFilled, at);
     this.#headerFilled += copied;
     return copied;

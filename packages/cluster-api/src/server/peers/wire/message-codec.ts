@@ -24,6 +24,9 @@ import {
   writeMembership,
 } from './record-codec.ts';
 
+// Encodes and decodes Raft's messages for the frames of a link. Decoding checks every field, because the bytes come
+// from another process.
+
 /** The number of each message type in frames. A number is never reused for another type. */
 const KIND = {
   requestPreVote: 1,

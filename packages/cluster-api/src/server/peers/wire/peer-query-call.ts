@@ -1,18 +1,24 @@
 import type { WireReader } from '@metad/kv-store/internal';
 import type { SurveyOutcome } from '@metad/metad-api/internal';
 
-// A node asks a member about its request log. Only releases that know `SURVEYS_LEVEL` get these frames.
+// The encoding of a peer query's outcome. In a peer query, a node asks a member about its request log. The log is in
+// the HTTP thread, so question and answer are text that the consensus threads pass on without parsing. Only releases
+// that know `PEER_QUERY_LEVEL` get these frames; any other member counts as unresponsive.
 
+/** Returns the outcome of a peer query that got no answer. */
 export function silent(reason: string): SurveyOutcome {
   return { type: 'silent', reason };
 }
 
-/** A node that can't answer sends an empty text, and no reason: that of an invited learner could be any text. */
-export function writeSurveyOutcome(outcome: SurveyOutcome): string {
+/**
+ * Encodes the outcome as one string. A node that can't answer sends an empty string, without its reason: an invited
+ * learner is not trusted, and could send any text as the reason.
+ */
+export function writePeerQueryOutcome(outcome: SurveyOutcome): string {
   return outcome.type === 'answered' ? outcome.text : '';
 }
 
-export function readSurveyOutcome(reader: WireReader): SurveyOutcome {
+export function readPeerQueryOutcome(reader: WireReader): SurveyOutcome {
   const text = reader.string();
   return text === '' ? silent('it is not serving') : { type: 'answered', text };
 }

@@ -9,7 +9,10 @@ export interface ProtocolRange {
   readonly newest: number;
 }
 
-/** Must be raised with every change to the encoding of frames, except for additions that a feature level keeps from older releases. */
+/**
+ * The newest version of the peer protocol. Raise it with every change to the encoding of frames. The exception is an
+ * addition that is never sent to older releases, because it depends on a feature level.
+ */
 export const PEER_PROTOCOL_VERSION = 3;
 
 /**

@@ -15,6 +15,8 @@ import {
   unreachable,
 } from '@metad/raft-core';
 
+// Encodes and decodes the values that several frame types contain: node ids, log ids, entries and memberships.
+
 /** Reads an array, and each of its values with `readOne`. */
 export function readList<T>(reader: WireReader, readOne: () => T): T[] {
   const length = reader.array();

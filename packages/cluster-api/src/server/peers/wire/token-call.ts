@@ -2,22 +2,27 @@ import { SIGNING_ALGORITHMS, WireError, type WireReader } from '@metad/kv-store/
 import type { Checked } from '@metad/metad-api';
 import type { TokenOrder } from '@metad/metad-api/internal';
 
-// A node asks a voter to sign an identity token. That needs feature level 3, so no earlier release gets these frames.
+// A node without a signing key asks a voter to sign an identity token. It sends the client's address, the id of its
+// address lease, and the audience, but never the JWT claims: the voter reads those from its own state.
+//
+// Signing needs feature level 3, so no earlier release gets these frames, and they have no protocol version of their
+// own.
 
 /** A JWT, or the voter's reason to refuse. After `unavailable`, another voter may be asked. */
 export type TokenOutcome = Checked<string>;
 
+/** Returns the outcome for a token that this voter could not sign. Another voter may be asked. */
 export function unsigned(message: string): TokenOutcome {
   return { type: 'problem', problem: { reason: 'unavailable', message } };
 }
 
-export function writeTokenOrder({ client, tenure, audience, algorithm }: TokenOrder): unknown[] {
-  return [client, tenure, audience, algorithm];
+export function writeTokenOrder({ client, tenure: leaseId, audience, algorithm }: TokenOrder): unknown[] {
+  return [client, leaseId, audience, algorithm];
 }
 
 export function readTokenOrder(reader: WireReader): TokenOrder {
   reader.tuple(4);
-  const [client, tenure, audience, named] = [
+  const [client, leaseId, audience, named] = [
     reader.string(),
     reader.string(),
     reader.string(),
@@ -25,7 +30,7 @@ export function readTokenOrder(reader: WireReader): TokenOrder {
   ];
   const algorithm = SIGNING_ALGORITHMS.find((one) => one === named);
   if (algorithm === undefined) throw new WireError('unknown signing algorithm');
-  return { client, tenure, audience, algorithm };
+  return { client, tenure: leaseId, audience, algorithm };
 }
 
 /** Encoded as `[type, text]`. */

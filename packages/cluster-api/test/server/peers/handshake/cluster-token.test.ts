@@ -134,5 +134,5 @@ test.for([
   });
   credentials.set({ clusterTokens: [TOKEN], tls: tls('links') });
   expect(credentials.waysTo(nodeId(2)).map((way) => way?.type ?? 'plain')).toEqual(ways);
-  expect(credentials.judgeLink(acceptedProof(new Duplex(), TOKEN), nodeId(2)) === null).toBe(acceptsPlain);
+  expect(credentials.checkLink(acceptedProof(new Duplex(), TOKEN), nodeId(2)) === null).toBe(acceptsPlain);
 });

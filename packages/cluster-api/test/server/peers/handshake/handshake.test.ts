@@ -8,12 +8,12 @@ import {
   TokenGate,
 } from '../../../../src/server/peers/handshake/cluster-token.ts';
 import {
+  checkAnswer,
+  checkUpgrade,
   dialHeaders,
-  judgeAnswer,
-  judgeUpgrade,
   printable,
   readRefusal,
-  type UpgradeVerdict,
+  type UpgradeDecision,
 } from '../../../../src/server/peers/handshake/handshake.ts';
 import { type PeerIdentity, readIdentity } from '../../../../src/server/peers/handshake/peer-identity.ts';
 
@@ -55,12 +55,12 @@ function request(changes: IncomingHttpHeaders = {}): IncomingHttpHeaders {
   return { ...received(dialHeaders(DIALLER, LINK)), ...changes };
 }
 
-function judge(headers: IncomingHttpHeaders, gate: TokenGate | null = null): UpgradeVerdict {
-  return judgeUpgrade({ headers, gate, self: SELF, admit: () => ({ type: 'admitted' }) });
+function decide(headers: IncomingHttpHeaders, gate: TokenGate | null = null): UpgradeDecision {
+  return checkUpgrade({ headers, gate, self: SELF, admit: () => ({ type: 'admitted' }) });
 }
 
 test('a peer that expects this node is accepted with its identity', () => {
-  expect(judge(request())).toMatchObject({ type: 'accepted', peer: DIALLER, protocol: 3 });
+  expect(decide(request())).toMatchObject({ type: 'accepted', peer: DIALLER, protocol: 3 });
 });
 
 test('a node that has joined no cluster sends no cluster id', () => {
@@ -69,7 +69,7 @@ test('a node that has joined no cluster sends no cluster id', () => {
   );
   const headers = request();
   delete headers['x-metad-cluster'];
-  expect(judge(headers)).toMatchObject({
+  expect(decide(headers)).toMatchObject({
     type: 'accepted',
     peer: { ...DIALLER, cluster: null },
     protocol: 3,
@@ -104,7 +104,7 @@ describe('a refusal says what to do', () => {
     [409, { 'x-metad-node': '2', 'x-metad-instance': 'instance-2' }, /two processes have the id 2/],
     [409, { 'x-metad-node': '2', 'x-metad-run': 'run-2' }, /connected to itself/],
   ])('%i %j', (status, changes, reason) => {
-    expect(judge(request(changes))).toMatchObject({
+    expect(decide(request(changes))).toMatchObject({
       type: 'refused',
       status,
       reason: expect.stringMatching(reason),
@@ -112,27 +112,27 @@ describe('a refusal says what to do', () => {
   });
 
   test('the reason of the node is sent as one line', () => {
-    const verdict = judgeUpgrade({
+    const decision = checkUpgrade({
       headers: request(),
       gate: null,
       self: SELF,
       admit: () => ({ type: 'refused', reason: 'another\r\ncluster', without: null }),
     });
-    expect(verdict).toEqual({ type: 'refused', status: 409, reason: 'another cluster', node: DIALLER.node });
+    expect(decision).toEqual({ type: 'refused', status: 409, reason: 'another cluster', node: DIALLER.node });
   });
 
   test('a refusal contains the membership that lacks the peer, and is signed', () => {
     const gate = new TokenGate([TOKEN]);
     const signed = new SignedRequest(TOKEN, gate.challenge(), dialHeaders(DIALLER, LINK));
     const without = membershipAt(8);
-    const verdict = judgeUpgrade({
+    const decision = checkUpgrade({
       headers: received(signed.headers),
       gate,
       self: SELF,
       admit: () => ({ type: 'refused', reason: 'removed', without }),
     });
-    if (verdict.type !== 'refused') throw new Error(`not refused: ${verdict.type}`);
-    const headers = received(verdict.headers ?? {});
+    if (decision.type !== 'refused') throw new Error(`not refused: ${decision.type}`);
+    const headers = received(decision.headers ?? {});
     expect(readRefusal(headers).without).toEqual(without);
     expect(signed.isAnsweredBy(headers)).toBe(true);
     expect(signed.isAnsweredBy({ ...headers, 'x-metad-without': '9.1.99' })).toBe(false);
@@ -141,33 +141,33 @@ describe('a refusal says what to do', () => {
 
 describe('the token', () => {
   test('is checked first: without it a client learns nothing about the node', () => {
-    const verdict = judgeUpgrade({
+    const decision = checkUpgrade({
       headers: request({ 'x-metad-to': '3' }),
       gate: new TokenGate([TOKEN]),
       self: SELF,
       admit: () => expect.unreachable('nobody is admitted without the token'),
     });
-    expect(verdict).toMatchObject({
+    expect(decision).toMatchObject({
       type: 'refused',
       status: 401,
       reason: expect.stringMatching(/start both nodes with the same cluster_token/),
     });
-    expect(JSON.stringify(verdict)).not.toContain(TOKEN);
+    expect(JSON.stringify(decision)).not.toContain(TOKEN);
   });
 
   test('must be proved for a link and for an identity', () => {
     for (const purpose of [LINK, { type: 'identify' }] as const) {
       const gate = new TokenGate([TOKEN]);
-      const asked = judge(received({ Upgrade: 'metad-peer/2', [CHALLENGE]: ASK }), gate);
+      const asked = decide(received({ Upgrade: 'metad-peer/2', [CHALLENGE]: ASK }), gate);
       if (asked.type !== 'challenge') throw new Error(asked.type);
       const { headers } = new SignedRequest(TOKEN, asked.challenge, dialHeaders(DIALLER, purpose));
-      expect(judge(received(headers), gate).type).toBe(purpose.type === 'link' ? 'accepted' : 'identify');
-      expect(judge(received(headers), gate), 'once').toMatchObject({ type: 'refused', status: 401 });
+      expect(decide(received(headers), gate).type).toBe(purpose.type === 'link' ? 'accepted' : 'identify');
+      expect(decide(received(headers), gate), 'once').toMatchObject({ type: 'refused', status: 401 });
     }
   });
 
   test("can't be used with a node that has none", () => {
-    expect(judge(received({ Upgrade: 'metad-peer/2', [CHALLENGE]: ASK }))).toMatchObject({
+    expect(decide(received({ Upgrade: 'metad-peer/2', [CHALLENGE]: ASK }))).toMatchObject({
       type: 'refused',
       status: 401,
       reason: expect.stringMatching(/has no cluster token: start both nodes with the same cluster_token/),
@@ -183,29 +183,29 @@ describe('a peer that expects another data directory is believed', () => {
   };
 
   test('unless this node knows a later committed membership', () => {
-    expect(judge(request(since(membershipAt(6)))).type).toBe('accepted');
-    expect(judge(request(since(membershipAt(9, 1)))).type).toBe('accepted');
-    expect(judge(request(since(membershipAt(7)))).type).toBe('refused');
-    expect(judge(request(since(membershipAt(8)))).type).toBe('refused');
+    expect(decide(request(since(membershipAt(6)))).type).toBe('accepted');
+    expect(decide(request(since(membershipAt(9, 1)))).type).toBe('accepted');
+    expect(decide(request(since(membershipAt(7)))).type).toBe('refused');
+    expect(decide(request(since(membershipAt(8)))).type).toBe('refused');
   });
 
   test('by a node that knows no membership', () => {
-    const verdict = judgeUpgrade({
+    const decision = checkUpgrade({
       headers: request(since(ZERO_LOG_ID)),
       gate: null,
       self: { ...SELF, membership: ZERO_LOG_ID },
       admit: () => ({ type: 'admitted' }),
     });
-    expect(verdict.type).toBe('refused');
+    expect(decision.type).toBe('refused');
   });
 });
 
 test('a node with another data directory is accepted if it knows a later membership', () => {
   const record = { addr: 'x:1', instance: 'replaced' };
-  const judged = (membership: LogId) => judgeAnswer(SELF, { node: SELF.node, record, membership });
-  expect(judged(membershipAt(6))).toBeNull();
-  expect(judged(membershipAt(7))).toMatch(/metadctl member remove 2;/);
-  expect(judged(membershipAt(8))).toMatch(/metadctl member remove 2;/);
+  const checked = (membership: LogId) => checkAnswer(SELF, { node: SELF.node, record, membership });
+  expect(checked(membershipAt(6))).toBeNull();
+  expect(checked(membershipAt(7))).toMatch(/metadctl member remove 2;/);
+  expect(checked(membershipAt(8))).toMatch(/metadctl member remove 2;/);
 });
 
 test('an identity without a membership has the lowest log id', () => {
@@ -219,7 +219,7 @@ test("each end sends what it remembers of the other's disk", () => {
   const mark = { term: term(3), matched: logIndex(7), committed: logIndex(5) };
   const remembers = { instance: SELF.instance, mark };
   const headers = received(dialHeaders({ ...DIALLER, remembers }, LINK));
-  expect(judge(headers)).toMatchObject({ type: 'accepted', peer: { ...DIALLER, remembers } });
+  expect(decide(headers)).toMatchObject({ type: 'accepted', peer: { ...DIALLER, remembers } });
   for (const text of ['instance-2', 'instance-2 3.7', 'instance-2 3.7.-5', 'two words 3.7.5']) {
     expect(readIdentity({ ...headers, 'x-metad-remembers': text }), text).toEqual(DIALLER);
   }
@@ -245,7 +245,7 @@ describe('the choice of the peer protocol', () => {
     );
     const lower = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]);
     const admit = () => ({ type: 'admitted' }) as const;
-    return judgeUpgrade({
+    return checkUpgrade({
       headers: Object.fromEntries(lower),
       gate: null,
       self: SELF,
@@ -277,10 +277,10 @@ describe('the choice of the peer protocol', () => {
 test('the dialling node checks the identity of the node that answers', () => {
   const record = { addr: 'x:1', instance: SELF.instance };
   const expected = { node: SELF.node, record, membership: membershipAt(7) };
-  expect(judgeAnswer(SELF, expected)).toBeNull();
-  expect(judgeAnswer({ ...SELF, node: nodeId(3) }, expected)).toMatch(/this is node 3, not node 2/);
-  expect(judgeAnswer({ ...SELF, instance: 'wiped' }, expected)).toMatch(/metadctl member remove 2;/);
-  expect(judgeAnswer({ ...SELF, instance: 'any' }, { ...expected, record: { addr: 'x:1' } })).toBeNull();
+  expect(checkAnswer(SELF, expected)).toBeNull();
+  expect(checkAnswer({ ...SELF, node: nodeId(3) }, expected)).toMatch(/this is node 3, not node 2/);
+  expect(checkAnswer({ ...SELF, instance: 'wiped' }, expected)).toMatch(/metadctl member remove 2;/);
+  expect(checkAnswer({ ...SELF, instance: 'any' }, { ...expected, record: { addr: 'x:1' } })).toBeNull();
 });
 
 test('an incomplete identity is rejected', () => {

@@ -138,9 +138,9 @@ test('the wire format changes only together with its version', () => {
 });
 
 test('the frames for invited learners keep their bytes', () => {
-  const claim = { key: 'k', invitationKey: 'i', label: 'l', level: 4 };
+  const proof = { key: 'k', invitationKey: 'i', label: 'l', level: 4 };
   const frames: PeerFrame[] = [
-    { type: 'call', id: 1, call: { type: 'admitLearner', ...claim } },
+    { type: 'call', id: 1, call: { type: 'admitLearner', ...proof } },
     { type: 'answer', id: 1, outcome: { type: 'refused', error: { type: 'forbidden', message: 'm' } } },
     { type: 'statusCall', id: 2 },
     { type: 'statusAnswer', id: 2, text: 't' },
@@ -157,11 +157,11 @@ test('the frames for invited learners keep their bytes', () => {
   `);
 });
 
-test('the frames of a survey keep their bytes', () => {
+test('the frames of a peer query keep their bytes', () => {
   const frames: PeerFrame[] = [
-    { type: 'surveyCall', id: 2, question: 'q' },
-    { type: 'surveyAnswer', id: 2, outcome: { type: 'answered', text: 't' } },
-    { type: 'surveyAnswer', id: 2, outcome: { type: 'silent', reason: 'it is not serving' } },
+    { type: 'peerQueryCall', id: 2, question: 'q' },
+    { type: 'peerQueryAnswer', id: 2, outcome: { type: 'answered', text: 't' } },
+    { type: 'peerQueryAnswer', id: 2, outcome: { type: 'silent', reason: 'it is not serving' } },
   ];
   const bodies = frames.map((frame) => encodeFrame(frame).subarray(FRAME_HEADER_BYTES));
   expect(bodies.map((body) => decodeFrame(body))).toEqual(frames);
