@@ -1,5 +1,4 @@
 import type { RequestListener } from 'node:http';
-import type { NodeIdentity, Store } from '@metad/kv-store';
 import {
   type AuditEntry,
   createGuard,
@@ -17,20 +16,14 @@ import {
 import { addRoute, HEALTH, UP } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Node } from '../../node/consensus/node.ts';
-import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
-import type { DiskReports } from '../../node/disk/disk-watch.ts';
-import type { SyncProbe } from '../../node/disk/sync-probe.ts';
-import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
-import type { Strays } from '../../peers/strays.ts';
-import type { PeerTransport } from '../../peers/transport.ts';
 import { stuckThreads } from '../../process/vitals.ts';
 import { clientNameOf } from '../../tls/server.ts';
 import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
 import { type MemberStatusesParts, readMemberStatuses } from './member-statuses.ts';
-import { statusOf } from './node-status.ts';
+import { type StatusParts, statusOf } from './node-status.ts';
 import { type NodeTaskDeps, runNodeTask } from './node-tasks.ts';
 import { clusterProblems } from './openraft-json.ts';
 import { operatorRoutes, type RunTask, statusRoute } from './operator-routes.ts';
@@ -94,12 +87,10 @@ type PassedDeps = Pick<
   | 'transfers'
   | 'router'
   | 'trace'
-  | 'state'
   | 'backups'
   | 'clusterToken'
   | 'moved'
   | 'allowFounding'
-  | 'now'
   | 'isOwnName'
   | 'onRequest'
   | 'onAudit'
@@ -107,24 +98,9 @@ type PassedDeps = Pick<
 >;
 
 /** The parts of a running node that the API needs. */
-export interface ClusterParts extends PassedDeps, Pick<MemberStatusesParts, 'security'> {
-  readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
-  readonly node: Node;
-  readonly store: Store;
-  readonly identity: () => NodeIdentity;
-  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+export interface ClusterParts extends PassedDeps, StatusParts, Pick<MemberStatusesParts, 'security'> {
   readonly snapshots: Pick<Snapshots, 'take' | 'rewrites'>;
   readonly config: Pick<NodeConfig, 'limits'>;
-  /** The settings in effect, after reloads. */
-  readonly currentConfig: () => NodeConfig;
-  /** The highest feature level that this node allows. */
-  readonly maxFeatureLevel: number;
-  readonly disk: Pick<DiskReserve, 'room'>;
-  readonly diskReports: Pick<DiskReports, 'writableBytes'>;
-  readonly syncProbe: Pick<SyncProbe, 'fault'>;
-  readonly strays: Pick<Strays, 'list'>;
-  /** The cluster's time; null if it is not known yet. */
-  readonly now: () => number | null;
 }
 
 /** Creates the app for a running node. */

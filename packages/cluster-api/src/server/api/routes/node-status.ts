@@ -1,3 +1,4 @@
+import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
 import { storedCredentials } from '@metad/metad-api';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
@@ -5,30 +6,40 @@ import { formatAddress, hostNameIn, isWildcard } from '../../../common/values/ad
 import { findExposures } from '../../config/exposures.ts';
 import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
+import type { DiskReports } from '../../node/disk/disk-watch.ts';
+import type { SyncProbe } from '../../node/disk/sync-probe.ts';
+import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
+import type { Snapshots } from '../../node/snapshots/snapshots.ts';
+import type { Strays } from '../../peers/strays.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
 import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
-import type { ClusterParts } from './cluster-app.ts';
 import { type CalendarEntry, dueExpiries, readCalendar } from './expiries.ts';
 import { readLastBackup } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
-type StatusParts = Pick<
-  ClusterParts,
-  | 'node'
-  | 'store'
-  | 'identity'
-  | 'transport'
-  | 'maxFeatureLevel'
-  | 'disk'
-  | 'diskReports'
-  | 'currentConfig'
-  | 'state'
-  | 'snapshots'
-  | 'syncProbe'
-  | 'strays'
-  | 'learners'
-  | 'now'
->;
+/** The parts of a running node from which its status is read. */
+export interface StatusParts {
+  readonly node: Node;
+  readonly store: Store;
+  readonly state: StateDatabase;
+  readonly identity: () => NodeIdentity;
+  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly snapshots: Pick<Snapshots, 'rewrites'>;
+  readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
+  /** The settings in effect, after reloads. */
+  readonly currentConfig: () => NodeConfig;
+  /** The highest feature level that this node allows. */
+  readonly maxFeatureLevel: number;
+  readonly disk: Pick<DiskReserve, 'room'>;
+  readonly diskReports: Pick<DiskReports, 'writableBytes'>;
+  readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  readonly strays: Pick<Strays, 'list'>;
+  /** The cluster's time; null if it is not known yet. */
+  readonly now: () => number | null;
+}
 
 const STATE_OF: Readonly<Record<Role, NodeStatus['state']>> = {
   leader: 'Leader',
