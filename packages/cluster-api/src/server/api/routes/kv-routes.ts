@@ -68,7 +68,10 @@ export const WRITE = z.union(
 
 export const READ_QUERY = z.object({ consistency: CONSISTENCY.default('linearizable') });
 
-/** The KV API: all values of the tree as a flat list of keys. */
+/**
+ * The KV API: all values of the tree as a flat list of keys.
+ * The typed client has no methods for these routes, so their schemas are tied to none of its types.
+ */
 export function kvRoutes(app: PortApp, deps: KvDeps): void {
   writeRoute(app, deps);
   readRoute(app, deps);

@@ -7,10 +7,11 @@ import {
   type ProblemForm,
   STATUS_OF,
 } from '@metad/metad-api';
-import { response } from '@metad/metad-api/internal';
+import { response, type ShapeOf } from '@metad/metad-api/internal';
 import type { LogId, Membership, NodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import type { CallOutcome } from '../../peers/wire/call.ts';
+import type { ClientResult } from './client-types.ts';
 import { LOG_ID, MEMBERSHIP, type NodeStatus, type STATUS_ANSWER } from './status-schema.ts';
 
 /** Node.js has it, but TypeScript's library does not. */
@@ -43,7 +44,11 @@ export const MEMBERSHIP_CHANGED = {
 };
 
 export const SNAPSHOT = z.object({
-  Ok: z.object({ log_id: LOG_ID, version: z.int(), bytes: z.int() }),
+  Ok: z.object({
+    log_id: LOG_ID,
+    version: z.int(),
+    bytes: z.int(),
+  } satisfies ShapeOf<ClientResult<'takeSnapshot'>>),
 });
 
 export const WRITE_PATH = '/write';

@@ -1,11 +1,20 @@
 import { createRoute, OpenAPIHono } from '@hono/zod-openapi';
 import { CONSISTENCY, needs, type PortApp, type Result, respond } from '@metad/metad-api';
 import type { BackupRecord } from '@metad/metad-api/client';
-import { addRoute, FEW_VALUES, jsonBody, queryOf, response } from '@metad/metad-api/internal';
+import {
+  addRoute,
+  FEW_VALUES,
+  jsonBody,
+  queryOf,
+  response,
+  type SchemaOf,
+  type ShapeOf,
+} from '@metad/metad-api/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 import { readNodeAddress } from '../../../common/values/address.ts';
 import type { Call } from '../../peers/wire/call.ts';
+import type { ClientArguments, ClientResult } from './client-types.ts';
 import { MEMBERSHIP_CHANGED, SNAPSHOT } from './openraft-json.ts';
 import { STATUS_ANSWER } from './status-schema.ts';
 
@@ -35,22 +44,33 @@ const ADDRESS = z
   .string()
   .refine((text) => readNodeAddress(text) !== null, 'an address is HOST:PORT, one that other nodes can reach')
   .describe('HOST:PORT');
+
+/** The client's body of `/add-learner`: `[ID, "HOST:PORT"]`. */
+type AddedLearner = [ClientArguments<'addLearner'>[0], ClientArguments<'addLearner'>[1]];
+/** The client's body of `/moved` is a list of these: the entries of its map. */
+type MovedMember = ClientArguments<'moveMembers'>[0] extends Iterable<infer Entry> ? Entry : never;
+
 export const LEARNER = z.union(
   [
-    z.tuple([NODE_ID, ADDRESS]),
+    z.tuple([NODE_ID, ADDRESS] satisfies ShapeOf<AddedLearner> & ShapeOf<MovedMember>),
     z.object({ node_id: NODE_ID, addr: ADDRESS }).transform(({ node_id, addr }) => [node_id, addr] as const),
   ],
   'expected [ID, "HOST:PORT"]',
 );
-const VOTERS = z.array(NODE_ID, 'expected a list of node ids: [1, 2, 3]').meta({ minItems: 1 });
+const VOTERS = z
+  .array(NODE_ID, 'expected a list of node ids: [1, 2, 3]')
+  .meta({ minItems: 1 }) satisfies SchemaOf<ClientArguments<'setVoters'>[0]>;
 
 const MOVED_FORM = 'expected a list of [ID, "HOST:PORT"]';
-const MOVED = z.array(LEARNER, MOVED_FORM).min(1, MOVED_FORM);
+const MOVED = z.array(LEARNER, MOVED_FORM).min(1, MOVED_FORM) satisfies SchemaOf<MovedMember[]>;
 const WITHOUT = z.preprocess(
   (text) => (typeof text === 'string' ? text.split(',').map(Number) : text),
   z.array(NODE_ID, 'expected node ids: 3,4').optional(),
 );
 const ACCEPTED = { 'application/json': z.object({ Ok: z.null() }) };
+const FILE_SIZES = z.object({ bytes_before: z.int(), bytes: z.int() } satisfies ShapeOf<
+  ClientResult<'shrink'>
+>);
 
 export const BACKUP_TYPE = 'application/vnd.sqlite3';
 
@@ -91,7 +111,8 @@ function callRoutes(app: PortApp, run: RunTask): void {
     node,
     addr,
   }));
-  add('/remove-learner', 'Remove a node that does not vote', NODE_ID, (node) => ({
+  const learner = NODE_ID satisfies SchemaOf<ClientArguments<'removeLearner'>[0]>;
+  add('/remove-learner', 'Remove a node that does not vote', learner, (node) => ({
     type: 'removeLearner',
     node,
   }));
@@ -101,7 +122,10 @@ function callRoutes(app: PortApp, run: RunTask): void {
   }));
   const successor = z
     .union([NODE_ID, z.null()], 'expected a node id or null')
-    .meta({ type: 'integer', description: 'Without a body, or with null, the leader chooses' });
+    .meta({
+      type: 'integer',
+      description: 'Without a body, or with null, the leader chooses',
+    }) satisfies SchemaOf<ClientArguments<'transferLeader'>[0]>;
   add('/transfer-leader', 'Make another node the leader', successor, (to) => ({
     type: 'transferLeader',
     to,
@@ -155,7 +179,7 @@ function copyRoutes(app: PortApp, run: RunTask): void {
     summary: 'Rewrite the files of this node, to give their free pages back to the disk',
     responses: {
       200: response('The size of the state and the log, before and after', {
-        'application/json': z.object({ Ok: z.object({ bytes_before: z.int(), bytes: z.int() }) }),
+        'application/json': z.object({ Ok: FILE_SIZES }),
       }),
     },
   });

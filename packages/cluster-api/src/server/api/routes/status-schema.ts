@@ -9,6 +9,7 @@ import type {
 } from '@metad/metad-api/client';
 import type { SchemaOf, ShapeOf } from '@metad/metad-api/internal';
 import { z } from 'zod';
+import type { ClientResult } from './client-types.ts';
 
 // The status of a node. The compiler ties it to what a node reports, and to the types of the client.
 
@@ -168,7 +169,7 @@ export type NodeStatus = z.input<typeof NODE_STATUS>;
 
 /** The form of openraft, which has two of the fields at the top as well. */
 export const STATUS_ANSWER = z.object({
-  Ok: NODE_STATUS,
+  Ok: NODE_STATUS satisfies SchemaOf<ClientResult<'status'>>,
   heartbeat: TYPED.heartbeat,
   replication: TYPED.replication,
 });

@@ -1,11 +1,29 @@
 import { createRoute } from '@hono/zod-openapi';
 import { needs, type PortApp, respond } from '@metad/metad-api';
-import { addRoute, FEW_VALUES, jsonBody, response } from '@metad/metad-api/internal';
+import {
+  addRoute,
+  FEW_VALUES,
+  jsonBody,
+  response,
+  type SchemaOf,
+  type ShapeOf,
+} from '@metad/metad-api/internal';
 import { z } from 'zod';
+import type { ClientArguments, ClientResult } from '../routes/client-types.ts';
 import { operatorRoutes, type RunTask, statusRoute } from '../routes/operator-routes.ts';
 import { BACKUP_RECORD, MEMBER_STATUS, NODE_STATUS } from '../routes/status-schema.ts';
 
 const PREFIX = '/v1/cluster';
+
+/** The client splits this list into its first status, `asked`, and the `others`. */
+const MEMBERS = z.array(MEMBER_STATUS) satisfies SchemaOf<ClientResult<'members'>['others']>;
+
+const BACKUP_STATUS = z.object({
+  ...NODE_STATUS.pick({ cluster: true, last_backup: true }).shape,
+  now: z.iso.datetime().nullable().describe("The cluster's time. Null: this node does not know it yet"),
+} satisfies ShapeOf<ClientResult<'lastBackup'>>);
+
+const NEW_BACKUP = z.strictObject(BACKUP_RECORD.shape satisfies ShapeOf<ClientArguments<'recordBackup'>[0]>);
 
 /**
  * Routes of the cluster port that the manage port has too, so that operators need one address and one credential. The
@@ -23,7 +41,7 @@ export function clusterRoutes(app: PortApp, run: RunTask): void {
     ...needs(['metrics']),
     responses: {
       200: response('The status of each, as in /v1/cluster/status', {
-        'application/json': z.object({ Ok: z.array(MEMBER_STATUS) }),
+        'application/json': z.object({ Ok: MEMBERS }),
       }),
     },
   });
@@ -42,14 +60,7 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     ...needs(['backup', 'metrics']),
     responses: {
       200: response('Two fields of the status, and the time', {
-        'application/json': z.object({
-          Ok: NODE_STATUS.pick({ cluster: true, last_backup: true }).extend({
-            now: z.iso
-              .datetime()
-              .nullable()
-              .describe("The cluster's time. Null: this node does not know it yet"),
-          }),
-        }),
+        'application/json': z.object({ Ok: BACKUP_STATUS }),
       }),
     },
   });
@@ -60,7 +71,7 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     operationId: 'recordBackup',
     summary: 'Record that a backup is safely stored. It makes no version, and needs feature level 5',
     ...needs(['backup']),
-    request: { body: jsonBody(z.strictObject(BACKUP_RECORD.shape)) },
+    request: { body: jsonBody(NEW_BACKUP) },
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Recorded', { 'application/json': z.object({ Ok: z.null() }) }) },
   });

@@ -8,6 +8,7 @@ import {
   respond,
   unavailable,
 } from '@metad/metad-api';
+import type { Invitation, InvitationTerms, NewInvitation } from '@metad/metad-api/client';
 import {
   addRoute,
   FEW_VALUES,
@@ -16,6 +17,7 @@ import {
   readDuration,
   readExpiry,
   response,
+  type ShapeOf,
   WRITE_HEADERS,
 } from '@metad/metad-api/internal';
 import { z } from 'zod';
@@ -49,7 +51,7 @@ const TERMS = z.strictObject({
     .describe('How long a learner may be absent before it is removed'),
   reports: z.boolean().default(false).describe("Whether its learners pass on guests' reports"),
   tokens: z.boolean().default(false).describe('Whether its learners pass on requests for identity tokens'),
-});
+} satisfies ShapeOf<InvitationTerms>);
 
 const INVITATION = z
   .object({
@@ -64,8 +66,13 @@ const INVITATION = z
     reports: z.boolean(),
     tokens: z.boolean(),
     learners: z.array(z.int()),
-  })
+  } satisfies ShapeOf<Invitation>)
   .meta({ id: 'Invitation' });
+
+const NEW_INVITATION = INVITATION.extend({
+  invitation: z.string(),
+  addresses: z.array(z.string()),
+} satisfies ShapeOf<Omit<NewInvitation, keyof Invitation>>);
 
 const AUTHOR = WRITE_HEADERS.pick({ 'x-metad-author': true });
 const ID = z.object({ id: z.string().regex(/^[\da-f]{12}$/, 'expected the 12 hex digits of an invitation') });
@@ -101,10 +108,7 @@ export function invitationRoutes(
     summary: 'Make an invitation, with which learners join by themselves',
     request: { headers: AUTHOR, body: jsonBody(TERMS) },
     'x-max-body-values': FEW_VALUES,
-    responses: okWith(
-      'The invitation. Its secret is never shown again',
-      INVITATION.extend({ invitation: z.string(), addresses: z.array(z.string()) }),
-    ),
+    responses: okWith('The invitation. Its secret is never shown again', NEW_INVITATION),
   });
   addRoute(app, make, async (c) => {
     const { removeAfter, ...given } = c.req.valid('json');
