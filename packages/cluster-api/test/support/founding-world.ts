@@ -1,7 +1,7 @@
 import type { FoundingProposal } from '@metad/kv-store';
 import { majority, type NodeId, nodeId } from '@metad/raft-core';
 import { Random } from '@metad/raft-core/simulation';
-import type { Founding, Sight } from '../../src/server/node/founding/founding.ts';
+import type { Founding, MemberProbe } from '../../src/server/node/founding/founding.ts';
 
 /** What is on disk. */
 interface Disk {
@@ -12,8 +12,8 @@ interface Disk {
 
 interface Process {
   readonly founding: Founding;
-  /** The results of the current look. Members are looked at one after the other. */
-  sights: Map<NodeId, Sight>;
+  /** The results of the current round. Members are probed one after the other. */
+  probes: Map<NodeId, MemberProbe>;
 }
 
 interface Machine {
@@ -76,14 +76,14 @@ export class FoundingWorld {
   #look(machine: Machine): void {
     const { process, disk, node } = machine;
     if (process === null || disk.cluster !== null) return;
-    const unseen = this.#machines.filter((other) => other !== machine && !process.sights.has(other.node));
+    const unseen = this.#machines.filter((other) => other !== machine && !process.probes.has(other.node));
     const next = this.#random.pick(unseen);
     if (next !== undefined) {
-      process.sights.set(next.node, this.#sight(node, next));
+      process.probes.set(next.node, this.#probe(node, next));
       return;
     }
-    const step = process.founding.decide(process.sights);
-    process.sights = new Map();
+    const step = process.founding.decide(process.probes);
+    process.probes = new Map();
     if (step.type === 'wait') return;
     if (step.type === 'found') disk.cluster = step.proposal.cluster;
     disk.proposal = step.proposal;
@@ -92,8 +92,9 @@ export class FoundingWorld {
     else process.founding.agreed(step.proposal);
   }
 
-  #sight(from: NodeId, { node, disk, process }: Machine): Sight {
-    if (process === null || this.#cut.has(`${from}-${node}`)) return { type: 'silent', reason: 'no answer' };
+  #probe(from: NodeId, { node, disk, process }: Machine): MemberProbe {
+    if (process === null || this.#cut.has(`${from}-${node}`))
+      return { type: 'unreachable', reason: 'no answer' };
     const { instance, cluster } = disk;
     return {
       type: 'answered',
@@ -132,7 +133,7 @@ export class FoundingWorld {
       proposal: disk.proposal,
       newClusterId: () => this.#newId('cluster'),
     });
-    machine.process = { founding, sights: new Map() };
+    machine.process = { founding, probes: new Map() };
   }
 
   /** A cluster works if a majority of its members have its first entry. */

@@ -29,11 +29,11 @@ export interface Member {
 export interface NodeClusterOptions {
   readonly settings?: SnapshotSettings;
   readonly limits?: Partial<SnapshotLimits>;
-  /** Free room on a node's disk for snapshots. Default: unlimited. */
+  /** Free space on a node's disk for snapshots. Default: unlimited. */
   readonly spareBytes?: (node: NodeId) => number;
   /** Default: 0, no limit. */
   readonly maxStateBytes?: number;
-  /** Whether the disk of a node has room for entries. */
+  /** Whether the disk of a node has free space for entries. */
   readonly admitEntries?: (node: NodeId) => boolean;
   /** Default: 0, never. */
   readonly lastStateTicks?: number;

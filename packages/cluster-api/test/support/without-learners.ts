@@ -8,7 +8,7 @@ export function withoutLearners(node: Node): Pick<MemberCallsOptions, 'admission
     admissions: {
       admit: () => Promise.reject(new Error('no learner is invited')),
       remove: (learner: NodeId) => node.changeMembership({ type: 'removeLearner', node: learner }, 50),
-      holdBack: (change) => change(),
+      startBetweenTurns: (change) => change(),
     },
     rosters: { announcing: (_added, change) => change() },
   };

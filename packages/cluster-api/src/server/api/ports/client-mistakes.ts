@@ -13,13 +13,13 @@ export class ClientMistakes {
     this.#limit = new LogLimit(logger);
   }
 
-  /** For a request whose network or instance is not accepted. */
+  /** Logs a request that is refused because the network or the instance that it names is not accepted. */
   noteUnidentified(address: string, reason: string): void {
     if (this.#limit.allows('unidentified client'))
       this.#logger.warn({ address }, `cannot identify the client of a request from ${address}: ${reason}`);
   }
 
-  /** Its client probably asks again at once, forever. */
+  /** Logs a `wait` parameter that is neither true nor false. The client probably asks again at once, forever. */
   noteIgnoredWait(address: string | null, value: string): void {
     if (!this.#limit.allows('ignored wait')) return;
     // The value is the client's text, and must not control a terminal.
@@ -30,7 +30,7 @@ export class ClientMistakes {
     );
   }
 
-  /** Behind a proxy that is not trusted, every client gets the proxy's metadata. */
+  /** Logs an ignored X-Forwarded-For. Behind a proxy that is not trusted, every client gets the proxy's metadata. */
   noteUntrustedProxy(address: string): void {
     if (!this.#limit.allows('ignored X-Forwarded-For')) return;
     // Any client can send the header, so the advice has a condition.

@@ -14,8 +14,11 @@ import { SocketTable } from './socket-table.ts';
 const REFUSED_PART = 1 / 4;
 /** Maximum number of connections for refused clients. */
 const MAX_REFUSED = 512;
-/** A new connection without a request for this long can be closed to make room. Also the minimum time between such checks. */
-const MAX_SILENCE_MS = 1000;
+/**
+ * A new connection without a request for this long can be closed to admit another. Also the minimum time between two
+ * sweeps.
+ */
+const MAX_UNUSED_MS = 1000;
 
 /** More than clients usually pipeline. The limit can't be 0: only reading shows that a client has closed the connection. */
 const MAX_PIPELINED = 16;
@@ -64,7 +67,10 @@ interface Counted {
 /** Marks a link to another node, which no longer carries HTTP. */
 const LINKED = Number.POSITIVE_INFINITY;
 
-/** Several nodes can have the same IP address, so there is no limit per address for them. */
+/**
+ * The budget account of all links to other nodes. Several nodes can have the same IP address, so they have no limit per
+ * address.
+ */
 const PEERS: Claimant = { name: 'peers', rank: 'proxy' };
 
 /** Limits the connections of one port: in total, and per client. */
@@ -72,27 +78,30 @@ export class Connections {
   readonly budget: Budget;
   readonly pipelined = new PipelinedRequests();
   readonly #maxRefused: number;
-  readonly #claimantOf: Claimants['ofConnection'];
+  readonly #accountOf: Claimants['ofConnection'];
   readonly #counted = new SocketTable<Counted>();
   /** Connections over a limit, oldest first. Their first request is answered with the problem. */
   readonly #refused = new Map<Socket, Problem>();
   #lastSweep = Number.NEGATIVE_INFINITY;
 
-  /** `max` includes refused connections. */
-  constructor(max: number, claimantOf: Claimants['ofConnection'] = claimantAt) {
-    this.#claimantOf = claimantOf;
+  /** `max` includes refused connections. `accountOf` returns the budget account that is charged for a connection. */
+  constructor(max: number, accountOf: Claimants['ofConnection'] = claimantAt) {
+    this.#accountOf = accountOf;
     this.#maxRefused = Math.min(Math.ceil(max * REFUSED_PART), MAX_REFUSED);
     this.budget = new Budget({ things: 'connections', limit: max - this.#maxRefused });
   }
 
-  /** `network` is that of the listener. All metadata ports share their limits. */
+  /**
+   * Counts a new connection, or marks it as refused if it exceeds a limit. `network` is the listener's network; all
+   * metadata ports share their limits.
+   */
   add(socket: Socket, network?: string): void {
     // The first call of setTimeout adds two fields to a socket. When sockets get them at different moments, V8 has to handle
     // objects of many shapes, and Node.js needs 3 µs more for each request.
     socket.setTimeout(0);
-    const claimant = this.#claimantOf(socket.remoteAddress ?? '', network);
-    let share = this.budget.take(claimant);
-    if (share.type === 'problem' && this.#sweep()) share = this.budget.take(claimant);
+    const account = this.#accountOf(socket.remoteAddress ?? '', network);
+    let share = this.budget.take(account);
+    if (share.type === 'problem' && this.#sweep()) share = this.budget.take(account);
     if (share.type === 'ok') this.#counted.set(socket, { share: share.value, since: performance.now() });
     else this.refuse(socket, share.problem);
     socket.on('close', () => this.#remove(socket));
@@ -124,7 +133,7 @@ export class Connections {
   }
 
   /** Closes connections without any request so far. Node.js does not close them as idle. */
-  closeSilent(): void {
+  closeUnused(): void {
     for (const [socket, { since }] of this.#counted.entries())
       if (openResponseOf(socket) === undefined && since !== LINKED) socket.destroy();
     for (const socket of this.#refused.keys()) socket.destroy();
@@ -149,12 +158,12 @@ export class Connections {
    */
   #sweep(): boolean {
     const now = performance.now();
-    if (now - this.#lastSweep < MAX_SILENCE_MS) return false;
+    if (now - this.#lastSweep < MAX_UNUSED_MS) return false;
     this.#lastSweep = now;
     const isIdle = (socket: Socket, since: number): boolean => {
       if (since === LINKED) return false;
       const response = openResponseOf(socket);
-      return response === null || (response === undefined && now - since >= MAX_SILENCE_MS);
+      return response === null || (response === undefined && now - since >= MAX_UNUSED_MS);
     };
     const closed = this.#counted
       .entries()

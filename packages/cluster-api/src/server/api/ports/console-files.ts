@@ -3,7 +3,9 @@ import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, OutgoingHttpHeaders, RequestListener } from 'node:http';
 import { reasonOf } from '../../../common/process/reason.ts';
 
-/** The bundle has the console beside it. The sources use the last build. */
+/**
+ * The folder of the built console: beside the bundle, or the last build in `dist/` when the node runs from the sources.
+ */
 const BUILT = new URL(
   import.meta.url.endsWith('.ts') ? '../../../../dist/console/' : 'console/',
   import.meta.url,
@@ -85,7 +87,7 @@ export function withConsole(next: RequestListener, folder: URL = BUILT): Request
   return (request, response) => {
     const { method, url = '' } = request;
     if (!CONSOLE_TARGET.test(url)) return next(request, response);
-    // The manage app's refusals get them, too.
+    // Set first, so that the manage app's error responses for these paths have the security headers too.
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
     if (method !== 'GET' && method !== 'HEAD') return next(request, response);
     const send = ({ status, headers, body }: Reply): void => {
@@ -122,7 +124,7 @@ function fileReply({ headers }: IncomingMessage, { type }: Source, { plain, gzip
   };
 }
 
-/** The message would show the path of the installation to a client without a token. */
+/** Returns the code of an error. Its message would show the path of the installation to a client without a token. */
 function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : reasonOf(error);
 }

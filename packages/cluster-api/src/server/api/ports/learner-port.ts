@@ -4,10 +4,16 @@ import { tellProblem } from './refusals.ts';
 
 const SERVED = /^\/(?:health|ready|current|metrics)(?:\?|$)/;
 
-/** Every client of an invited learner's manage port. No token is read there, so nobody has a reason to send one. */
+/**
+ * The identity of every client of an invited learner's manage port. The port reads no token, so nobody has a reason to
+ * send one to an untrusted node.
+ */
 export const MONITOR: Identity = { name: null, scopes: { metrics: ['/'] } };
 
-/** The manage port of an invited learner: probes and metrics. All other requests are told where to go. */
+/**
+ * The manage port of an invited learner: probes and metrics. All other requests are refused, with the host names of the
+ * voters.
+ */
 export function onlyMonitoring(manage: RequestListener, replica: Pick<Replica, 'status'>): RequestListener {
   return (request, response) => {
     if (SERVED.test(request.url ?? '')) return manage(request, response);

@@ -14,13 +14,16 @@ const KEEP_ALIVE_TIMEOUT_MS = 75_000;
 /** How often to check for slow clients, as a part of the time that they have for their headers. */
 const CLIENT_CHECK_SHARE = 0.1;
 
-/** Monitoring gets an answer even on a refused connection. On the metadata port, these paths can be data. */
+/** Health probes are answered even on a refused connection. Not so on a metadata port, where these paths can be data. */
 const PROBES: ReadonlySet<string | undefined> = new Set(['/ready', '/current', '/health']);
 const NO_PROBES: ReadonlySet<string | undefined> = new Set();
 
 /** Handles requests with an Upgrade header. */
 export interface Upgrades {
-  /** Otherwise the request is answered as if it had no such header (RFC 9110, 7.8): curl and Java offer HTTP/2 this way. */
+  /**
+   * Whether to upgrade. A declined request is answered as if it had no such header (RFC 9110, 7.8): curl and Java offer
+   * HTTP/2 this way.
+   */
   readonly accepts: (request: IncomingMessage) => boolean;
   readonly take: (request: IncomingMessage, socket: Socket, head: Buffer) => void;
 }
@@ -134,7 +137,8 @@ function requestListener(
       return;
     }
     connections.pipelined.add(request.socket);
-    // One in each turn of the event loop. Otherwise no other connection is served until all of them are answered.
+    // Begin one request in each turn of the event loop. Otherwise no other connection is served until all of them are
+    // answered.
     response.once('socket', (socket) =>
       setImmediate(() => {
         connections.pipelined.remove(socket);

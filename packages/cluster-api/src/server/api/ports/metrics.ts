@@ -57,6 +57,7 @@ export class RequestMetrics extends MetricRegistry {
 
   #flush(): void {
     const reports = this.#batch.splice(0);
+    // Consecutive requests with equal labels are counted in one call.
     let alike = 0;
     for (const [i, { app, route, method, status, seconds }] of reports.entries()) {
       const next = reports[i + 1];

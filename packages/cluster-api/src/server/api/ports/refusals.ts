@@ -9,7 +9,10 @@ import type { Socket } from 'node:net';
 import { dropRest, headersOf, type Problem, STATUS_OF, unavailable } from '@metad/metad-api';
 import { headerOf } from '@metad/metad-api/internal';
 
-/** After a malformed request, a connection is closed when it has sent nothing for this long. */
+// Responses that a port gives before a request reaches an app: to malformed requests, on refused connections, and while
+// the node starts.
+
+/** After a malformed request, a connection is closed when the node has written nothing to it for this long. */
 const MAX_CLOSING_MS = 10_000;
 
 /** HTTP status by error code of Node.js. All other errors are 400. */
@@ -41,7 +44,7 @@ const FOREIGN_STARTS = [
   ['PRI * HTTP/2', 'the client speaks HTTP/2, and this port only HTTP/1.1'],
 ] as const;
 
-/** Told of each request that the server refuses by itself. */
+/** Called for each request that the HTTP server refuses before any app sees it. */
 export type OnMalformed = (
   socket: Socket,
   refusal: { readonly status: number; readonly reason: string },
@@ -49,7 +52,10 @@ export type OnMalformed = (
 
 type ClientError = NodeJS.ErrnoException & { readonly rawPacket?: Buffer };
 
-/** Null if there was no request, as when a health check connects and resets, or stays silent. */
+/**
+ * Returns why a request is malformed. Null if there was no request, as when a health check connects and then resets or
+ * sends nothing.
+ */
 function explain({ code, rawPacket }: ClientError, socket: Socket): string | null {
   const isOfRequest =
     code?.startsWith('HPE_') || (code === 'ERR_HTTP_REQUEST_TIMEOUT' && socket.bytesRead > 0);
@@ -59,7 +65,10 @@ function explain({ code, rawPacket }: ClientError, socket: Socket): string | nul
   return foreign?.[1] ?? REASON_OF_ERROR.get(code) ?? 'the request is not valid HTTP';
 }
 
-/** Does what the option `requireHostHeader` does, which tells nobody. Returns whether it has refused the request. */
+/**
+ * Refuses an HTTP/1.1 request without a Host header, and returns whether it did. The option `requireHostHeader` of
+ * Node.js would refuse it too, but without a callback.
+ */
 export function maybeRefuseHostless(
   request: IncomingMessage,
   response: ServerResponse,
@@ -88,11 +97,11 @@ export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void
     response.writeHead(417).end();
     onMalformed?.(request.socket, { status: 417, reason: 'the Expect header is not 100-continue' });
   });
-  server.on('clientError', (error: ClientError, socket: Answering) => {
+  server.on('clientError', (error: ClientError, socket: TrackedSocket) => {
     // Each further packet of the connection is another error.
     if (refused.has(socket)) return;
     refused.add(socket);
-    closeWhenSilent(socket);
+    closeWhenIdle(socket);
     const status = STATUS_OF_ERROR.get(error.code) ?? 400;
     // A request whose body is malformed has reached its handler, which reports it.
     const reason = socket[NEWEST]?.req.complete === false ? null : explain(error, socket);
@@ -105,17 +114,23 @@ export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void
   });
 }
 
-/** The response to the last request. As the value of a WeakMap, it would keep its closed socket alive until a full garbage collection. */
+/**
+ * The key under which a socket keeps the response to its last request. As the value of a WeakMap, the response would
+ * keep its closed socket alive until a full garbage collection.
+ */
 const NEWEST = Symbol('newest response');
 
-type Answering = Socket & { [NEWEST]?: ServerResponse };
+type TrackedSocket = Socket & { [NEWEST]?: ServerResponse };
 
-function noteNewest({ socket }: { readonly socket: Answering }, response: ServerResponse): void {
+function noteNewest({ socket }: { readonly socket: TrackedSocket }, response: ServerResponse): void {
   socket[NEWEST] = response;
 }
 
-/** A busy node can need longer than one period for the answers to the earlier requests. */
-function closeWhenSilent(socket: Socket): void {
+/**
+ * Destroys the socket once nothing was written to it for a whole period. A fixed deadline would not do: a busy node can
+ * need longer to answer the earlier requests.
+ */
+function closeWhenIdle(socket: Socket): void {
   let written = socket.bytesWritten;
   const timer = setInterval(() => {
     if (socket.bytesWritten === written) socket.destroy();

@@ -4,6 +4,9 @@ import type { Socket } from 'node:net';
 import { StoreError } from '@metad/kv-store';
 import { AssertionError } from '@metad/raft-core';
 
+// Finds the request that caused an uncaught exception, so that a bug in one request closes one connection and does not
+// end the process.
+
 /** The connection of the current request. Code in timers, promises and events of the request has it too. */
 const connections = new AsyncLocalStorage<Socket>();
 
@@ -16,7 +19,10 @@ export function runInScope(
   connections.run(request.socket, run, listener, request, response);
 }
 
-/** For work that a request only happens to set off. An exception in its timers or promises is not the request's. */
+/**
+ * Runs work that a request triggers but does not own. An exception in its timers or promises does not count as the
+ * request's.
+ */
 export function outsideRequest(work: () => void): void {
   connections.exit(work);
 }

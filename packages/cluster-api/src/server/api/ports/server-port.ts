@@ -7,7 +7,7 @@ import type { Connections } from './connections.ts';
 /** How often a closing port closes idle connections. */
 const IDLE_CHECK_MS = 50;
 /** How long a closing port waits for the first request of a connection. */
-const SILENCE_MS = 250;
+const FIRST_REQUEST_MS = 250;
 /** Maximum time that a closing port continues to accept connections. */
 const ACCEPTING_MS = 500;
 /** How often a closing port checks for new connections. */
@@ -85,6 +85,7 @@ export class ServerPort {
     this.#secure?.set(tls);
   }
 
+  /** Goes on serving, but closes each connection after its next answer. */
   drain(): void {
     this.#isDraining = true;
   }
@@ -101,7 +102,7 @@ export class ServerPort {
     const idle = setInterval(() => server.closeIdleConnections(), IDLE_CHECK_MS);
     const grace = setTimeout(() => server.closeAllConnections(), graceMs);
     // The first request of a new connection may still arrive.
-    const silence = setTimeout(() => this.#connections.closeSilent(), Math.min(SILENCE_MS, graceMs));
+    const unused = setTimeout(() => this.#connections.closeUnused(), Math.min(FIRST_REQUEST_MS, graceMs));
     this.#isAccepting = false;
     await new Promise<void>((resolve) => {
       server.close(() => resolve());
@@ -109,7 +110,7 @@ export class ServerPort {
     });
     clearInterval(idle);
     clearTimeout(grace);
-    clearTimeout(silence);
+    clearTimeout(unused);
   }
 
   #listen(): Promise<void> {

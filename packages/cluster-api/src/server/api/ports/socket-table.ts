@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 
-const PLACE = Symbol('place in a SocketTable');
+const SLOT = Symbol('slot in a SocketTable');
 
-type Placed = Socket & { [PLACE]?: number };
+type SlottedSocket = Socket & { [SLOT]?: number };
 
 /**
  * A value for each of many short-lived sockets. A socket can be in one table at a time.
@@ -13,26 +13,26 @@ export class SocketTable<V> {
   readonly #rows: (readonly [Socket, V] | undefined)[] = [];
   readonly #free: number[] = [];
 
-  get(socket: Placed): V | undefined {
-    const row = this.#rows[socket[PLACE] ?? this.#rows.length];
+  get(socket: SlottedSocket): V | undefined {
+    const row = this.#rows[socket[SLOT] ?? this.#rows.length];
     return row?.[0] === socket ? row[1] : undefined;
   }
 
-  set(socket: Placed, value: V): void {
+  set(socket: SlottedSocket, value: V): void {
     this.delete(socket);
-    const place = this.#free.pop() ?? this.#rows.length;
-    socket[PLACE] = place;
-    this.#rows[place] = [socket, value];
+    const slot = this.#free.pop() ?? this.#rows.length;
+    socket[SLOT] = slot;
+    this.#rows[slot] = [socket, value];
   }
 
-  delete(socket: Placed): void {
-    const place = socket[PLACE];
-    if (place === undefined || this.#rows[place]?.[0] !== socket) return;
-    this.#rows[place] = undefined;
-    this.#free.push(place);
+  delete(socket: SlottedSocket): void {
+    const slot = socket[SLOT];
+    if (slot === undefined || this.#rows[slot]?.[0] !== socket) return;
+    this.#rows[slot] = undefined;
+    this.#free.push(slot);
   }
 
-  /** A copy, so that the caller may close the sockets. */
+  /** Returns a copy of the entries, so that the caller may close the sockets while it iterates. */
   entries(): (readonly [Socket, V])[] {
     return this.#rows.filter((row) => row !== undefined);
   }

@@ -9,7 +9,7 @@ import { auditLog } from '../../process/audit-log.ts';
 import type { Connections } from '../ports/connections.ts';
 import { RequestMetrics, sampleHttpBudgets } from '../ports/metrics.ts';
 import type { ClusterParts } from './cluster-app.ts';
-import type { InvitationDesk, InvitationTask } from './invitation-tasks.ts';
+import type { InvitationTask, InvitationTaskDeps } from './invitation-tasks.ts';
 import type { NodeTask } from './operator-routes.ts';
 
 export interface ClusterApiParts
@@ -17,14 +17,19 @@ export interface ClusterApiParts
       ClusterParts,
       'currentConfig' | 'transfers' | 'isOwnName' | 'onRequest' | 'onAudit' | 'onError'
     >,
-    Omit<InvitationDesk, 'node'> {
+    Omit<InvitationTaskDeps, 'node'> {
   readonly config: NodeConfig;
   readonly logger: Logger;
   /** The state can't be read. The process must end with this reason. */
   readonly onFault: (error: unknown) => void;
 }
 
-/** The KV and cluster API of a running node. Loading its code takes a third of a start, so that happens later. */
+/**
+ * The KV and cluster API of a running node, in the consensus thread. It serves the cluster port, and carries out the
+ * operator tasks that arrive on the manage port.
+ *
+ * Loading the routes takes a third of a start, so they are imported on demand.
+ */
 export class ClusterApi {
   readonly #parts: ClusterApiParts & Pick<ClusterParts, 'currentConfig'>;
   readonly #transfers: Transfers;
@@ -42,7 +47,10 @@ export class ClusterApi {
     return this.#listener.handle;
   }
 
-  /** Keeps the exposures in the status true. A port that has started without TLS stays without. */
+  /**
+   * Takes reloaded tokens and certificates, so that the status reports unprotected ports correctly. A port that has
+   * started without TLS stays without.
+   */
   reload({
     manageTokens,
     clusterTokens,
@@ -65,9 +73,9 @@ export class ClusterApi {
     sampleHttpBudgets(sample, 'metad_cluster_http', this.#transfers, [[{}, connections]]);
   }
 
-  /** Adds the things that expire, and the last backup. */
+  /** Adds the metrics of expiries and of the last backup. */
   async sampleCalendar(sample: MetricRegistry): Promise<void> {
-    const [{ calendarOf }, { sampleCalendar }, { readLastBackup, sampleLastBackup }] = await Promise.all([
+    const [{ expiriesOf }, { sampleDueExpiries }, { readLastBackup, sampleLastBackup }] = await Promise.all([
       import('./node-status.ts'),
       import('./expiries.ts'),
       import('./last-backup.ts'),
@@ -75,7 +83,7 @@ export class ClusterApi {
     const { node, now, state } = this.#parts;
     if (node.isStopped) return;
     const time = now() ?? Date.now();
-    sampleCalendar(sample, calendarOf(this.#parts, time));
+    sampleDueExpiries(sample, expiriesOf(this.#parts, time));
     sampleLastBackup(
       sample,
       state.read((view) => readLastBackup(view, time, this.#parts.identity().cluster)),
@@ -95,7 +103,10 @@ export class ClusterApi {
     return runNodeTask(task, nodeTaskDepsOf(this.#parts), signal);
   }
 
-  /** The status of this node as JSON. It loads little code, because voters ask all their learners at once. */
+  /**
+   * Returns the status as JSON, for a voter that asks this invited learner. It loads little code, because voters ask
+   * all their learners at once.
+   */
   async statusText(): Promise<string> {
     const [{ statusOf }, { statusAnswer, stringifyBigJson }] = await Promise.all([
       import('./node-status.ts'),

@@ -49,7 +49,10 @@ export interface ClusterApp {
   readonly listener: RequestListener;
 }
 
-/** The KV and cluster API, on the cluster port. */
+/**
+ * Creates the KV and cluster API of the cluster port: a Hono app like that of the manage port, with the same guard. The
+ * credentials are in the state of each node, so clients are identified without a leader.
+ */
 export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   const credentials = storedCredentials({ state: deps.state, now: () => deps.now?.() ?? Date.now() });
   const { hasCredentials } = credentials;
@@ -69,7 +72,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     }),
   };
   const app = createPortApp(port);
-  // This also speaks for the HTTP thread, whose own ports are silent while it is stuck.
+  // This also reports on the HTTP thread, whose own ports don't answer while it is stuck.
   addRoute(app, HEALTH, (c) => {
     const [stuck] = stuckThreads();
     const health = stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`);

@@ -11,16 +11,21 @@ import { INVITATION_SETTING, type StoredInvitation, stateOf } from '../../node/l
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { EXPIRY } from './status-schema.ts';
 
-// The calendar has everything whose expiry would stop service. Signing keys are missing: voters replace them by themselves.
+// Lists everything whose expiry would stop service, and decides which of it is due for replacement. The status and the
+// metrics show the result. Signing keys are not listed, because voters replace them by themselves.
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
+/** An item is due at most this long before its expiry. */
 const NOTICE_MS = 30 * DAY_MS;
-/** The rotation of an authority involves every client. */
+/** A certificate authority is due earlier, because its rotation involves every client. */
 const AUTHORITY_NOTICE_MS = 90 * DAY_MS;
-/** Tools renew a certificate after two thirds of its life. So one that is renewed regularly is never due. */
+/**
+ * An item is due only in this last part of its lifetime. Tools renew a certificate after two thirds of it, so a
+ * certificate that is renewed regularly is never due.
+ */
 const NOTICE_SHARE = 1 / 4;
-/** Of each kind, in a status. */
+/** Maximum number of items of each kind in a status. */
 const MAX_LISTED = 20;
 const MAX_NAME_CHARACTERS = 200;
 
@@ -30,26 +35,26 @@ const KINDS = EXPIRY.shape.kind.options;
 interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {
   readonly from: number;
   readonly until: number;
-  /** Whether something is known to depend on it. Otherwise it leaves the calendar some time after its expiry. */
+  /** Whether something is known to depend on it. Otherwise it leaves the list some time after its expiry. */
   readonly isNeeded: boolean;
 }
 
-export interface CalendarEntry extends Lifetime {
+export interface TrackedExpiry extends Lifetime {
   /** Whether it is time to replace it. */
   readonly isDue: boolean;
 }
 
-export interface CalendarSources {
+export interface ExpirySources {
   readonly tls: TlsConfig;
-  /** Null on an invited learner, which tells only about its own certificates. */
+  /** The replicated settings. Null on an invited learner, which reports only its own certificates. */
   readonly stored: SettingsReader | null;
   readonly membership: Membership;
   /** The cluster's time. */
   readonly now: number;
 }
 
-/** The earliest expiry first. */
-export function readCalendar({ tls, stored, membership, now }: CalendarSources): CalendarEntry[] {
+/** Returns the items that expire, the earliest first. */
+export function readExpiries({ tls, stored, membership, now }: ExpirySources): TrackedExpiry[] {
   const replicated = stored === null ? [] : [...invitations(stored, membership, now), ...credentials(stored)];
   return [...certificates(tls), ...replicated]
     .filter((one) => one.isNeeded || now < one.until + reminderMs(one))
@@ -61,21 +66,22 @@ function noticeMs({ kind, from, until }: Lifetime): number {
   return Math.min((until - from) * NOTICE_SHARE, kind === 'authority' ? AUTHORITY_NOTICE_MS : NOTICE_MS);
 }
 
+/** How long an expired item stays listed if nothing is known to depend on it. */
 function reminderMs({ from, until }: Lifetime): number {
   return Math.min(Math.max(until - from, HOUR_MS), NOTICE_MS);
 }
 
 /** The entries that are due, for the status of a node. */
-export function dueExpiries(calendar: readonly CalendarEntry[], now: number): Expiry[] {
+export function dueExpiries(expiries: readonly TrackedExpiry[], now: number): Expiry[] {
   return KINDS.flatMap((kind) =>
-    calendar
+    expiries
       .filter((one) => one.kind === kind && one.isDue)
       .slice(0, MAX_LISTED)
       .map(({ name, until }) => ({ kind, name, left_ms: Math.round(until - now) })),
   );
 }
 
-export function sampleCalendar(sample: MetricRegistry, calendar: readonly CalendarEntry[]): void {
+export function sampleDueExpiries(sample: MetricRegistry, expiries: readonly TrackedExpiry[]): void {
   const due = sample.gauge(
     'metad_expiries_due',
     'Things that expire soon or have expired, and must be replaced, by kind: certificate, authority, invitation, credential.',
@@ -84,18 +90,18 @@ export function sampleCalendar(sample: MetricRegistry, calendar: readonly Calend
   const help = 'The first expiry that would stop service, by kind, in seconds since 1970.';
   const first = sample.gauge('metad_expiry_timestamp_seconds', help, ['kind']);
   for (const kind of KINDS) {
-    const entries = calendar.filter((one) => one.kind === kind);
+    const entries = expiries.filter((one) => one.kind === kind);
     due.set({ kind }, entries.filter(({ isDue }) => isDue).length);
     if (entries[0] !== undefined) first.set({ kind }, entries[0].until / 1000);
   }
 }
 
-/** Following a chain verifies signatures, which is too slow for each status. */
-const known = new WeakMap<TlsConfig, readonly Lifetime[]>();
+/** A cache: following a certificate chain verifies signatures, which is too slow for each status. */
+const certificateCache = new WeakMap<TlsConfig, readonly Lifetime[]>();
 
 function certificates(tls: TlsConfig): readonly Lifetime[] {
-  const lifetimes = known.get(tls) ?? readCertificateLifetimes(tls);
-  known.set(tls, lifetimes);
+  const lifetimes = certificateCache.get(tls) ?? readCertificateLifetimes(tls);
+  certificateCache.set(tls, lifetimes);
   return lifetimes;
 }
 
@@ -125,8 +131,8 @@ function readCertificateLifetimes({ ports, ca }: TlsConfig): Lifetime[] {
 }
 
 /**
- * The invitations for groups. Nothing says which group uses one, so a later one may be another group's. It counts as a
- * replacement only once the earlier one has no members.
+ * Returns the reusable invitations, which serve groups of learners. Nothing records which group uses an invitation, so
+ * a later one may be another group's. It counts as a replacement only once the earlier invitation has no members.
  */
 function invitations(stored: SettingsReader, { nodes }: Membership, now: number): Lifetime[] {
   const withMembers = new Set([...nodes.values()].map(({ invitation }) => invitation));
@@ -148,7 +154,10 @@ function invitations(stored: SettingsReader, { nodes }: Membership, now: number)
   });
 }
 
-/** Of the tokens of a name, the last to expire counts. A credential for a day or less is meant to run out. */
+/**
+ * Returns the credentials that expire. Of several tokens with one name, the last to expire counts. A credential for a
+ * day or less is meant to run out, and is not listed.
+ */
 function credentials(stored: SettingsReader): Lifetime[] {
   const last = new Map<string, Lifetime>();
   for (const { setting, credential } of credentialsIn(stored)) {

@@ -22,8 +22,8 @@ import { type KvDeps, WRITE, writeKey } from './kv-routes.ts';
 import { JSON_FORM, WRITE_PATH } from './openraft-json.ts';
 
 /**
- * Answers a small `POST /write` of a permitted sender in front of Hono, which costs three nodes a quarter of their rate. It uses
- * the same guard, schema and handler as the route. All other requests go to `app`.
+ * Answers a small `POST /write` of a permitted sender without Hono, which would cost a cluster of three nodes a quarter
+ * of its write rate. This path uses the same guard, schema and handler as the route. All other requests go to `app`.
  */
 export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvDeps): RequestListener {
   const { guard, observer, problems } = port;
@@ -56,7 +56,7 @@ export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvD
     if (incoming.url !== WRITE_PATH || incoming.method !== 'POST') return app(incoming, outgoing);
     const http = new NodeExchange(incoming, outgoing, operatorOf);
     const [sender, key] = [guard(http), http.header('idempotency-key')];
-    // A body has fewer values than bytes.
+    // FEW_VALUES limits the number of JSON values. A body has fewer values than bytes, so its length is a safe test.
     const isPlain =
       Number(http.header('content-length')) <= FEW_VALUES && (key === undefined || isIdempotencyKey(key));
     if (!isPlain || 'reason' in sender || findLack(sender, { scopes: ['write'], path: null }) !== null)

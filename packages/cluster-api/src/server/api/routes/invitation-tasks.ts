@@ -18,6 +18,8 @@ import { type Replicated, write } from '../../node/learners/replicated.ts';
 import type { Rosters } from '../../node/learners/voter-lists.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
+// Lists, makes and revokes invitations in the consensus thread. The routes are in api/worker/invitation-routes.ts.
+
 type Terms = Pick<StoredInvitation, 'uses' | 'removeAfterMs' | 'reports' | 'tokens'> & {
   readonly expires: string | null;
 };
@@ -29,27 +31,27 @@ export type InvitationTask = { readonly type: 'invitations' } & (
   | { readonly action: 'revoke'; readonly id: string; readonly author: string }
 );
 
-export interface InvitationDesk {
+export interface InvitationTaskDeps {
   readonly node: Pick<Node, 'until'>;
   readonly replicated: Replicated;
   readonly rosters: Pick<Rosters, 'last'>;
   readonly tickMs: number;
 }
 
-/** Each list reads them all. */
+/** Maximum number of stored invitations. Each request for the list reads all of them. */
 const MAX_INVITATIONS = 1000;
 /** Of the invitations that have ended and have no member, this many are kept to tell a learner why it is refused. */
 const KEPT_ENDED = 100;
-const ROSTER_WAIT_MS = 5_000;
+const VOTER_LIST_WAIT_MS = 5_000;
 
-export async function runInvitationTask(task: InvitationTask, desk: InvitationDesk): Promise<Result> {
-  const { replicated } = desk;
+export async function runInvitationTask(task: InvitationTask, deps: InvitationTaskDeps): Promise<Result> {
+  const { replicated } = deps;
   if (replicated.read((view) => view.featureLevel()) < INVITATIONS_LEVEL)
     return conflict(
       `invitations need feature level ${INVITATIONS_LEVEL}: upgrade all nodes, and see metadctl status`,
     );
   if (task.action === 'list') return jsonAnswer({ Ok: list(replicated) });
-  if (task.action === 'make') return await make(task.terms, task.author, desk);
+  if (task.action === 'make') return await make(task.terms, task.author, deps);
   const found = replicated.read((stored) => readInvitation(stored, task.id));
   if (found === null) return { reason: 'notFound', message: `there is no invitation ${task.id}` };
   const revoked = { ...found, isRevoked: true };
@@ -57,8 +59,8 @@ export async function runInvitationTask(task: InvitationTask, desk: InvitationDe
   return problem ?? jsonAnswer({ Ok: replicated.read((stored) => describe(revoked, stored, replicated)) });
 }
 
-async function make({ expires, ...terms }: Terms, author: string, desk: InvitationDesk): Promise<Result> {
-  const { node, replicated, rosters, tickMs } = desk;
+async function make({ expires, ...terms }: Terms, author: string, deps: InvitationTaskDeps): Promise<Result> {
+  const { node, replicated, tickMs } = deps;
   const createdAt = replicated.now();
   const expiresAt = expires === null ? null : readExpiry(expires, createdAt);
   if (expiresAt !== null && expiresAt <= createdAt)
@@ -85,14 +87,16 @@ async function make({ expires, ...terms }: Terms, author: string, desk: Invitati
   );
   const problem = await store([settingOfInvitation(made), ...removals], author, replicated);
   if (problem !== null) return problem;
-  // The leader writes the first roster when it sees the first invitation.
-  await node.until(() => rosters.last !== undefined, Math.ceil(ROSTER_WAIT_MS / tickMs));
-  const roster = rosters.last;
-  if (roster === undefined)
+  // The leader writes the first voter list when it sees the first invitation.
+  await node.until(() => deps.rosters.last !== undefined, Math.ceil(VOTER_LIST_WAIT_MS / tickMs));
+  const voterList = deps.rosters.last;
+  if (voterList === undefined)
     return unavailable("the leader has not published the voters' keys yet: try again");
   const described = replicated.read((stored) => describe(made, stored, replicated));
-  const addresses = roster.voters.map(({ addr }) => addr);
-  return jsonAnswer({ Ok: { ...described, invitation: formatInvitation({ secret, roster }), addresses } });
+  const addresses = voterList.voters.map(({ addr }) => addr);
+  return jsonAnswer({
+    Ok: { ...described, invitation: formatInvitation({ secret, roster: voterList }), addresses },
+  });
 }
 
 async function store(
@@ -104,7 +108,7 @@ async function store(
   return outcome.type === 'done' ? null : problemOf(outcome);
 }
 
-/** The oldest first. */
+/** Returns all invitations, the oldest first. */
 function list(replicated: Replicated): Invitation[] {
   return replicated.read((stored) =>
     stored

@@ -157,6 +157,10 @@ function readAllRoute(app: PortApp, { node, state }: KvDeps): void {
 
 const ALL_KEYS = z.object({ OK: z.array(z.object({ k: z.string(), v: z.string() })) });
 
+/**
+ * Handles `POST /write`, for the route and for fast-write.ts: checks the request, encodes it as one command, and has
+ * the leader propose it.
+ */
 export async function writeKey(
   deps: KvDeps,
   {

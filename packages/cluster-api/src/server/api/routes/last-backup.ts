@@ -8,15 +8,21 @@ import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { jsonAnswer } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
-/** One late or failed run is no reason for an alert. */
+// The cluster's record of its last off-site backup. metadctl sends it after it has stored a backup; the status and the
+// metrics show whether the next backup is overdue.
+
+/** A backup is overdue after this many of its periods. One late or failed run is no reason for an alert. */
 const OVERDUE_PERIODS = 2;
 
-interface Recorder {
+interface RecordBackupDeps {
   readonly router: Pick<CallRouter, 'execute'>;
   readonly status: () => Pick<NodeStatus, 'cluster' | 'feature_level'>;
 }
 
-export async function recordBackup(record: BackupRecord, { router, status }: Recorder): Promise<Result> {
+export async function recordBackup(
+  record: BackupRecord,
+  { router, status }: RecordBackupDeps,
+): Promise<Result> {
   const { cluster, feature_level } = status();
   if (feature_level < BACKUPS_LEVEL) {
     const message = `recording a backup needs feature level ${BACKUPS_LEVEL}: upgrade all nodes, and see metadctl status`;
@@ -29,7 +35,10 @@ export async function recordBackup(record: BackupRecord, { router, status }: Rec
   return outcome.type === 'done' ? jsonAnswer({ Ok: null }) : problemOf(outcome);
 }
 
-/** `now` is the cluster's time, and `cluster` its id. */
+/**
+ * Returns the last recorded backup, or null if there is none. `now` is the cluster's time, and `cluster` the cluster's
+ * id.
+ */
 export function readLastBackup(
   stored: SettingsReader,
   now: number,
@@ -39,13 +48,14 @@ export function readLastBackup(
   if (text === undefined) return null;
   const { time, value }: { readonly time: number; readonly value: string } = JSON.parse(text);
   const record: BackupRecord = JSON.parse(value);
-  // A record from a clock that was far ahead must not silence the alert until that date.
+  // A record from a clock that was far ahead must not suppress the alert until that date.
   const isOld = Math.abs(now - time) > OVERDUE_PERIODS * record.every_seconds * 1000;
   return {
     ...record,
     time: new Date(time).toISOString(),
     age_ms: Math.max(0, Math.round(now - time)),
-    // A restore drops the credential of the timers.
+    // A record of another cluster came with a restore. That has dropped the credential of the backup timers, so they
+    // fail.
     overdue: isOld || record.cluster !== cluster,
   };
 }

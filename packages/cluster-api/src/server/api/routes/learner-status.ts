@@ -6,8 +6,11 @@ import { EXPIRY, LOG_ID, type MemberStatus, NODE_STATUS, type NodeStatus } from 
 const { shape } = NODE_STATUS;
 const TEXT = z.string().transform((text) => printable(text).slice(0, 200));
 
-/** What an invited learner may say about itself, with bounds on its texts. Nothing here decides about another node. */
-const TOLD = z.object({
+/**
+ * The fields that an invited learner may report about itself, with bounds on its texts. The learner is not trusted, so
+ * other fields are dropped, and none of these says anything binding about another node.
+ */
+const REPORTED = z.object({
   current_term: shape.current_term,
   current_leader: shape.current_leader,
   last_log_index: shape.last_log_index,
@@ -33,7 +36,7 @@ const TOLD = z.object({
     .default([]),
 });
 
-interface Asker {
+interface LearnerContext {
   /** The learner. */
   readonly id: NodeId;
   /** The status of the voter that has asked. */
@@ -41,20 +44,23 @@ interface Asker {
   readonly membership: Membership;
 }
 
-/** Makes a member's status of the answer of an invited learner. Returns null if that is malformed. */
-export function readLearnerStatus(text: string, { id, own, membership }: Asker): MemberStatus | null {
-  const told = TOLD.safeParse(parse(text)).data;
-  if (told === undefined) return null;
+/** Converts the answer of an invited learner to a member's status. Returns null if the answer is malformed. */
+export function readLearnerStatus(
+  text: string,
+  { id, own, membership }: LearnerContext,
+): MemberStatus | null {
+  const reported = REPORTED.safeParse(parse(text)).data;
+  if (reported === undefined) return null;
   const byVoter = <T>(value: (voter: NodeId) => T) =>
     Object.fromEntries([...voters(membership)].map((voter) => [voter, value(voter)]));
   return {
-    ...told,
+    ...reported,
     id,
     state: 'Learner',
     cluster: own.cluster,
-    erased_version: Math.min(told.erased_version, own.erased_version),
-    links: byVoter((voter) => told.links[voter] === true),
-    // Without the learners. Otherwise the list of all statuses would grow with the square of their number.
+    erased_version: Math.min(reported.erased_version, own.erased_version),
+    links: byVoter((voter) => reported.links[voter] === true),
+    // The learners are left out. Otherwise the list of all statuses would grow with the square of their number.
     membership_config: {
       membership: {
         configs: membership.configs.map((config) => [...config]),

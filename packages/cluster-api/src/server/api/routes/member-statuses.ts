@@ -13,8 +13,8 @@ import { readLearnerStatus } from './learner-status.ts';
 import type { MemberStatus, NodeStatus } from './status-schema.ts';
 
 /** A member that takes longer is shown without its own status. */
-const PATIENCE_MS = 1_500;
-/** Longer than the status of a member in a very large cluster. */
+const STATUS_TIMEOUT_MS = 1_500;
+/** More than the size of a member's status in a very large cluster. */
 const MAX_STATUS_BYTES = 256 * 1024;
 
 /** Errors of a connection to an address at which nothing runs. */
@@ -26,7 +26,7 @@ const DOWN: ReadonlySet<unknown> = new Set([
   'ENOTFOUND',
 ]);
 
-type Answer = { readonly status: MemberStatus } | Silence;
+type StatusOutcome = { readonly status: MemberStatus } | Silence;
 
 /** The fields that members of release 0.1.0 don't report. */
 const FIRST_RELEASE = {
@@ -49,15 +49,16 @@ export interface MemberStatusesParts {
 }
 
 /**
- * Returns `own`, which is the status of this node, and then that of each member that answers. `silent` in the first says why
- * the others are missing. Members without a link are asked too: a node in quarantine has none, but can say so.
+ * Returns `own`, which is the status of this node, and then the status of each member that answers. The field `silent`
+ * of the first status lists the unreachable members, each with the cause. Members without a link are asked too: a node
+ * in quarantine has none, but can say so.
  */
 export async function readMemberStatuses(
   parts: MemberStatusesParts,
   own: NodeStatus,
 ): Promise<MemberStatus[]> {
   const { node, transport, clusterToken } = parts;
-  const ask = async (id: NodeId, { addr, invitation }: NodeRecord): Promise<Answer> => {
+  const ask = async (id: NodeId, { addr, invitation }: NodeRecord): Promise<StatusOutcome> => {
     if (invitation !== undefined) return await askLearner(id, own, parts);
     const isFirstRelease = transport.linkedPeer(id)?.levels.known === FIRST_FEATURE_LEVEL;
     if (isFirstRelease && clusterToken.value !== null) return inferStatus(id, own, parts);
@@ -66,17 +67,17 @@ export async function readMemberStatuses(
   };
   const others = [...node.status().membership.membership.nodes].filter(([id]) => id !== node.id);
   const answers = await Promise.all(others.map(async ([id, record]) => [id, await ask(id, record)] as const));
-  const silent = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, answer] as const]));
+  const unreachable = answers.flatMap(([id, answer]) => ('status' in answer ? [] : [[id, answer] as const]));
   const statuses = answers.flatMap(([, answer]) => ('status' in answer ? [answer.status] : []));
-  return [{ ...own, silent: Object.fromEntries(silent) }, ...statuses];
+  return [{ ...own, silent: Object.fromEntries(unreachable) }, ...statuses];
 }
 
 async function askLearner(
   id: NodeId,
   own: NodeStatus,
   { node, learners }: MemberStatusesParts,
-): Promise<Answer> {
-  const text = await learners.links.linkTo(id)?.askStatus(PATIENCE_MS);
+): Promise<StatusOutcome> {
+  const text = await learners.links.linkTo(id)?.askStatus(STATUS_TIMEOUT_MS);
   if (typeof text !== 'string') return { cause: text === null ? 'timeout' : 'noLink' };
   const status = readLearnerStatus(text, { id, own, membership: node.status().membership.membership });
   return status === null ? { cause: 'failed', detail: 'its status is malformed' } : { status };
@@ -98,10 +99,11 @@ function membershipIndexOf({ membership_config: config }: MemberStatus): number 
 }
 
 /**
- * Release 0.1.0 has no TLS, so asking it would reveal the token. This node knows the member's role, but not its progress. The log
- * of this node stands for that of the leader, which is true only after this node has caught up.
+ * Makes up the status of a member that runs release 0.1.0. That release has no TLS, so asking it would reveal the
+ * token. This node knows the member's role, but not its progress. It reports its own last log index, which matches the
+ * leader's only after this node has caught up.
  */
-function inferStatus(id: NodeId, own: NodeStatus, { node }: MemberStatusesParts): Answer {
+function inferStatus(id: NodeId, own: NodeStatus, { node }: MemberStatusesParts): StatusOutcome {
   if (!node.state.caughtUp) return { cause: 'noTls' };
   const { leader, membership } = node.status();
   const role = isVoter(membership.membership, id) ? 'Follower' : 'Learner';
@@ -131,18 +133,19 @@ async function readStatus(
   id: NodeId,
   addr: string,
   { clusterToken, security }: MemberStatusesParts,
-): Promise<Answer> {
+): Promise<StatusOutcome> {
   const token = clusterToken.value;
-  // Another program may listen there. It gets the token only after it has proved itself.
+  // Another program may listen there. It gets the token only after it has proved itself, by a certificate with the
+  // member's id or by the TLS key derived from the token.
   const ways = security.waysTo(id).filter((way) => way !== null || token === null);
   if (ways.length === 0) return { cause: 'noTls' };
-  const signal = AbortSignal.timeout(2 * PATIENCE_MS);
+  const signal = AbortSignal.timeout(2 * STATUS_TIMEOUT_MS);
   try {
     const answer = await sendRequest(new URL(`http://${addr}/metrics`), {
       method: 'GET',
       headers: token === null ? {} : { authorization: `Bearer ${token}` },
-      headersTimeoutMs: PATIENCE_MS,
-      silenceTimeoutMs: PATIENCE_MS,
+      headersTimeoutMs: STATUS_TIMEOUT_MS,
+      silenceTimeoutMs: STATUS_TIMEOUT_MS,
       signal,
       ways,
     });

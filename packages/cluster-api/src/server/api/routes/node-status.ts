@@ -15,7 +15,7 @@ import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { Strays } from '../../peers/strays.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
-import { type CalendarEntry, dueExpiries, readCalendar } from './expiries.ts';
+import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';
 import { readLastBackup } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
@@ -49,7 +49,10 @@ const STATE_OF: Readonly<Record<Role, NodeStatus['state']>> = {
   candidate: 'Candidate',
 };
 
-/** The status of this node: the fields of openraft's RaftMetrics, then our own. */
+/**
+ * Returns the status of this node: the fields of openraft's RaftMetrics, then our own. It has only facts; metadctl and
+ * the console derive the health of the cluster from them.
+ */
 export function statusOf(parts: StatusParts): NodeStatus {
   const { node, store, disk } = parts;
   const { log, state } = store;
@@ -84,7 +87,10 @@ export function statusOf(parts: StatusParts): NodeStatus {
   };
 }
 
-/** A port on all interfaces has the name by which the other members know this node. */
+/**
+ * Returns the URL of the web console, if this node serves it. For a port on all interfaces, the host is the name by
+ * which the other members know this node.
+ */
 function consoleUrlOf({
   console: isServed = true,
   listenManage,
@@ -97,7 +103,10 @@ function consoleUrlOf({
   return `${scheme}://${formatAddress({ host, port: listenManage.port })}/console/`;
 }
 
-/** Only the leader knows the heartbeats and the replication. A quarantined node has no role, whatever `status` says. */
+/**
+ * Returns the fields of openraft's RaftMetrics. Only the leader knows the heartbeats and the replication. A quarantined
+ * node has no role, whatever `status` says.
+ */
 function raftMetricsOf(status: RaftStatus, { node, store: { log, state, snapshots } }: StatusParts) {
   const { id, term, leader, votedFor } = status;
   const { logId, membership } = status.membership;
@@ -155,18 +164,18 @@ function healthOf(membership: Membership, parts: StatusParts) {
     strays: parts.strays.list(),
     invited: learners.describe(),
     refused_learners: learners.links.refused.list(),
-    expiries: dueExpiries(calendarOf(parts, time), time),
+    expiries: dueExpiries(expiriesOf(parts, time), time),
     last_backup: parts.state.read((view) => readLastBackup(view, time, parts.identity().cluster)),
   } satisfies Partial<NodeStatus>;
 }
 
-export function calendarOf(
+export function expiriesOf(
   { node, state, currentConfig }: Pick<StatusParts, 'node' | 'state' | 'currentConfig'>,
   now: number,
-): CalendarEntry[] {
+): TrackedExpiry[] {
   const { tls, start } = currentConfig();
   const { membership } = node.status().membership;
   return state.read((view) =>
-    readCalendar({ tls, stored: start.type === 'invited' ? null : view, membership, now }),
+    readExpiries({ tls, stored: start.type === 'invited' ? null : view, membership, now }),
   );
 }

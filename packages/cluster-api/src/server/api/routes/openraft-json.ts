@@ -14,6 +14,9 @@ import type { CallOutcome } from '../../peers/wire/call.ts';
 import type { ClientResult } from './client-types.ts';
 import { LOG_ID, MEMBERSHIP, type NodeStatus, type STATUS_ANSWER } from './status-schema.ts';
 
+// The JSON of the cluster port. Its responses and errors have the form of openraft, a Raft library for Rust: `{"Ok":…}`
+// and `{"Err":…}`, as Rust serializes a `Result`.
+
 /** Node.js has it, but TypeScript's library does not. */
 const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown };
 

@@ -120,12 +120,10 @@ function callRoutes(app: PortApp, run: RunTask): void {
     type: 'changeMembership',
     voters,
   }));
-  const successor = z
-    .union([NODE_ID, z.null()], 'expected a node id or null')
-    .meta({
-      type: 'integer',
-      description: 'Without a body, or with null, the leader chooses',
-    }) satisfies SchemaOf<ClientArguments<'transferLeader'>[0]>;
+  const successor = z.union([NODE_ID, z.null()], 'expected a node id or null').meta({
+    type: 'integer',
+    description: 'Without a body, or with null, the leader chooses',
+  }) satisfies SchemaOf<ClientArguments<'transferLeader'>[0]>;
   add('/transfer-leader', 'Make another node the leader', successor, (to) => ({
     type: 'transferLeader',
     to,
@@ -161,6 +159,7 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
   );
 }
 
+/** Routes that copy the state: a snapshot, a rewrite of the files, and a backup. */
 function copyRoutes(app: PortApp, run: RunTask): void {
   const snapshot = createRoute({
     method: 'post',
@@ -221,7 +220,7 @@ function copyRoutes(app: PortApp, run: RunTask): void {
   });
 }
 
-/** Shows the status of a node. The cluster port has it as `/metrics`. */
+/** Adds the route with the status of a node: `/metrics` on the cluster port, `/v1/cluster/status` on the manage port. */
 export function statusRoute(app: PortApp, path: string, run: RunTask): void {
   const route = createRoute({
     method: 'get',

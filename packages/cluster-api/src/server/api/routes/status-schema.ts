@@ -11,10 +11,11 @@ import type { SchemaOf, ShapeOf } from '@metad/metad-api/internal';
 import { z } from 'zod';
 import type { ClientResult } from './client-types.ts';
 
-// The status of a node. The compiler ties it to what a node reports, and to the types of the client.
+// The schema of a node's status, which the OpenAPI document shows. The compiler ties it to what a node reports
+// (node-status.ts), and to the types of the client.
 
 const COUNT = z.int().min(0);
-/** A node has a bigint, and writes every digit. Readers round it. */
+/** A time in nanoseconds. A node has it as a bigint and writes every digit; JSON parsers round it. */
 const NANOS = z.coerce
   .number<bigint | number>()
   .nullable()

@@ -5,7 +5,7 @@ import { type Version, version } from '@metad/kv-store';
  * This version changes at once, so a read never returns an older state than this node has confirmed.
  */
 export class AppliedVersion {
-  /** For the constructor in the other thread. Cells: version, replacements, isWatched. */
+  /** The shared memory, for the constructor in the other thread. Its cells are: version, replacements, isWatched. */
   readonly buffer: SharedArrayBuffer;
   readonly #cell: BigInt64Array;
 

@@ -1,7 +1,7 @@
 import type { MetadApps } from '@metad/metad-api';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
-/** Tells whether `cache_size` is enough for the fleet. */
+/** Returns the metrics of the response cache. They show whether `cache_size` is large enough. */
 export function cacheMetrics(apps: Pick<MetadApps, 'cache'>): Promise<string> {
   const { bytes, limitBytes, hits, misses } = apps.cache();
   const sample = new MetricRegistry();

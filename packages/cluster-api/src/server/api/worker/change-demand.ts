@@ -10,8 +10,8 @@ export interface ChangeDemandOptions {
 }
 
 /**
- * Decides whether the HTTP thread needs each change at once. It does from the first request until there was no request and
- * no waiting client for a while.
+ * Decides whether the HTTP thread needs each change at once. It does from the first request until there was no request
+ * and no waiting client for a while. Otherwise `Outbox` holds changes back, so that writes don't wake an idle thread.
  */
 export class ChangeDemand {
   readonly #options: ChangeDemandOptions;

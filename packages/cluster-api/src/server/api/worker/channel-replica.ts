@@ -33,18 +33,21 @@ import {
   type ToHttp,
 } from './messages.ts';
 import { type PackedBatch, packProposals, unpackBatch } from './packing.ts';
-import { SurveyChannel } from './peer-query-channel.ts';
+import { PeerQueryChannel } from './peer-query-channel.ts';
 
-/** The replica in the HTTP thread. It reads the state itself, and sends everything else to the consensus thread. */
+/**
+ * The `Replica` on which metad-api's apps run in the HTTP thread. It reads the state through its own database
+ * connection, and sends everything else over the channel to the consensus thread, where `HttpThread` answers.
+ */
 export class ChannelReplica implements Replica {
   readonly state: StateSource = {
-    read: (look) => this.#read(look),
+    read: (reader) => this.#read(reader),
     openCursor: () => this.#openCursor(),
   };
   /** Takes the request of another node for an identity token. */
   onTokenOrder = (_order: TokenOrder, answer: (outcome: TokenOutcome) => void): void =>
     answer(unsigned('this node signs no tokens'));
-  readonly surveys = new SurveyChannel((message) => this.#post(message));
+  readonly peerQueries = new PeerQueryChannel((message) => this.#post(message));
   readonly #database: StateDatabase;
   readonly #channel: MessagePort;
   readonly #maxEntryBytes: number;
@@ -99,7 +102,8 @@ export class ChannelReplica implements Replica {
 
   /** Handles a message of the consensus thread. */
   receive(message: ToHttp): void {
-    // It may tell of a write that has made no version.
+    // The message may report a write that has made no new version, so the next read must not reuse the open
+    // transaction.
     this.#database.renewTurn();
     switch (message.type) {
       case 'ping':
@@ -110,7 +114,7 @@ export class ChannelReplica implements Replica {
         return;
       case 'stop':
         this.#watch.stop();
-        this.surveys.stop();
+        this.peerQueries.stop();
         this.#onStop();
         return;
       case 'applied':
@@ -147,9 +151,9 @@ export class ChannelReplica implements Replica {
           this.#post({ type: 'tokenDone', id: message.id, outcome }),
         );
         return;
-      case 'survey':
-      case 'surveyed':
-        this.surveys.receive(message);
+      case 'peerQuery':
+      case 'peerAnswer':
+        this.peerQueries.receive(message);
         return;
       case 'metrics':
         settle(this.#metrics, message.id, message.text);
@@ -198,7 +202,7 @@ export class ChannelReplica implements Replica {
     return this.version() > this.#batchVersion;
   }
 
-  /** Delivers those changes now. The event loop would first handle many more requests. */
+  /** Publishes the pending changes to the subscribers now. The event loop would first handle many more requests. */
   takeChanges(): void {
     this.#receiveWhile(() => this.isAheadOfBatches);
   }
@@ -214,6 +218,10 @@ export class ChannelReplica implements Replica {
     return this.#openBarrier;
   }
 
+  /**
+   * The cluster's time, for tokens, keys and credentials. Each read barrier brings it as an offset from the monotonic
+   * clock, so setting this machine's clock changes nothing. Before the first barrier, it is this machine's time.
+   */
   clusterTime(): number {
     return this.#clockOffsetMs === null ? Date.now() : sharedMonotonicMs() + this.#clockOffsetMs;
   }
@@ -223,8 +231,9 @@ export class ChannelReplica implements Replica {
     return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, order }));
   }
 
+  /** Sends a peer query: asks another member about its request log. */
   survey(node: number, question: string): Promise<SurveyOutcome> {
-    return this.surveys.ask(node, question);
+    return this.peerQueries.ask(node, question);
   }
 
   /** Returns the metrics of the consensus thread, in the text format of Prometheus. */
@@ -257,9 +266,9 @@ export class ChannelReplica implements Replica {
     if (isWatched) this.#post({ type: 'watching' });
   }
 
-  #read<T>(look: (view: StateView) => T): T {
+  #read<T>(reader: (view: StateView) => T): T {
     if (this.#replacements !== this.#appliedVersion.replacements) this.#takeReplacement();
-    return this.#database.readInTurn(this.version(), look);
+    return this.#database.readInTurn(this.version(), reader);
   }
 
   #openCursor(): StateCursor {

@@ -1,7 +1,9 @@
 import type { GuestCounts } from '@metad/metad-api/client';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
-/** Further networks share the series of `OTHERS`, which is no valid name. */
+/**
+ * Maximum number of networks with their own series. The rest share the label `OTHERS`, which is no valid network name.
+ */
 const MAX_NETWORKS = 50;
 const OTHERS = '(others)';
 
@@ -9,10 +11,13 @@ const OTHERS = '(others)';
 const REST_FACTOR = 20;
 const MIN_REST_MS = 1000;
 const MAX_REST_MS = 30_000;
-/** Nobody has scraped this node since an older count. */
+/** An older count is not shown. It means that nobody has scraped this node for a while. */
 const MAX_AGE_MS = 5 * 60_000;
 
-/** The guests of the whole cluster. A count asks all members, so a scrape shows the last one, and begins the next. */
+/**
+ * The metrics of served and refused guests in the whole cluster. A count sends a peer query to all members. A scrape
+ * must not wait for them, so it shows the last count and begins the next.
+ */
 export class GuestMetrics {
   readonly #count: () => Promise<GuestCounts>;
   readonly #onError: (error: unknown) => void;

@@ -27,13 +27,13 @@ import {
   type HttpPorts,
   type HttpThreadData,
   type Reloaded,
-  type Serve,
+  type ServeMessage,
   sharedMonotonicMs,
   type ToConsensus,
 } from './messages.ts';
 import { Outbox } from './outbox.ts';
 import { unpackProposals } from './packing.ts';
-import { SURVEY_TIMEOUT_MS, SurveyChannel } from './peer-query-channel.ts';
+import { PEER_QUERY_TIMEOUT_MS, PeerQueryChannel } from './peer-query-channel.ts';
 
 /** How long a voter may take to sign a token. It may have to wait for an election. */
 const TOKEN_TIMEOUT_MS = 2500;
@@ -65,8 +65,11 @@ export interface ServedNode {
 }
 
 /**
- * Starts the HTTP thread and represents it in the consensus thread. Sends it all applied batches, and executes its proposals
- * and read barriers.
+ * Starts the HTTP thread and represents it in the consensus thread. Sends it all applied batches, and executes its
+ * proposals and read barriers.
+ *
+ * The HTTP thread (http-worker.ts) serves the metadata and the manage port, and reads `state.db` by itself. So many
+ * reads never delay a heartbeat. The two threads ping each other, and each reports when the other is stuck.
  */
 export class HttpThread {
   readonly #options: HttpThreadOptions;
@@ -76,7 +79,7 @@ export class HttpThread {
   readonly #outbox: Outbox;
   readonly #tasks = new Map<number, AbortController>();
   readonly #tokenCalls = new OpenCalls(unsigned);
-  readonly #surveys = new SurveyChannel((message) => this.#outbox.post(message));
+  readonly #peerQueries = new PeerQueryChannel((message) => this.#outbox.post(message));
   #served: ServedNode | null = null;
   #watch: ThreadWatch | null = null;
   #opened: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
@@ -104,7 +107,7 @@ export class HttpThread {
       this.#worker.on('exit', (code) => {
         this.#watch?.stop();
         this.#tokenCalls.abandon('this node is stopping');
-        this.#surveys.stop();
+        this.#peerQueries.stop();
         if (!this.#stopping) this.#fail(new Error(`the HTTP thread ended with code ${code}`));
         resolve();
       });
@@ -123,12 +126,12 @@ export class HttpThread {
     const { node, stateFile } = served;
     this.#served = served;
     this.#appliedVersion.set(node.version);
-    this.#surveys.answer = async (to, question) => {
-      const outcome = await served.transport.survey(nodeId(to), question, SURVEY_TIMEOUT_MS);
+    this.#peerQueries.answer = async (to, question) => {
+      const outcome = await served.transport.survey(nodeId(to), question, PEER_QUERY_TIMEOUT_MS);
       const awayMs = served.awayMs(nodeId(to));
       return outcome.type === 'silent' && awayMs ? { ...outcome, awayMs } : outcome;
     };
-    const serve: Serve = {
+    const serve: ServeMessage = {
       type: 'serve',
       stateFile,
       status: replicaStatus(node),
@@ -157,10 +160,10 @@ export class HttpThread {
     return outcome;
   }
 
-  /** Lets the thread answer a member's question about its request log. */
+  /** Lets the thread answer a peer query: another member's question about this node's request log. */
   survey(question: string): Promise<SurveyOutcome> {
     if (this.#served === null || this.#stopping) return Promise.resolve(silent('it is not serving'));
-    return this.#surveys.ask(this.#served.node.id, question);
+    return this.#peerQueries.ask(this.#served.node.id, question);
   }
 
   /** Goes on serving, but closes each connection after its next answer. */
@@ -228,9 +231,9 @@ export class HttpThread {
       case 'tokenDone':
         this.#tokenCalls.settle(message.id, message.outcome);
         return;
-      case 'survey':
-      case 'surveyed':
-        this.#surveys.receive(message);
+      case 'peerQuery':
+      case 'peerAnswer':
+        this.#peerQueries.receive(message);
         return;
       case 'metrics':
         this.#service.metrics().then(
@@ -313,7 +316,7 @@ export class HttpThread {
 }
 
 function replicaStatus(node: Node): ReplicaStatus {
-  const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfRoom, quarantine } = node.state;
+  const { caughtUp, showsLastState, leader, isRemoved, waitsFor, lackOfSpace, quarantine } = node.state;
   const removal = isRemoved ? (node.state.refusal ?? removalMessage(node.id, node.isLeftBehind)) : null;
   const memberHosts = [...node.memberHosts];
   const hasLeader = leader !== null;
@@ -326,7 +329,7 @@ function replicaStatus(node: Node): ReplicaStatus {
     isVoter: votes,
     removal,
     waitsFor,
-    lackOfRoom,
+    lackOfRoom: lackOfSpace,
     quarantine,
     memberHosts,
     id: node.id,

@@ -35,11 +35,17 @@ import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { GuestMetrics } from './guest-metrics.ts';
 import { invitationRoutes } from './invitation-routes.ts';
-import type { HttpPorts, HttpThreadData, Serve, ToConsensus, ToHttp } from './messages.ts';
-import { accessLog, answerSurveys } from './request-log.ts';
+import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
+import { accessLog, answerPeerQueries } from './request-log.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
-/** Each new connection has a turn of the event loop to itself. Within this time, its read can share the transaction of others. */
+// The entry point of the HTTP thread. `HttpThread` in http-thread.ts starts it, and messages.ts lists what the two
+// threads exchange.
+
+/**
+ * How long reads may share one read transaction. Each new connection has a turn of the event loop to itself, so a
+ * transaction per turn would not be shared.
+ */
 const READ_TURN_MS = 5;
 
 /** How long open requests may take to end when the node stops. */
@@ -62,7 +68,7 @@ interface Service {
   /** The metadata API for each network that has a listener. */
   readonly networks: ReadonlyMap<string, RequestListener>;
   readonly manage: RequestListener;
-  readonly claimants: Claimants;
+  readonly accounts: Claimants;
   readonly noteMalformed: MetadApps['noteMalformed'];
   readonly receive: (message: ToHttp) => void;
 }
@@ -74,13 +80,13 @@ async function run(data: WorkerData): Promise<void> {
   const post = (message: ToConsensus) => channel.postMessage(message);
   let service: Service | null = null;
   const { metadata, manage } = config.limits.connections;
-  const claimantOf = (address: string, network?: string) =>
-    service?.claimants.ofConnection(address, network) ?? claimantAt(address);
+  const accountOf = (address: string, network?: string) =>
+    service?.accounts.ofConnection(address, network) ?? claimantAt(address);
   const ports: Ports = {
     open: { metadata: [], manage: [] },
-    connections: { metadata: new Connections(metadata, claimantOf), manage: new Connections(manage) },
+    connections: { metadata: new Connections(metadata, accountOf), manage: new Connections(manage) },
   };
-  channel.on('message', (message: Serve | ToHttp) => {
+  channel.on('message', (message: ServeMessage | ToHttp) => {
     if (message.type === 'serve') service = serveNode(data, message, { ports, logger });
     else if (service !== null) service.receive(message);
     else if (message.type === 'stop') void closeAll(ports, channel);
@@ -148,7 +154,10 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
   return { metadata, manage };
 }
 
-/** Clients of the manage port may show a certificate. Those of the metadata port have none. */
+/**
+ * Returns the TLS settings of a port. Clients of the manage port may show a certificate; those of the metadata port
+ * have none.
+ */
 function serverTls({ ports, ca }: TlsConfig, port: 'metadata' | 'manage'): ServerTls {
   return { ...ports[port], ca: port === 'manage' ? ca : null, sharedKeys: [] };
 }
@@ -160,7 +169,7 @@ interface ServiceOptions {
 
 function serveNode(
   { config, channel, ...data }: WorkerData,
-  { stateFile, status, isRestart }: Serve,
+  { stateFile, status, isRestart }: ServeMessage,
   { ports, logger }: ServiceOptions,
 ): Service {
   const post = (message: ToConsensus) => channel.postMessage(message);
@@ -213,7 +222,7 @@ function serveNode(
     // A quarantined node gets no more changes. So end all waits: their clients must ask another node.
     if (replica.status().quarantine) apps.stop();
   };
-  /** Cached answers count only while all changes are delivered. */
+  /** Publishes pending changes before a read. Cached answers are used only while no change is pending. */
   const takeChanges = (): void => {
     try {
       replica.takeChanges();
@@ -234,7 +243,7 @@ function serveNode(
       config.networkListen?.map(({ network }) => [network, reading(apps.networkListener(network))]),
     ),
     manage: demand.noting(manageListener(apps, replica, config)),
-    claimants: apps.claimants,
+    accounts: apps.claimants,
     noteMalformed: apps.noteMalformed,
     receive: (message) => replica.receive(message),
   };
@@ -324,7 +333,7 @@ function createApps(
     isRestart,
     onError,
   });
-  answerSurveys(replica.surveys, apps, onError);
+  answerPeerQueries(replica.peerQueries, apps, onError);
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   invitationRoutes(apps.manage.app, replica);

@@ -81,12 +81,18 @@ const okWith = (description: string, schema: z.ZodType) => ({
   200: response(description, { 'application/json': z.object({ Ok: schema }) }),
 });
 
-/** `/v1/cluster/invitations`: lets learners join by themselves. */
+/**
+ * `/v1/cluster/invitations`: lets learners join by themselves. The consensus thread does the work, in
+ * routes/invitation-tasks.ts.
+ */
 export function invitationRoutes(
   app: PortApp,
   replica: Pick<Replica, 'readBarrier'> & { runTask(task: InvitationTask): Promise<Result> },
 ): void {
-  /** An invitation outlasts the credential that made it, so this node must first learn of a revocation. */
+  /**
+   * Runs a task after a read barrier. An invitation outlasts the credential that made it, so this node must first learn
+   * whether that credential was revoked.
+   */
   const run = async ({ findWithdrawal }: RequestVariables, task: InvitationTask): Promise<Result> => {
     const barrier = await replica.readBarrier();
     if (barrier.type === 'unavailable') return unavailable(barrier.message);

@@ -6,9 +6,11 @@ import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
 import type { NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
-import type { SurveyMessage } from './peer-query-channel.ts';
+import type { PeerQueryMessage } from './peer-query-channel.ts';
 
-/** The HTTP thread starts with this. It can open its ports, but not serve yet. */
+// The messages on the channel between the consensus thread (`HttpThread`) and the HTTP thread (`ChannelReplica`).
+
+/** The start data of the HTTP thread. With it the thread can open its ports, but not serve yet. */
 export interface HttpThreadData {
   readonly config: NodeConfig;
   /** See AppliedVersion. */
@@ -16,7 +18,7 @@ export interface HttpThreadData {
 }
 
 /** Consensus thread → HTTP thread: begin to serve. This is the first message, except for a possible `stop`. */
-export interface Serve {
+export interface ServeMessage {
   readonly type: 'serve';
   /** The database of the state. The HTTP thread opens its own connection. */
   readonly stateFile: string;
@@ -34,7 +36,7 @@ type TokenDone = { readonly type: 'tokenDone'; readonly id: number; readonly out
 /** HTTP thread → consensus thread. The answer to a request has the same `id`. */
 export type ToConsensus =
   | Liveness
-  | SurveyMessage
+  | PeerQueryMessage
   | {
       readonly type: 'propose';
       readonly proposals: PackedProposals;
@@ -75,12 +77,12 @@ export interface HttpPorts {
 }
 
 /**
- * Consensus thread → HTTP thread. Messages arrive in order, so a batch arrives before the outcomes and barriers that depend on
- * it.
+ * Consensus thread → HTTP thread. Messages arrive in order, so a batch arrives before the outcomes and barriers that
+ * depend on it. A client that is told `applied` can therefore read its write.
  */
 export type ToHttp =
   | Liveness
-  | SurveyMessage
+  | PeerQueryMessage
   | { readonly type: 'applied'; readonly batch: PackedBatch }
   | { readonly type: 'status'; readonly status: ReplicaStatus }
   /** Outcomes of proposals. `batch` has the changes that were applied before. */

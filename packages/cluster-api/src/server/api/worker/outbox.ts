@@ -64,7 +64,10 @@ export class Outbox {
     else if (batch !== null) this.#channel.postMessage({ type: 'applied', batch });
   }
 
-  /** The tick after the microtasks comes when all promises of this turn are settled, also those that depend on others. */
+  /**
+   * Flushes once all promises of this turn are settled, also those that depend on others: `nextTick` from a microtask
+   * runs after them.
+   */
   #flushAfterTurn(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;

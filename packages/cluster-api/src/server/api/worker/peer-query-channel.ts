@@ -2,38 +2,45 @@ import type { SurveyOutcome } from '@metad/metad-api/internal';
 import { OpenCalls } from '../../peers/open-calls.ts';
 import { silent } from '../../peers/wire/peer-query-call.ts';
 
-/** Both threads send these. The HTTP thread asks the member `to`; the consensus thread passes on the question of a member. */
-export type SurveyMessage =
-  | { readonly type: 'survey'; readonly id: number; readonly to: number; readonly question: string }
-  | { readonly type: 'surveyed'; readonly id: number; readonly outcome: SurveyOutcome };
+/**
+ * A peer query or its answer, between the two threads. The HTTP thread sends a query for the member `to`. The consensus
+ * thread sends a query that another member has for this node.
+ */
+export type PeerQueryMessage =
+  | { readonly type: 'peerQuery'; readonly id: number; readonly to: number; readonly question: string }
+  | { readonly type: 'peerAnswer'; readonly id: number; readonly outcome: SurveyOutcome };
 
-/** A member that takes longer is named as silent. */
-export const SURVEY_TIMEOUT_MS = 2000;
+/** A member that takes longer is reported as unreachable. */
+export const PEER_QUERY_TIMEOUT_MS = 2000;
 
-/** One end of the way that surveys of request logs take between the two threads. */
-export class SurveyChannel {
+/**
+ * Carries peer queries between the two threads; each thread has one instance. A peer query asks another member about
+ * its request log, which lives in that member's HTTP thread. So a query crosses this node's channel, the peer link and
+ * the member's channel. Query and answer are text that the consensus threads don't parse.
+ */
+export class PeerQueryChannel {
   /** Answers the questions of the other thread. Must not reject. */
   answer = async (_to: number, _question: string): Promise<SurveyOutcome> => silent('it is not serving');
-  readonly #post: (message: SurveyMessage) => void;
+  readonly #post: (message: PeerQueryMessage) => void;
   readonly #calls = new OpenCalls(silent);
 
-  constructor(post: (message: SurveyMessage) => void) {
+  constructor(post: (message: PeerQueryMessage) => void) {
     this.#post = post;
   }
 
   ask(to: number, question: string): Promise<SurveyOutcome> {
-    // Longer than the limit of the link, which has the better reason.
-    const { id, outcome } = this.#calls.expect(2 * SURVEY_TIMEOUT_MS);
-    this.#post({ type: 'survey', id, to, question });
+    // Longer than the timeout of the peer link, whose failure has the more precise reason.
+    const { id, outcome } = this.#calls.expect(2 * PEER_QUERY_TIMEOUT_MS);
+    this.#post({ type: 'peerQuery', id, to, question });
     return outcome;
   }
 
-  receive(message: SurveyMessage): void {
+  receive(message: PeerQueryMessage): void {
     const { id } = message;
-    if (message.type === 'surveyed') this.#calls.settle(id, message.outcome);
+    if (message.type === 'peerAnswer') this.#calls.settle(id, message.outcome);
     else
       void this.answer(message.to, message.question).then((outcome) =>
-        this.#post({ type: 'surveyed', id, outcome }),
+        this.#post({ type: 'peerAnswer', id, outcome }),
       );
   }
 

@@ -1,17 +1,17 @@
 import type { AccessEntry, MetadApps } from '@metad/metad-api';
 import { silent } from '../../peers/wire/peer-query-call.ts';
 import type { Logger } from '../../process/logger.ts';
-import type { SurveyChannel } from './peer-query-channel.ts';
+import type { PeerQueryChannel } from './peer-query-channel.ts';
 
-/** Returns what writes the access log. An operator has asked for it, so the log level does not apply. */
+/** Returns the function that writes the access log. An operator has turned it on, so the log level does not apply. */
 export function accessLog(logger: Logger): (entry: AccessEntry) => void {
   const lines = logger.child({}, { level: 'info' });
   return (access) => lines.info({ access }, 'access');
 }
 
-/** Lets other members ask for the request log of this node. */
-export function answerSurveys(
-  channel: SurveyChannel,
+/** Answers peer queries: the questions of other members about the request log of this node. */
+export function answerPeerQueries(
+  channel: PeerQueryChannel,
   { observations }: MetadApps,
   onError: (error: unknown) => void,
 ): void {

@@ -3,9 +3,12 @@ import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import type { Logger } from '../../process/logger.ts';
 
-const LOOK_INTERVAL_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 
-/** Warns when this node becomes stale, and when the cause changes. In the HTTP thread, it also notices a stuck consensus thread. */
+/**
+ * Warns when this node becomes stale, and when the cause changes. It runs in the HTTP thread, so it also notices a
+ * stuck consensus thread.
+ */
 export function logStaleness(
   staleness: MetadApps['staleness'],
   {
@@ -17,14 +20,14 @@ export function logStaleness(
   let logged: string | null = null;
   setInterval(() => {
     const status = replica.status();
-    // These nodes serve nothing, and have said why.
+    // A node that is stopping, is quarantined or has no cluster serves nothing, and has logged why.
     if (status.isStopping || status.quarantine || status.memberHosts?.length === 0) return;
     const cause = staleness.ageMs > staleAfterMs(config) ? causeOf(status) : null;
     if (cause === logged) return;
     logged = cause;
     if (cause === null) logger.info('this node is current again');
     else logger.warn(`this node is stale: ${cause}`);
-  }, LOOK_INTERVAL_MS).unref();
+  }, CHECK_INTERVAL_MS).unref();
 }
 
 function causeOf({ isStuck, removal, lackOfRoom, hasLeader }: ReplicaStatus): string {
@@ -36,7 +39,7 @@ function causeOf({ isStuck, removal, lackOfRoom, hasLeader }: ReplicaStatus): st
     : 'it has no leader; check its network, and that a majority of the voters runs';
 }
 
-/** In the text format of Prometheus. */
+/** Returns the metrics of staleness, in the text format of Prometheus. */
 export function stalenessMetrics({ isStale, ageMs }: MetadApps['staleness']): Promise<string> {
   const sample = new MetricRegistry();
   sample.gauge('metad_stale', '1 on a node that marks its responses as stale, else 0.').set(Number(isStale));

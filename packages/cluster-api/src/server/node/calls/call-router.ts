@@ -22,7 +22,17 @@ export interface CallRouterOptions extends ForwarderOptions {
   readonly membershipTimeoutMs: number;
 }
 
-/** Sends each call to the leader, whichever node that is. A call is repeated only if it definitely has no effect. */
+/**
+ * Sends each call to the leader, whichever node that is. A call is a write or a membership change. It is repeated only
+ * if it definitely has no effect: after an `unknown` outcome, a retry might apply a write twice.
+ *
+ * The way of a write:
+ * 1. The HTTP thread, or `/write` on the cluster port, encodes the request as one command.
+ * 2. This class gives it to `LeaderCalls`, directly or through `Forwarder` and the peer link.
+ * 3. `LeaderCalls` checks the quota and the disks, adds the cluster's time, and proposes the command.
+ * 4. `Proposals` settles the call when the entry is applied.
+ * 5. The node that the client has called answers after it has applied the entry too.
+ */
 export class CallRouter {
   readonly #options: CallRouterOptions;
   readonly #forwarder: Forwarder;
@@ -48,7 +58,7 @@ export class CallRouter {
   async execute(call: Call): Promise<CallOutcome> {
     if (this.#isClosed) return { type: 'refused', error: { type: 'stopping' } };
     const bytes = call.type === 'propose' ? call.command.byteLength : 0;
-    if (!this.#hasRoomFor(bytes)) return { type: 'refused', error: { type: 'overloaded' } };
+    if (!this.#hasCapacityFor(bytes)) return { type: 'refused', error: { type: 'overloaded' } };
     this.#openCalls += 1;
     this.#openBytes += bytes;
     try {
@@ -61,7 +71,7 @@ export class CallRouter {
     }
   }
 
-  #hasRoomFor(bytes: number): boolean {
+  #hasCapacityFor(bytes: number): boolean {
     const { maxOpenCalls, maxOpenBytes } = this.#options;
     if (this.#openCalls >= maxOpenCalls) return false;
     return this.#openBytes === 0 || this.#openBytes + bytes <= maxOpenBytes;
@@ -72,7 +82,7 @@ export class CallRouter {
     const timeoutMs = this.#timeoutMs(call);
     const startedAt = performance.now();
     const deadline = startedAt + timeoutMs;
-    const lookUntil = startedAt + Math.min(leaderWaitMs, timeoutMs);
+    const waitUntil = startedAt + Math.min(leaderWaitMs, timeoutMs);
     for (;;) {
       if (node.isStopped) return { type: 'refused', error: { type: 'stopping' } };
       const { leader, term, isRemoved } = node.state;
@@ -81,9 +91,10 @@ export class CallRouter {
       const isSent = leader !== null && remainingMs > 0;
       const outcome = isSent ? await this.#send(call, leader, remainingMs) : refusedWithoutLeader;
       if (!mayRetry(outcome)) return outcome;
-      const ticks = Math.floor((lookUntil - performance.now()) / tickMs);
+      const ticks = Math.floor((waitUntil - performance.now()) / tickMs);
       if (ticks < 1) return outcome;
-      // This node may still take the node that refused for the leader. That one is asked again after a tick.
+      // Wait for a new leader. If this node still takes the refusing node for the leader, ask that node again after a
+      // tick.
       const isNew = (now: RaftStatus) => now.leader !== null && (now.leader !== leader || now.term !== term);
       await node.until(isNew, leader === null ? ticks : 1);
     }
@@ -110,7 +121,7 @@ const refusedWithoutLeader: CallOutcome = {
   error: { type: 'forwardToLeader', leader: null },
 };
 
-/** Only a call that definitely has no effect, because the leader was not found or has changed. */
+/** Whether the call was refused because the leader was not found or has changed. It then definitely has no effect. */
 function mayRetry(outcome: CallOutcome): boolean {
   return (
     outcome.type === 'refused' &&

@@ -17,12 +17,13 @@ export interface FeatureLevelsOptions {
 }
 
 /** After this time the leader logs which members hold the level back. It logs again when that changes. */
-const PATIENCE_TICKS = 100;
+const LOG_OBSTACLES_TICKS = 100;
 
 /**
  * Raises the cluster's feature level. The leader proposes the highest level that all members, including learners,
  * allow. A member that is not connected holds the level back, because it could come back with an older release. An
- * absent invited learner does not: it would be refused then.
+ * invited learner holds it back only for the few seconds in which it can reconnect: if it returns later with an older
+ * release, it is refused.
  */
 export class FeatureLevels {
   readonly #options: FeatureLevelsOptions;
@@ -59,7 +60,10 @@ export class FeatureLevels {
     this.#warnIfAboveLimit();
   }
 
-  /** The limit does not hold for the first level of a new cluster, or for a cluster that this node joins. */
+  /**
+   * Warns if the level exceeds `max_feature_level`. That setting does not limit the first level of a new cluster, or a
+   * cluster that this node joins.
+   */
   #warnIfAboveLimit(): void {
     const { own, logger } = this.#options;
     if (own.allowed < Math.min(this.#lastLevel, own.known)) {
@@ -82,7 +86,7 @@ export class FeatureLevels {
     while (this.#leads && currentLevel() < own.allowed) {
       await node.until(
         ({ role }) => role !== 'leader' || this.#allowedByAll() > currentLevel(),
-        PATIENCE_TICKS,
+        LOG_OBSTACLES_TICKS,
       );
       if (!this.#leads) break;
       const level = this.#allowedByAll();
@@ -112,7 +116,7 @@ export class FeatureLevels {
     );
   }
 
-  /** A member that is being removed counts until that is committed. */
+  /** The members whose levels count. A member that is being removed counts until its removal is committed. */
   #others(): { readonly peer: NodeId; readonly levels: SupportedLevels | null }[] {
     const { node, levelsOf, isAbsent } = this.#options;
     const { membership, committedMembership } = node.status();

@@ -10,7 +10,7 @@ export interface ForwarderOptions {
   readonly tickMs: number;
 }
 
-/** A write without a ticket that has no answer yet. */
+/** A write that has no answer yet, and no ticket, because the cluster's feature level is too low for tickets. */
 interface UntaggedWrite {
   readonly leader: NodeId;
   readonly abandon: () => void;
@@ -21,7 +21,11 @@ const LAST_ANSWER_TICKS = 3;
 
 /**
  * Sends a call to the leader on another node. `done` is answered once this node has applied the entry too, so that its
- * clients can read what they wrote. A write does not depend on the leader's answer: see `ForwardedWrites`.
+ * clients can read what they wrote.
+ *
+ * A write has a ticket, by which this node finds the result in its own log (see `ForwardedWrites`). So it does not
+ * depend on the leader's answer. If the link breaks, the write goes to the same leader again, which takes each ticket
+ * once (`UsedTickets`).
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
@@ -41,12 +45,14 @@ export class Forwarder {
     const write = node.watchForwarded(Math.ceil(timeoutMs / tickMs));
     if (write === null)
       return this.#untilReplaced(leader, send(call)).then((answer) => this.#onceApplied(answer));
-    void this.#deliver(write, () => send({ type: 'propose', command: call.command, ticket: write.ticket }));
+    void this.#sendUntilSettled(write, () =>
+      send({ type: 'propose', command: call.command, ticket: write.ticket }),
+    );
     return write.outcome;
   }
 
   /** Sends the write until the leader answers, or the log has settled it. The leader takes a ticket only once. */
-  async #deliver(write: ForwardedWrite, send: () => Promise<CallOutcome>): Promise<void> {
+  async #sendUntilSettled(write: ForwardedWrite, send: () => Promise<CallOutcome>): Promise<void> {
     let answer = await send();
     // No other copy exists yet, so any refusal is definite.
     let isDefinite = answer.type !== 'unknown';
@@ -75,8 +81,8 @@ export class Forwarder {
   }
 
   /**
-   * A leader that hangs keeps its connection open and never answers. Calls to it must not wait until their time
-   * limit.
+   * Ends the writes without a ticket that went to an earlier leader. A leader that hangs keeps its connection open and
+   * never answers. Calls to it must not wait until their time limit.
    */
   async #abandonCallsToOthers(leader: NodeId): Promise<void> {
     const replaced = [...this.#untagged].filter((write) => write.leader !== leader);
@@ -86,7 +92,10 @@ export class Forwarder {
   }
 }
 
-/** These refusals also come from a link, or from a node that no longer leads. Both know nothing of earlier copies. */
+/**
+ * Refusals that apply only to one copy of a write. They also come from a link, or from a node that no longer leads, and
+ * neither knows whether an earlier copy was appended.
+ */
 const OF_ONE_COPY: ReadonlySet<CallError['type']> = new Set(['forwardToLeader', 'noLink', 'overloaded']);
 
 function holdsForAllCopies(answer: CallOutcome): boolean {

@@ -21,7 +21,7 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
   readonly now: () => number | null;
   /** Maximum size of the data that is kept so that deletions can be undone. */
   readonly maxUndoBytes: number;
-  /** The voters whose disks have no room for that many bytes, if a quorum needs one of them. */
+  /** Returns the voters whose disks lack space for that many bytes, if a quorum needs one of them. */
   readonly shortOfRoom: (bytes: number) => readonly NodeId[];
   /** The feature level of this node's state. */
   readonly currentLevel: () => number;
@@ -29,7 +29,13 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
 
 type Proposal = Extract<Call, { type: 'propose' }>;
 
-/** Carries out calls on the leader. Any other node refuses them and names the leader. */
+/**
+ * Carries out calls on the leader. Any other node refuses them and names the leader.
+ *
+ * The state's quota and the free space of the disks are checked here, before the proposal, and never when an entry is
+ * applied: applying must have the same result on every node. The outcome `refused` promises that a call has no effect,
+ * now or later. If in doubt, return `unknown`.
+ */
 export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
   readonly #members: MemberCalls;
@@ -48,7 +54,8 @@ export class LeaderCalls {
 
   /**
    * Carries out a call from another node. It refuses a command that this release can't read, because every node would
-   * stop at it. It refuses a feature level too, because only the leader knows what all members support.
+   * stop at it. It also refuses a command that sets the feature level, because only the leader knows what all members
+   * support.
    */
   executeForwarded(call: Call): Promise<CallOutcome> {
     if (call.type !== 'propose') return this.execute(call);
@@ -71,10 +78,10 @@ export class LeaderCalls {
   async admit(proposed: Uint8Array): Promise<WriteCommand | CallError> {
     const { node, currentLevel, now } = this.#options;
     const forLevel = () => commandForLevel(proposed, currentLevel());
-    if (forLevel() === null) await node.until(() => forLevel() !== null, LEVEL_PATIENCE_TICKS);
+    if (forLevel() === null) await node.until(() => forLevel() !== null, LEVEL_WAIT_TICKS);
     const command = forLevel();
     if (command === null) return { type: 'conflict', message: LEVEL_TOO_LOW };
-    const full = this.#findLackOfRoom(command);
+    const full = this.#findLackOfSpace(command);
     if (full !== null) return full;
     stampWrite(command, { time: now() ?? 0, undoBytes: this.#undoBytes });
     const write = decodeCommand(command);
@@ -88,7 +95,7 @@ export class LeaderCalls {
     if (command === null) return this.#proposeAtHigherLevel(call);
     if (command.byteLength > maxEntryBytes) return refuse({ type: 'tooLarge', maxBytes: maxEntryBytes });
     // Only the leader's limit counts, not that of the node which the client has called.
-    const full = node.state.leader === node.id ? this.#findLackOfRoom(command) : null;
+    const full = node.state.leader === node.id ? this.#findLackOfSpace(command) : null;
     const ready = { ...call, command };
     return full === null ? this.#stampAndPropose(ready) : this.#proposeRepeat(ready, full);
   }
@@ -97,19 +104,19 @@ export class LeaderCalls {
   async #proposeAtHigherLevel(call: Proposal): Promise<CallOutcome> {
     const { node, currentLevel } = this.#options;
     const level = currentLevel();
-    const hasRisen = await node.until(() => currentLevel() > level, LEVEL_PATIENCE_TICKS);
+    const hasRisen = await node.until(() => currentLevel() > level, LEVEL_WAIT_TICKS);
     return hasRisen ? this.#propose(call) : refuse({ type: 'conflict', message: LEVEL_TOO_LOW });
   }
 
   /**
-   * Returns why there is no room for the command: the state or too many disks are full. Deletions always have room.
+   * Returns why the command does not fit: the state is at its quota, or too many disks are full. Deletions always fit.
    */
-  #findLackOfRoom(command: Uint8Array): CallError | null {
-    const { quota, shortOfRoom } = this.#options;
-    const nodes = shortOfRoom(this.#openBytes + command.byteLength);
-    const hasRoom = quota.admits(command);
-    if ((hasRoom && nodes.length === 0) || isRemoval(decodeCommand(command))) return null;
-    return hasRoom ? { type: 'disksFull', nodes } : { type: 'stateFull', maxBytes: quota.maxBytes };
+  #findLackOfSpace(command: Uint8Array): CallError | null {
+    const { quota } = this.#options;
+    const nodes = this.#options.shortOfRoom(this.#openBytes + command.byteLength);
+    const isWithinQuota = quota.admits(command);
+    if ((isWithinQuota && nodes.length === 0) || isRemoval(decodeCommand(command))) return null;
+    return isWithinQuota ? { type: 'disksFull', nodes } : { type: 'stateFull', maxBytes: quota.maxBytes };
   }
 
   async #stampAndPropose({ command, ticket }: Proposal): Promise<CallOutcome> {
@@ -126,14 +133,20 @@ export class LeaderCalls {
     return outcome;
   }
 
-  /** Keeps nothing for an undo while room is short, so that a deletion frees room. */
+  /**
+   * How much a write may keep for an undo: nothing while the state or the disks are full, so that a deletion frees
+   * space.
+   */
   get #undoBytes(): number {
-    const { quota, shortOfRoom, maxUndoBytes, maxEntryBytes } = this.#options;
-    const isFull = quota.isFull || shortOfRoom(this.#openBytes + maxEntryBytes).length > 0;
+    const { quota, maxUndoBytes, maxEntryBytes } = this.#options;
+    const isFull = quota.isFull || this.#options.shortOfRoom(this.#openBytes + maxEntryBytes).length > 0;
     return isFull ? 0 : maxUndoBytes;
   }
 
-  /** There is no room for a new write. A repeated request needs none, and gets its first result again. */
+  /**
+   * Handles a write that does not fit. It is refused with `error`, unless it repeats an earlier request by its
+   * idempotency key. A repeat needs no space, and gets its first result again.
+   */
   async #proposeRepeat(call: Proposal, error: CallError): Promise<CallOutcome> {
     const { node, now } = this.#options;
     const full: CallOutcome = { type: 'refused', error };
@@ -151,7 +164,7 @@ export class LeaderCalls {
   }
 }
 
-const LEVEL_PATIENCE_TICKS = 10;
+const LEVEL_WAIT_TICKS = 10;
 const LEVEL_TOO_LOW =
   'this is possible only after all nodes are upgraded: see the feature level in metadctl status';
 

@@ -27,11 +27,11 @@ export interface MemberCallsOptions {
   readonly membershipPatienceTicks: number;
   /** See `Admissions`. */
   readonly admissions: {
-    admit(claim: LearnerClaim): Promise<CallOutcome>;
+    admit(proof: LearnerClaim): Promise<CallOutcome>;
     remove(learner: NodeId): Promise<CallOutcome>;
-    holdBack(change: Change): Promise<CallOutcome>;
+    startBetweenTurns(change: Change): Promise<CallOutcome>;
   };
-  /** See `RosterKeeper`. */
+  /** See `VoterListKeeper`. */
   readonly rosters: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
 }
 
@@ -75,9 +75,9 @@ export class MemberCalls {
     // An earlier leader may have raised the feature level. After the barrier this node knows the level.
     const barrier = await node.readBarrier();
     if (barrier.type === 'unavailable') return refuse({ type: 'unreachable', message: barrier.message });
-    return admissions.holdBack(() => {
+    return admissions.startBetweenTurns(() => {
       // No `await` may come between this check and the append, or this leader might raise the level in between.
-      const unfit = this.#judgeLevel(id, addr, answer.levels) ?? this.#judgeAddress(id, addr);
+      const unfit = this.#checkLevel(id, addr, answer.levels) ?? this.#checkAddress(id, addr);
       if (unfit !== null) return refuse(unfit);
       const change = { type: 'addLearner', node: id, record: answer.found } as const;
       return node.changeMembership(change, membershipPatienceTicks);
@@ -93,21 +93,21 @@ export class MemberCalls {
     if (node.state.leader !== node.id) return refuse({ type: 'forwardToLeader', leader: node.state.leader });
     const found = new Map<NodeId, string>();
     const refusals: CallError[] = [];
-    const judge = async (id: NodeId, addr: string) => {
+    const verify = async (id: NodeId, addr: string) => {
       const answer = await this.#identify(id, addr);
       if ('refusal' in answer) refusals.push(answer.refusal);
       else found.set(id, answer.found.addr);
     };
-    await Promise.all([...addresses].map(([id, addr]) => judge(id, readNodeAddress(addr) ?? addr)));
+    await Promise.all([...addresses].map(([id, addr]) => verify(id, readNodeAddress(addr) ?? addr)));
     const [refusal] = refusals;
     if (refusal !== undefined && found.size === 0) return refuse(refusal);
-    return admissions.holdBack(() =>
+    return admissions.startBetweenTurns(() =>
       node.changeMembership({ type: 'moveNodes', addresses: found }, membershipPatienceTicks),
     );
   }
 
   /** Refuses a new node at the address of a member, and names the command that does what was meant. */
-  #judgeAddress(id: NodeId, addr: string): CallError | null {
+  #checkAddress(id: NodeId, addr: string): CallError | null {
     const { membership } = this.#options.node.status().membership;
     const [holder] = [...membership.nodes].find(([, record]) => record.addr === addr) ?? [];
     if (holder === undefined || membership.nodes.has(id)) return null;
@@ -120,7 +120,7 @@ export class MemberCalls {
    * Refuses a node whose release does not know the cluster's feature level: it would stop at the entry that raised
    * the level.
    */
-  #judgeLevel(id: NodeId, addr: string, { known }: SupportedLevels): CallError | null {
+  #checkLevel(id: NodeId, addr: string, { known }: SupportedLevels): CallError | null {
     const required = this.#options.requiredLevel();
     if (known >= required) return null;
     const message =
@@ -172,7 +172,7 @@ export class MemberCalls {
     return this.#options.node.status().membership.membership.nodes.get(id);
   }
 
-  /** Retries for a while, because a new node has often just been started. */
+  /** Asks the node at `addr` for its identity. Retries for a while, because a new node has often just been started. */
   async #ask(addr: string): Promise<IdentifyOutcome> {
     const { node, transport, identifyTimeoutMs } = this.#options;
     const deadline = performance.now() + identifyTimeoutMs;
@@ -183,9 +183,9 @@ export class MemberCalls {
     }
   }
 
-  /** Waits until new voters have caught up. A voter that is far behind would delay every commit. */
+  /** Sets the voters, after the new ones have caught up. A voter that is far behind would delay every commit. */
   async #setVoters(voters: readonly NodeId[]): Promise<CallOutcome> {
-    const { node, admissions, rosters } = this.#options;
+    const { node, admissions } = this.#options;
     const halfTicks = Math.floor(this.#options.membershipPatienceTicks / 2);
     const { lastLog, membership } = node.status();
     // The core refuses an invited learner, so nobody needs to wait for it.
@@ -200,8 +200,8 @@ export class MemberCalls {
       const message = `${late.map((id) => `node ${id}`).join(', ')} can't become voters: they have not caught up with the log in time`;
       return refuse({ type: 'unreachable', message });
     }
-    const outcome = await rosters.announcing(added, () =>
-      admissions.holdBack(() => node.changeMembership({ type: 'setVoters', voters }, halfTicks)),
+    const outcome = await this.#options.rosters.announcing(added, () =>
+      admissions.startBetweenTurns(() => node.changeMembership({ type: 'setVoters', voters }, halfTicks)),
     );
     if (outcome.type !== 'done' || isChosen(voters, outcome.membership)) return outcome;
     const message =

@@ -6,19 +6,22 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 import { problemOf } from './problem.ts';
 
-/** Previews that run or wait. More are refused. */
+/** Maximum number of previews that run or wait. More are refused. */
 const MAX_OPEN = 64;
 const MAX_OPEN_BYTES = 64 * 1024 * 1024;
-/** A preview holds up this node's entries. After one that took long they get as much time, up to a limit: a short one if no other waits. */
+/**
+ * The pause after a preview. This node applies no entries during a preview, so they get as much time afterwards as the
+ * preview took: nothing up to `min`, at most `max`, and at most `alone` if no other preview waits.
+ */
 const REST_MS = { min: 2, alone: 10, max: 2000 };
 
-/** Tries writes on this node's state, one at a time. Nothing reaches the log or another node. */
+/** Previews (dry runs): tries writes on this node's state, one at a time. Nothing reaches the log or another node. */
 export class Previews {
   readonly #store: Store;
   readonly #calls: Pick<LeaderCalls, 'admit'>;
   #open = 0;
   #openBytes = 0;
-  /** Never rejects. */
+  /** Resolves when the next preview may begin. Never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(store: Store, calls: Pick<LeaderCalls, 'admit'>) {
@@ -59,7 +62,10 @@ async function rest(ms: number): Promise<void> {
   if (ms > REST_MS.min) await sleep(ms, undefined, { ref: false });
 }
 
-/** The state is unchanged after any error. A fault of the disk shows at the next entry, which stops the node. */
+/**
+ * Converts the error of a preview to a refusal. The state is unchanged after any error. A fault of the disk shows at
+ * the next entry, which stops the node.
+ */
 function refusalFor(error: unknown): PreviewOutcome {
   const message = `this node can't preview the write: ${reasonOf(error)}`;
   return { type: 'refused', reason: isFull(error) ? 'noRoom' : 'unavailable', message };

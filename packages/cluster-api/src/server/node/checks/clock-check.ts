@@ -15,10 +15,14 @@ export interface ClockCheckOptions {
 
 /** The same interval as the pings, which read the peers' clocks. */
 const INTERVAL_MS = 2_000;
+/** A clock that differs more from the cluster's time is reported as wrong. */
 const WRONG_SECONDS = 1;
-/** Well below WRONG_SECONDS, so that a clock near the limit is not reported again and again. */
+/**
+ * A wrong clock counts as right again below this difference. It is well below WRONG_SECONDS, so that a clock near the
+ * limit is not reported again and again.
+ */
 const RIGHT_SECONDS = 0.5;
-/** Slow answers of the peers can cause smaller jumps. */
+/** Smaller jumps of the cluster's time are not logged: slow answers of the peers can cause them. */
 const JUMP_SECONDS = 10;
 
 /**
@@ -71,12 +75,12 @@ export class ClockCheck {
     for (const [node, skewMs] of this.#clock.skews()) {
       const skewSeconds = Math.round(skewMs) / 1000;
       if (node === self) onSkew(skewSeconds);
-      this.#judge(node, skewSeconds);
+      this.#checkClock(node, skewSeconds);
     }
     this.#checkTime();
   }
 
-  #judge(node: NodeId, skewSeconds: number): void {
+  #checkClock(node: NodeId, skewSeconds: number): void {
     const { logger } = this.#options;
     const fields = { clockOf: node, skewSeconds };
     if (!this.#wrong.has(node) && Math.abs(skewSeconds) > WRONG_SECONDS) {

@@ -26,18 +26,19 @@ const SETTLING_MS = 10_000;
  * After this time without a reading, a clock may show any time. Must be well below SETTLING_MS. Otherwise, when one
  * clock is corrected and another one becomes wrong, the last reading of the first would still support the second.
  */
-const MAX_SILENCE_MS = 5_000;
-/** A time that is further ahead of the range was set by wrong clocks. */
+const MAX_READING_AGE_MS = 5_000;
+/** If the cluster's time is further ahead of the median's range, wrong clocks have set it, and it jumps back. */
 const MAX_LEAD_MS = 1_000;
 
 /**
  * The cluster's time, which the leader writes into each command. It advances with this node's monotonic clock. It is
  * corrected only if it can't be the median of the voters' wall clocks. A voter that does not answer could show any
- * time. So while few voters answer, the median may lie anywhere in a wide range, and a time within it is not
- * corrected. One wrong clock of three changes nothing.
+ * time. So while few voters answer, the median may lie anywhere in a wide range, and a time within it is not corrected.
+ * One wrong clock of three changes nothing.
  *
- * If the time is outside the range, it jumps there. If it is only a little ahead, it runs at half speed instead, so that
- * the drift of clocks never sets it back.
+ * If the time is outside the range, it jumps there. If it is only a little ahead, it runs at half speed instead, so
+ * that the drift of clocks never sets it back. When most clocks are set, the time jumps with them, also back: it can't
+ * tell an error from its correction.
  */
 export class ClusterClock {
   readonly #options: ClusterClockOptions;
@@ -49,7 +50,10 @@ export class ClusterClock {
   #time: number | null = null;
   /** A moment of the monotonic clock. */
   #timeAt = 0;
-  /** Each stamp counts once. Otherwise one from the future would come back whenever the range widens. */
+  /**
+   * The last time stamp of the state that `now` has used. Each stamp counts once. Otherwise a stamp from the future
+   * would come back whenever the range widens.
+   */
   #seenStamp = 0;
 
   constructor(options: ClusterClockOptions) {
@@ -105,7 +109,7 @@ export class ClusterClock {
 
   #lastReading(node: NodeId, now: number): ClockReading | null {
     const last = this.#readings.get(node)?.at(-1);
-    return last === undefined || last.answeredAt < now - MAX_SILENCE_MS ? null : last;
+    return last === undefined || last.answeredAt < now - MAX_READING_AGE_MS ? null : last;
   }
 
   /**

@@ -3,7 +3,10 @@ import type { LogIndex, Membership, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { DigestMark } from '../../peers/wire/frame.ts';
 
-/** Batches end at each multiple of this index, so that every node has a digest there. */
+/**
+ * A mark is a log index that is a multiple of this number. Applied batches end at each mark, so that every node has a
+ * digest there.
+ */
 export const MARK_INTERVAL_ENTRIES = 4096;
 /** How often nodes report their digests. This finds differences while nobody writes. */
 const REPORT_INTERVAL_MS = 2_000;
@@ -25,10 +28,10 @@ export interface DigestCheckOptions {
 }
 
 /**
- * Finds nodes that have applied different entries, which must never happen. Nodes report their digests at the same
- * indexes, and each node judges only itself. A node that differs from a digest on which a quorum of the voters agrees
- * condemns itself, even if it is the leader. Without such a quorum nobody knows which node is right. Then each node
- * logs the difference, and an operator must decide.
+ * Finds nodes that have applied different entries, which must never happen. A digest is a hash of all applied entries.
+ * Nodes report their digests at the same indexes, and each node decides only about itself. A node that differs from a
+ * digest on which a quorum of the voters agrees goes into quarantine, even if it is the leader. Without such a quorum
+ * nobody knows which node is right. Then each node logs the difference, and an operator must decide.
  */
 export class DigestCheck {
   readonly #options: DigestCheckOptions;
@@ -38,7 +41,7 @@ export class DigestCheck {
   readonly #differing = new Map<NodeId, LogIndex>();
   #lastMark: DigestMark | null = null;
   #ticker: NodeJS.Timeout | null = null;
-  #isCondemned = false;
+  #hasDiverged = false;
 
   constructor(options: DigestCheckOptions) {
     this.#options = options;
@@ -61,7 +64,7 @@ export class DigestCheck {
     if (now.index === 0) return;
     this.#note(now);
     this.#options.send(this.#lastMark === null ? [now] : [this.#lastMark, now]);
-    this.#judge(now.index);
+    this.#compare(now.index);
   }
 
   /** Called after each applied batch. */
@@ -79,7 +82,7 @@ export class DigestCheck {
       this.#lastMark = now;
       this.#options.send([now]);
     }
-    this.#judge(index);
+    this.#compare(index);
   }
 
   receive(marks: readonly DigestMark[], from: NodeId): void {
@@ -87,7 +90,7 @@ export class DigestCheck {
       const reports = this.#reported.get(index) ?? new Map<NodeId, string>();
       reports.set(from, digest);
       remember(this.#reported, index, reports);
-      this.#judge(index);
+      this.#compare(index);
     }
   }
 
@@ -95,10 +98,10 @@ export class DigestCheck {
     remember(this.#own, index, digest);
   }
 
-  #judge(index: LogIndex): void {
+  #compare(index: LogIndex): void {
     const own = this.#own.get(index);
     const reports = this.#reported.get(index);
-    if (own === undefined || reports === undefined || this.#isCondemned) return;
+    if (own === undefined || reports === undefined || this.#hasDiverged) return;
     for (const [peer, digest] of reports) {
       if (digest === own) this.#differing.delete(peer);
       else this.#reportDifference(peer, { index, own, digest });
@@ -107,7 +110,7 @@ export class DigestCheck {
       (digest) => digest !== own && this.#isHeldByQuorum(digest, reports),
     );
     if (theirs === undefined) return;
-    this.#isCondemned = true;
+    this.#hasDiverged = true;
     const holders = [...reports].filter(([, digest]) => digest === theirs).map(([peer]) => peer);
     this.#options.onCondemned(
       `this node has applied other entries up to index ${index} than ${holders.map((peer) => `node ${peer}`).join(' and ')}: ` +

@@ -14,7 +14,10 @@ import type { PeerIdentity } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { DigestMark } from '../../peers/wire/frame.ts';
 
-/** A killed process loses at most this much. A power failure also loses everything since the last sync of the log. */
+/**
+ * How often the peers' marks are saved. A killed process loses at most this much of them. A power failure also loses
+ * everything since the last sync of the log.
+ */
 const SAVE_INTERVAL_MS = 100;
 
 type Peer = Pick<PeerIdentity, 'node' | 'instance'>;
@@ -31,7 +34,7 @@ export interface RememberedDisksOptions {
 
 /**
  * Remembers how much each peer has had on its disk, and tells the peer when they connect. This is how a node learns
- * that its own disk was set back in time. A node judges only itself.
+ * that its own disk was set back in time. It then goes into quarantine; no node ever quarantines another.
  */
 export class RememberedDisks {
   readonly #options: RememberedDisksOptions;

@@ -1,16 +1,19 @@
 import type { AppendEntries, AppendEntriesResponse, Message, NodeId } from '@metad/raft-core';
 
-/** Long enough for a client that sends one write after another, and too short for a reader to notice. */
+/**
+ * How long a commit notice is held back: long enough for a client that sends one write after another, and too short for
+ * a reader to notice.
+ */
 const HOLD_MS = 3;
 
 /**
- * Sends the core's messages, in order for each peer. While writes follow each other closely, it holds back an append
- * without entries for a moment. Such an append only carries the new commit index, and so does the next append. This
- * saves each peer a message, a turn and an answer per write. To Raft, a held append is one that was lost or delayed.
- * After a single write the commit index leaves at once, because a client of any node may wait for it.
+ * Sends the core's messages, in order for each peer. While writes follow each other closely, it holds back commit
+ * notices for a moment. A notice is an append without entries. It only carries the new commit index, and so does the
+ * next append. This saves each peer a message, a turn and an answer per write. To Raft, a held append is one that was
+ * lost or delayed. After a single write the commit index leaves at once, because a client of any node may wait for it.
  *
- * A follower's answer to such an append usually repeats its last one. It is dropped, which saves the leader a turn. If the
- * first was lost, the leader asks again after its next heartbeat, and that round gets its own answer.
+ * A follower's answer to such an append usually repeats its last one. It is dropped, which saves the leader a turn. If
+ * the first was lost, the leader asks again after its next heartbeat, and that round gets its own answer.
  */
 export class CommitNotices {
   readonly #send: (messages: readonly Message[]) => void;
@@ -84,7 +87,7 @@ function isNotice(message: Message): message is AppendEntries {
   return message.type === 'appendEntries' && message.entries.length === 0;
 }
 
-/** A term has one leader, so both go to the same node. */
+/** Whether an answer says the same as the last one. A term has one leader, so both go to the same node. */
 function repeats({ term, round, result }: AppendEntriesResponse, last: AppendEntriesResponse): boolean {
   if (result.type !== 'accepted' || last.result.type !== 'accepted') return false;
   return term === last.term && round === last.round && result.matched === last.result.matched;

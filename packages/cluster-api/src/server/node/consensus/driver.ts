@@ -40,16 +40,24 @@ interface Turn {
   isHeldUp: boolean;
 }
 
-/** A step that waits for room on the disk. */
+/** A step that waits for free space on the disk. */
 interface Blocked {
   readonly step: () => void;
   readonly reason: string;
 }
 
 /**
- * Carries out each Ready: sends, writes, applies, answers and advances the core, in the order that `Ready` demands.
- * It does not wait for a sync: messages that arrive meanwhile are stepped and belong to the next Ready. A full disk
- * is treated like a slow disk: the step that found no room is retried until it succeeds.
+ * Carries out each Ready: sends, writes, applies, answers and advances the core, in the order that `Ready` demands. It
+ * does not wait for a sync: messages that arrive meanwhile are stepped and belong to the next Ready. A full disk is
+ * treated like a slow disk: the step that found no free space is retried until it succeeds.
+ *
+ * A Ready is the work that raft-core hands out after its inputs. Its steps are:
+ * 1. Send the early messages. A leader's entries leave before its own fsync.
+ * 2. Write the log and start the fsync. Meanwhile, apply the committed entries that are already on disk.
+ * 3. After the fsync, send the other messages. Votes and acknowledgements never leave before it.
+ * 4. Apply the remaining entries, and advance the core.
+ *
+ * A failed fsync is never retried: it stops the node.
  */
 export class Driver {
   readonly #options: DriverOptions;
@@ -58,7 +66,7 @@ export class Driver {
   /** The step of the turn that found the disk full. */
   #blocked: Blocked | null = null;
   readonly #whenIdle: (() => void)[] = [];
-  /** The state to which a thread applies a large entry. */
+  /** The state database to which a thread is applying a large entry. null: no thread is. */
   #largeState: Store['state'] | null = null;
   /** The large entry that found the disk full. */
   #blockedLarge: Blocked | null = null;
@@ -81,8 +89,8 @@ export class Driver {
     this.#persist(this.#turn);
   }
 
-  /** Why the disk has no room for the next step. null: nothing waits for room. */
-  get lackOfRoom(): string | null {
+  /** Why the disk has no free space for the next step. null: nothing waits for free space. */
+  get lackOfSpace(): string | null {
     return (this.#blocked ?? this.#blockedLarge)?.reason ?? null;
   }
 
@@ -236,7 +244,7 @@ export class Driver {
     this.#applyLarge(large);
   }
 
-  /** Meanwhile the node can lead, append and commit, but it applies nothing else. */
+  /** Applies a large entry in a thread. Meanwhile the node can lead, append and commit, but it applies nothing else. */
   #applyLarge(entry: Entry): void {
     const { raft, store, storage, trace, resume, fail } = this.#options;
     const { state } = store;

@@ -18,13 +18,19 @@ interface Watched extends ForwardedWrite {
   mayBeSkipped: boolean;
 }
 
-/** The limit of `randomInt`. */
+/** An origin is a random number that identifies this process in tags. This is the upper limit of `randomInt`. */
 const ORIGINS = 2 ** 48 - 1;
 
 /**
- * Finds the writes that this node has forwarded among the entries that it applies. A write can only be an entry of its
- * ticket's term, and terms never decrease along the log. So once an entry of a later term is applied, a write that was
- * not seen never will be, and can be sent again.
+ * Finds the writes that this node has forwarded among the entries that it applies, so that it needs no response from
+ * the leader.
+ *
+ * Each forwarded write has a ticket: a tag (origin and serial), and the only term in which the leader may append it.
+ * The leader puts the tag into the entry. Terms never decrease along the log. So once an entry of a later term is
+ * applied, a write that was not seen never will be, and can go to the next leader.
+ *
+ * Tags are not part of the state, so they push out no idempotency keys. But a snapshot hides them, and without the
+ * leader's answer the outcome then stays unknown.
  */
 export class ForwardedWrites {
   readonly #origin = randomInt(ORIGINS);

@@ -14,7 +14,12 @@ import {
 import { hostNameIn } from '../../../common/values/address.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 
-/** The members that have a cluster port: all but the invited learners. */
+// Views of the membership: which nodes to dial, which of them are connected, and how many more may fail.
+
+/**
+ * The members that have a cluster port: all but the invited learners. Learners that an operator added can be promoted,
+ * so they are trusted.
+ */
 export function trustedNodes({ nodes }: Membership): ReadonlyMap<NodeId, NodeRecord> {
   return new Map([...nodes].filter(([, { invitation }]) => invitation === undefined));
 }
@@ -35,8 +40,8 @@ export class PeerList {
   }
 
   /**
-   * Returns whether the membership has changed. A removed node stays connected until its removal is committed, so
-   * that it learns of it.
+   * Updates the transport's list, and returns whether the membership has changed. A removed node stays connected until
+   * its removal is committed, so that it learns of it.
    */
   follow({ membership, committedMembership }: RaftPlace): boolean {
     if (membership === this.#last?.membership && committedMembership === this.#last.committed) return false;

@@ -15,11 +15,15 @@ export interface NodeState {
   readonly role: RaftStatus['role'];
   readonly term: number;
   readonly leader: NodeId | null;
-  /** Whether this node has passed a read barrier since its start. Before that it may lack committed entries. */
+  /**
+   * Whether this node has passed a read barrier since its start. Before that it may lack committed entries, and its
+   * "not found" could be wrong, so it serves no reads.
+   */
   readonly caughtUp: boolean;
   /**
    * Whether this node serves the state that it had when it stopped, because it has found no leader since its start.
-   * Machines must be able to boot without a quorum.
+   * Machines must be able to boot without a quorum. The setting `last_state_after` says how long the node looks for a
+   * leader first.
    */
   readonly showsLastState: boolean;
   /** Whether this node knows that it was removed from its cluster. It still listens, so that it can be added again. */
@@ -28,8 +32,8 @@ export interface NodeState {
   readonly refusal: string | null;
   /** Why this empty node has no cluster yet, and what to do. null: it has one, or waits to be added. */
   readonly waitsFor: string | null;
-  /** Why the disk has no room for the entries of the leader. null: it has room. */
-  readonly lackOfRoom: string | null;
+  /** Why the disk has no free space for the entries of the leader. null: it has free space. */
+  readonly lackOfSpace: string | null;
   /** Why this node takes no part in the cluster any more. null: it takes part. */
   readonly quarantine: string | null;
 }
@@ -71,7 +75,7 @@ export class StateTracker {
       isRemoved: false,
       refusal: null,
       waitsFor: null,
-      lackOfRoom: null,
+      lackOfSpace: null,
       quarantine: null,
     };
   }
@@ -110,12 +114,12 @@ export class StateTracker {
   }
 
   /** Called after each turn of the loop. */
-  update(place: RaftPlace, lackOfRoom: string | null): void {
-    const { role, term, leader } = place;
+  update(position: RaftPlace, lackOfSpace: string | null): void {
+    const { role, term, leader } = position;
     const refusal = leader === null ? (this.#refusal?.reason ?? null) : null;
-    const isRemoved = refusal !== null || this.#removal.isIn(place);
+    const isRemoved = refusal !== null || this.#removal.isRemoved(position);
     const caughtUp = this.#current.caughtUp && !isRemoved;
-    this.#change({ role, term, leader, isRemoved, refusal, lackOfRoom, caughtUp });
+    this.#change({ role, term, leader, isRemoved, refusal, lackOfSpace, caughtUp });
   }
 
   /** See {@link Removal.learn}. */
@@ -155,11 +159,11 @@ export class StateTracker {
 
   #log(next: NodeState, last: NodeState): void {
     const { role, term, leader, caughtUp } = next;
-    const level = next.lackOfRoom !== null && last.lackOfRoom === null ? 'warn' : 'info';
+    const level = next.lackOfSpace !== null && last.lackOfSpace === null ? 'warn' : 'info';
     this.#options.logger[level]({ role, term, leader, caughtUp }, describeChange(last, next));
   }
 
-  /** This node can't know what it lacks until a read barrier has succeeded. */
+  /** Repeats read barriers until one succeeds. Only then does this node know that it lacks no committed entry. */
   async #catchUp(): Promise<void> {
     while (!this.#stopped && !this.#current.caughtUp) {
       const refusal = this.#refusal;
@@ -180,8 +184,8 @@ function changesAny(state: NodeState, change: Partial<NodeState>): boolean {
 function describeChange(last: NodeState, next: NodeState): string {
   if (next.quarantine !== null) return 'takes no part in the cluster any more';
   if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node has a cluster now';
-  if (next.lackOfRoom !== null && last.lackOfRoom === null) return `falls behind: ${next.lackOfRoom}`;
-  if (next.lackOfRoom === null && last.lackOfRoom !== null) return 'the disk has room again';
+  if (next.lackOfSpace !== null && last.lackOfSpace === null) return `falls behind: ${next.lackOfSpace}`;
+  if (next.lackOfSpace === null && last.lackOfSpace !== null) return 'the disk has room again';
   if (next.refusal !== null && next.refusal !== last.refusal)
     return 'serves nothing until the cluster admits it';
   if (last.isRemoved !== next.isRemoved)
@@ -209,17 +213,18 @@ export function removalMessage(node: NodeId, isLeftBehind = false): string {
  * Finds out whether this node was removed from its cluster. Its own log can't tell: it may lack the entry that removed
  * the node, and a new node reads old memberships without itself. So a member must have refused this node, by a
  * committed membership that is not older than the one that this node knows. A leader that sends messages has added the
- * node again. Silence never means a removal: the node may be behind a partition.
+ * node again. A lack of messages never means a removal: the node may be behind a partition.
  *
  * A node that a restore has left behind counts as removed, too. Its data would never be current again.
  */
 export class Removal {
+  /** The latest committed membership by which a member has refused this node. */
   #without: LogId = ZERO_LOG_ID;
   /** The members at whose addresses another cluster has answered, since this node last had a leader. */
   readonly #foreign = new Set<NodeId>();
   #isLeftBehind = false;
 
-  /** Whether another cluster answers at the addresses of most voters, as of the last `isIn`. */
+  /** Whether another cluster answers at the addresses of most voters, as of the last `isRemoved`. */
   get isLeftBehind(): boolean {
     return this.#isLeftBehind;
   }
@@ -233,7 +238,8 @@ export class Removal {
     if (compareLogId(without, this.#without) > 0) this.#without = without;
   }
 
-  isIn({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
+  /** Whether this node counts as removed, given its current leader and committed membership. */
+  isRemoved({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
     if (leader !== null && this.#foreign.size > 0) this.#foreign.clear();
     const areForeign = (voters: readonly NodeId[]) =>
       2 * voters.filter((voter) => this.#foreign.has(voter)).length > voters.length;

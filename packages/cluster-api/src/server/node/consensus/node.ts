@@ -54,13 +54,15 @@ export interface NodeOptions {
   readonly disk: DiskAccess;
 }
 
-/** A long backlog takes several turns, so that the thread can do its other work in between. */
+/** Time limit of a turn. A long backlog takes several, so that the thread can do its other work in between. */
 const MAX_TURN_MS = 20;
 
 /**
  * The consensus loop. Ticks, messages, proposals and reads go into one `Raft`. Each turn carries out what it makes
  * ready: persist, send, apply, answer, advance. Inputs that arrive while the disk syncs are handled together in the
- * next turn: that is the group commit.
+ * next turn: that is the group commit. `Driver` has the order of the steps.
+ *
+ * The core knows only ticks. A stalled process loses ticks, which delays an election but never allows a stale read.
  */
 export class Node {
   readonly contact = new QuorumContact();
@@ -123,7 +125,7 @@ export class Node {
     return this.#state.current;
   }
 
-  /** This node has everything that was committed this long ago. */
+  /** The time since the last successful read barrier began. This node has all that was committed before then. */
   get proofAgeMs(): number {
     return performance.now() - this.#provenAt;
   }
@@ -320,7 +322,7 @@ export class Node {
     this.#loop.enter(() => this.#raft.forgetLeader(peer));
   }
 
-  /** Begins to look for a write that is about to be forwarded to `state.leader`. Null while the cluster knows no tags. */
+  /** Makes a ticket for a write that goes to `state.leader`. Null: the feature level is too low for tickets. */
   watchForwarded(ticks: number): ForwardedWrite | null {
     if (this.#options.store.state.featureLevel < TAGS_LEVEL) return null;
     return this.#proposals.watchForwarded(term(this.state.term), this.#tick + ticks);
@@ -431,8 +433,8 @@ export class Node {
       this.#raft.tick();
       if (this.#firstElection.isDue(this.#raft.place())) this.#raft.campaign();
       // While a large entry is being applied, calls wait for this node and not for a quorum. They don't expire,
-      // unless that entry waits for room on the disk.
-      if (!this.#driver.isApplyingLarge || this.#driver.lackOfRoom !== null) {
+      // unless that entry waits for free space on the disk.
+      if (!this.#driver.isApplyingLarge || this.#driver.lackOfSpace !== null) {
         this.#proposals.expire(this.#tick);
         this.#barriers.tick(this.#tick);
       }
@@ -454,9 +456,9 @@ export class Node {
 
   /** Reports what the last turn has changed. */
   #observe(): void {
-    const place = this.#raft.place();
-    if (this.#peers.follow(place)) for (const listener of this.#membershipListeners) listener();
-    this.#state.update(place, this.#driver.lackOfRoom);
+    const position = this.#raft.place();
+    if (this.#peers.follow(position)) for (const listener of this.#membershipListeners) listener();
+    this.#state.update(position, this.#driver.lackOfSpace);
     if (this.#watches.size > 0) this.#watches.check(this.#raft.status(), this.#tick);
   }
 

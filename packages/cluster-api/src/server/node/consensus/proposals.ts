@@ -78,7 +78,7 @@ export class Proposals {
     if (entry.term > this.#appliedTerm) this.#beginTerm(entry.term);
   }
 
-  /** Terms never decrease along the log, so no entry of an earlier term can follow. */
+  /** Refuses the open writes of earlier terms. Terms never decrease along the log, so their entries can't follow. */
   #beginTerm(term: Term): void {
     this.#appliedTerm = term;
     this.#forwarded.endBefore(term, superseded());
@@ -148,7 +148,7 @@ function done(entry: Entry, result: WriteResult, membership: Membership): CallOu
   return { type: 'done', logId: { term, leader, index }, result, membership };
 }
 
-/** Another term's entry was committed in its place, so the call definitely has no effect. */
+/** Another term's entry was committed at the call's index, so the call definitely has no effect. */
 function superseded(): CallOutcome {
   return { type: 'refused', error: { type: 'forwardToLeader', leader: null } };
 }
@@ -170,7 +170,7 @@ export function refusalOf(
     case 'learnerBehind':
       return { type: 'unreachable', message: `node ${result.node} does not catch up with the log` };
     case 'votersSilent':
-      return { type: 'unreachable', message: silentVoters(result.nodes) };
+      return { type: 'unreachable', message: describeUnresponsiveVoters(result.nodes) };
     case 'overloaded':
     case 'inProgress':
     case 'emptyMembership':
@@ -183,7 +183,7 @@ export function refusalOf(
 }
 
 /** The message for a new set of voters that needs nodes which don't answer. */
-function silentVoters(nodes: readonly NodeId[]): string {
+function describeUnresponsiveVoters(nodes: readonly NodeId[]): string {
   const [verb, them] = nodes.length === 1 ? ['does', 'it'] : ['do', 'them'];
   const names = nodes.map((node) => `node ${node}`).join(', ');
   return `${names} ${verb} not answer the leader, and the new voters have no majority without ${them}: start ${them} first, or choose other voters`;

@@ -5,25 +5,25 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { supportedLevels } from '../../peers/handshake/peer-identity.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { droppedLogLines } from '../../process/vitals.ts';
-import type { DiskRoom } from '../disk/disk-reserve.ts';
+import type { DiskSpace } from '../disk/disk-reserve.ts';
 import { MetricRegistry } from '../metrics/metric-registry.ts';
 import { faultTolerance, invitedNodes, linksOf } from './members.ts';
 import type { Node } from './node.ts';
 
-export interface Sampled {
+export interface SampleSources {
   readonly node: Node;
   readonly store: Store;
   readonly transport: Pick<PeerTransport, 'linkedPeer'>;
   readonly config: NodeConfig;
-  readonly disk: DiskRoom;
+  readonly disk: DiskSpace;
 }
 
-/** Reads the current values for the metrics of a node. */
-export function takeSample(sampled: Sampled): MetricRegistry {
+/** Reads the gauges of a node, at each scrape. The metrics that events update are in `ConsensusMetrics`. */
+export function takeSample(sources: SampleSources): MetricRegistry {
   const sample = new MetricRegistry();
-  for (const [name, help, value] of [...nodeGauges(sampled), ...storageGauges(sampled)])
+  for (const [name, help, value] of [...nodeGauges(sources), ...storageGauges(sources)])
     sample.gauge(name, help).set(Number(value));
-  samplePeers(sample, sampled);
+  samplePeers(sample, sources);
   const help = 'Log lines that were dropped because standard output did not accept them.';
   sample.counter('metad_log_lines_dropped_total', help).inc(droppedLogLines());
   return sample;
@@ -31,7 +31,7 @@ export function takeSample(sampled: Sampled): MetricRegistry {
 
 type Reading = readonly [name: string, help: string, value: number | boolean];
 
-function nodeGauges({ node, store, transport, config }: Sampled): Reading[] {
+function nodeGauges({ node, store, transport, config }: SampleSources): Reading[] {
   const status = node.status();
   const links = linksOf(status, transport);
   const { configs, nodes } = status.membership.membership;
@@ -82,7 +82,7 @@ function nodeGauges({ node, store, transport, config }: Sampled): Reading[] {
   ];
 }
 
-function storageGauges({ store, config, disk }: Sampled): Reading[] {
+function storageGauges({ store, config, disk }: SampleSources): Reading[] {
   const { entries, bytes } = store.log.size();
   return [
     ['metad_raft_log_entries', 'Entries in the log.', entries],
@@ -114,7 +114,7 @@ function storageGauges({ store, config, disk }: Sampled): Reading[] {
   ];
 }
 
-function samplePeers(sample: MetricRegistry, { node, transport }: Sampled): void {
+function samplePeers(sample: MetricRegistry, { node, transport }: SampleSources): void {
   const status = node.status();
   const gauge = (name: string, help: string) => sample.gauge(name, help, ['peer']);
   const link = gauge('metad_peer_link', '1 while this node is connected with that member, else 0.');

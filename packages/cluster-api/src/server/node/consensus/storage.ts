@@ -93,6 +93,7 @@ export class Storage {
     return this.#note(started, await this.#disk.spendReserveLater(() => state.applyLarge(entry)));
   }
 
+  /** Records the time of an applied batch, and passes the batch to the listeners. */
   #note(started: number, { batch, results }: AppliedEntries): readonly WriteResult[] {
     if (results.length === 0) return results;
     this.#metrics.applySeconds.observe((performance.now() - started) / 1000);

@@ -2,17 +2,17 @@ import { statfsSync } from 'node:fs';
 import { type FileRoom, type Store, unlessFull } from '@metad/kv-store';
 import { HeldRoom } from './reserve-file.ts';
 
-/** The room on a node's disk when it was last checked. */
-export interface DiskRoom {
-  /** Free on the disk, including the room that `HeldRoom` occupies. */
+/** The free space on a node's disk when it was last checked. */
+export interface DiskSpace {
+  /** Free on the disk, including the space that the reserve file occupies. */
   readonly freeBytes: number;
-  /** Room that must stay free. */
+  /** The size of the reserve: space that must stay free. */
   readonly reserveBytes: number;
   /** How many bytes of writes fit without touching the reserve. */
   readonly writableBytes: number;
-  /** Whether there is hardly any room for writes. Large writes are refused, or all. */
+  /** Whether there is hardly any free space for writes. Large writes are refused, or all. */
   readonly isShort: boolean;
-  /** Room for snapshots and backups. They are deleted soon, so they may use half of the reserve. */
+  /** Space for snapshots and backups. They are deleted soon, so they may use half of the reserve. */
   readonly spareBytes: number;
   /** Whether to delete data that can be created again: snapshots, old log entries, and long write-ahead logs. */
   readonly isTight: boolean;
@@ -29,29 +29,29 @@ export interface DiskReserveOptions {
   readonly store: { readonly log: Database; readonly state: Database };
 }
 
-/** Always left free, for other files that the node writes. */
-const UNHELD_BYTES = 4 * 1024 ** 2;
+/** The reserve file never takes these last bytes. They are for other files that the node writes. */
+const LEFT_FREE_BYTES = 4 * 1024 ** 2;
 
 /**
- * The room on a node's disk that data must leave free. It is needed for deletions, for a restart, and for the writes
- * in progress when the limit is reached. A file holds half of it, because other programs may fill the disk within a
- * moment.
+ * Measures the free space of a node's disk, and keeps its reserve: the space that data must leave free. The reserve is
+ * needed for deletions, for a restart, and for the writes in progress when the limit is reached. A file occupies half
+ * of it, because other programs may fill the disk within a moment.
  */
 export class DiskReserve {
   readonly #options: DiskReserveOptions;
-  readonly #held: HeldRoom;
-  #room: DiskRoom;
+  readonly #file: HeldRoom;
+  #space: DiskSpace;
   /** Bytes that can be written before the disk must be checked again. */
-  #unseenBytes = 0;
+  #uncheckedBytes = 0;
 
   constructor(options: DiskReserveOptions) {
     this.#options = options;
-    this.#held = new HeldRoom(options.dataDir);
-    this.#room = this.check();
+    this.#file = new HeldRoom(options.dataDir);
+    this.#space = this.check();
   }
 
-  get room(): DiskRoom {
-    return this.#room;
+  get room(): DiskSpace {
+    return this.#space;
   }
 
   /**
@@ -59,59 +59,60 @@ export class DiskReserve {
    * did.
    */
   expect(bytes: number): boolean {
-    this.#unseenBytes -= bytes;
-    if (this.#unseenBytes >= 0) return false;
+    this.#uncheckedBytes -= bytes;
+    if (this.#uncheckedBytes >= 0) return false;
     this.check();
     return true;
   }
 
   /** See {@link HeldRoom.spendOn}. */
   spendOn<T>(action: () => T): T {
-    return this.#held.spendOn(action);
+    return this.#file.spendOn(action);
   }
 
   spendOnLater<T>(action: () => Promise<T>): Promise<T> {
-    return this.#held.spendOnLater(action);
+    return this.#file.spendOnLater(action);
   }
 
-  /** Enlarges the file that holds room, if it is too small, and checks the disk. */
-  tend(): DiskRoom {
+  /** Enlarges the reserve file if it is too small, and checks the disk. */
+  maintain(): DiskSpace {
     const { log, state } = this.#options.store;
     const { freeBytes, reserveBytes } = this.check();
-    const unheld = freeBytes - this.#held.bytes;
+    const outsideFile = freeBytes - this.#file.bytes;
     const owed = log.room.owedBytes + state.room.owedBytes;
-    if (unheld < owed && owed > UNHELD_BYTES) {
-      // A long write-ahead log that can't be moved into its file would keep growing.
+    if (outsideFile < owed && owed > LEFT_FREE_BYTES) {
+      // Checkpoint with the help of the reserve. A long write-ahead log that can't be checkpointed would keep growing.
       for (const database of [log, state])
         unlessFull(() => this.spendOn(() => database.moveLog()), undefined);
     }
-    this.#held.grow(Math.min(Math.floor(reserveBytes / 2), freeBytes - owed - UNHELD_BYTES));
+    this.#file.grow(Math.min(Math.floor(reserveBytes / 2), freeBytes - owed - LEFT_FREE_BYTES));
     return this.check();
   }
 
   /** Checks the disk now. */
-  check(): DiskRoom {
+  check(): DiskSpace {
     const { dataDir, maxBytes, store } = this.#options;
     const { blocks, bavail, bsize } = statfsSync(dataDir);
-    this.#room = judge({
-      freeBytes: bavail * bsize + this.#held.bytes,
+    this.#space = evaluateSpace({
+      freeBytes: bavail * bsize + this.#file.bytes,
       reserveBytes: Math.min(maxBytes, Math.floor((blocks * bsize) / 4)),
       log: store.log.room,
       state: store.state.room,
     });
-    this.#unseenBytes = this.#room.writableBytes / 4;
-    return this.#room;
+    this.#uncheckedBytes = this.#space.writableBytes / 4;
+    return this.#space;
   }
 }
 
-export interface FoundRoom {
+export interface MeasuredSpace {
   readonly freeBytes: number;
   readonly reserveBytes: number;
   readonly log: FileRoom;
   readonly state: FileRoom;
 }
 
-export function judge({ freeBytes, reserveBytes, log, state }: FoundRoom): DiskRoom {
+/** Calculates from the measured space how much may still be written, and how urgent the lack of space is. */
+export function evaluateSpace({ freeBytes, reserveBytes, log, state }: MeasuredSpace): DiskSpace {
   const left = freeBytes - log.owedBytes - state.owedBytes;
   const reusable = [log.reusableBytes, state.reusableBytes] as const;
   // A margin for writes in progress on other nodes.
@@ -129,9 +130,9 @@ export function judge({ freeBytes, reserveBytes, log, state }: FoundRoom): DiskR
 }
 
 /**
- * Returns how many bytes of writes fit into `bytes` of free room. Each write goes into both database files and both
- * write-ahead logs. A file uses its own reusable room first. The files never shrink, so deletions create only
- * reusable room.
+ * Returns how many bytes of writes fit into `bytes` of free space. Each write goes into both database files and both
+ * write-ahead logs. A file uses its own reusable space first. The files never shrink, so deletions create only
+ * reusable space.
  */
 function capacity(bytes: number, reusable: readonly [number, number]): number {
   const [less, more] = [Math.min(...reusable), Math.max(...reusable)];

@@ -1,10 +1,10 @@
 import type { Membership, NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
-import type { DiskReserve, DiskRoom } from './disk-reserve.ts';
+import type { DiskReserve, DiskSpace } from './disk-reserve.ts';
 
 export interface DiskWatchOptions {
   readonly self: NodeId;
-  readonly reserve: Pick<DiskReserve, 'room' | 'expect' | 'tend' | 'spendOn' | 'spendOnLater'>;
+  readonly reserve: Pick<DiskReserve, 'room' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'>;
   readonly reports: DiskReports;
   /** Tells every peer how many bytes of writes fit on this node's disk. May be lost. */
   readonly send: (writableBytes: number) => void;
@@ -15,20 +15,20 @@ export interface DiskWatchOptions {
   readonly logger: Logger;
 }
 
-const LOOK_INTERVAL_MS = 250;
-/** Reports are repeated after this many looks, because they may be lost, and nodes come back. */
-const REPORT_LOOKS = 4;
+const CHECK_INTERVAL_MS = 250;
+/** Reports are repeated after this many checks, because they may be lost, and nodes come back. */
+const REPORT_CHECKS = 4;
 
 /**
  * Watches this node's disk: keeps the reserve, tells the other nodes how much fits, and logs when the disk is nearly
- * full. While a majority has room, a node without room gives up the leadership and falls behind. It catches up once
- * it has room.
+ * full. While a majority has free space, a node with a full disk gives up the leadership and falls behind. It catches
+ * up once it has space again. If no quorum has free space, the leader refuses writes, but not deletions.
  */
 export class DiskWatch implements DiskAccess {
   readonly reports: DiskReports;
   readonly #options: DiskWatchOptions;
   #ticker: NodeJS.Timeout | null = null;
-  #looks = 0;
+  #checks = 0;
   #isLoggedShort = false;
   #isHandingOver = false;
 
@@ -38,8 +38,8 @@ export class DiskWatch implements DiskAccess {
   }
 
   start(): void {
-    this.#reportRoom();
-    this.#ticker = setInterval(() => this.#look(), LOOK_INTERVAL_MS);
+    this.#reportSpace();
+    this.#ticker = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
   }
 
   stop(): void {
@@ -53,7 +53,7 @@ export class DiskWatch implements DiskAccess {
    */
   admits(bytes: number): boolean {
     const { reserve, reports } = this.#options;
-    if (reserve.expect(bytes) && reserve.room.isTight) this.#reportRoom();
+    if (reserve.expect(bytes) && reserve.room.isTight) this.#reportSpace();
     return !reserve.room.isUsedUp || reports.neededAndShort().length > 0;
   }
 
@@ -65,38 +65,41 @@ export class DiskWatch implements DiskAccess {
     return this.#options.reserve.spendOnLater(action);
   }
 
-  #look(): void {
+  #check(): void {
     const { reserve, onFault } = this.#options;
     try {
-      const room = reserve.tend();
-      this.#looks += 1;
-      if (room.isTight || this.#looks % REPORT_LOOKS === 0) this.#reportRoom();
-      this.#log(room);
-      if (room.isShort && !this.#isHandingOver) void this.#giveUpLead(room);
+      const space = reserve.maintain();
+      this.#checks += 1;
+      if (space.isTight || this.#checks % REPORT_CHECKS === 0) this.#reportSpace();
+      this.#log(space);
+      if (space.isShort && !this.#isHandingOver) void this.#giveUpLead(space);
     } catch (error) {
       onFault(error);
     }
   }
 
-  #reportRoom(): void {
+  #reportSpace(): void {
     const { self, reserve, reports, send } = this.#options;
     reports.note(self, reserve.room.writableBytes);
     send(reserve.room.writableBytes);
   }
 
-  /** Transfers the leadership only to a node with much more room. Between equal disks it would move in circles. */
-  async #giveUpLead({ writableBytes, reserveBytes }: DiskRoom): Promise<void> {
+  /** Transfers the leadership, but only to a much emptier disk. Between equal disks it would move in circles. */
+  async #giveUpLead({ writableBytes, reserveBytes }: DiskSpace): Promise<void> {
     const { reports, handOver } = this.#options;
     const leastBytes = reserveBytes / 8 + 2 * writableBytes;
-    const successor = reports.neededAndShort().length === 0 ? reports.roomiest(leastBytes) : null;
+    const successor = reports.neededAndShort().length === 0 ? reports.voterWithMostSpace(leastBytes) : null;
     if (successor === null) return;
     this.#isHandingOver = true;
     await handOver(successor);
     this.#isHandingOver = false;
   }
 
-  /** Logs once, even if the free room varies around the limit. */
-  #log({ isShort, isTight, freeBytes, reserveBytes }: DiskRoom): void {
+  /**
+   * Logs when the disk becomes nearly full, and when it recovers: once each, even if the free space varies around the
+   * limit.
+   */
+  #log({ isShort, isTight, freeBytes, reserveBytes }: DiskSpace): void {
     const { logger } = this.#options;
     if (isShort && !this.#isLoggedShort) {
       this.#isLoggedShort = true;
@@ -117,7 +120,7 @@ export interface DiskReportsOptions {
 
 /**
  * How many bytes of writes fit on each node's disk, as last reported. A node that has reported nothing counts as
- * having room.
+ * having free space.
  */
 export class DiskReports {
   readonly #options: DiskReportsOptions;
@@ -139,23 +142,23 @@ export class DiskReports {
   }
 
   /**
-   * Returns the voters without room for `bytes`, if a quorum needs one of them. Returns an empty list if the voters
-   * that have room and are connected form a majority.
+   * Returns the voters without space for `bytes`, if a quorum needs one of them. Returns an empty list if the voters
+   * that have space and are connected form a majority.
    */
   neededAndShort(bytes = 0): readonly NodeId[] {
     if (this.#least > bytes) return NOBODY;
     const { configs } = this.#options.membership();
-    const fits = (id: NodeId) => this.#fits(id, bytes) && this.#isInReach(id);
+    const fits = (id: NodeId) => this.#fits(id, bytes) && this.#isConnected(id);
     if (configs.every((config) => 2 * config.filter(fits).length > config.length)) return NOBODY;
     const short = [...new Set(configs.flat())].filter((id) => !this.#fits(id, bytes));
     return short.sort((a, b) => a - b);
   }
 
-  /** Returns the connected voter with the most room, or null if none has reported more than `leastBytes`. */
-  roomiest(leastBytes: number): NodeId | null {
+  /** Returns the connected voter with the most free space, or null if none has reported more than `leastBytes`. */
+  voterWithMostSpace(leastBytes: number): NodeId | null {
     const { configs } = this.#options.membership();
     const writable = (id: NodeId) => this.#writable.get(id) ?? 0;
-    const fit = (configs.at(-1) ?? []).filter((id) => writable(id) > leastBytes && this.#isInReach(id));
+    const fit = (configs.at(-1) ?? []).filter((id) => writable(id) > leastBytes && this.#isConnected(id));
     return fit.sort((a, b) => writable(b) - writable(a))[0] ?? null;
   }
 
@@ -163,7 +166,7 @@ export class DiskReports {
     return (this.#writable.get(id) ?? Number.POSITIVE_INFINITY) > bytes;
   }
 
-  #isInReach(id: NodeId): boolean {
+  #isConnected(id: NodeId): boolean {
     const { self, isLinked } = this.#options;
     return id === self || isLinked(id);
   }

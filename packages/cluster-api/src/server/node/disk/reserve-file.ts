@@ -20,7 +20,7 @@ const KIB = 1024;
 const MAX_TAKEN_BYTES = 1024 * KIB;
 const FIRST_GIVEN_BYTES = 256 * KIB;
 /**
- * Free room that SQLite needs to open a database. It maps a file into memory, and without room the process would
+ * Free space that SQLite needs to open a database. It maps a file into memory, and on a full disk the process would
  * crash.
  */
 const START_BYTES = 1024 * KIB;
@@ -28,8 +28,8 @@ const START_BYTES = 1024 * KIB;
 const RETRY_MS = 500;
 
 /**
- * A file that occupies room on a node's disk, so that no other program can use it. The file is shortened only for a
- * write of the node that needs room, and in small steps, because another program may take every free byte.
+ * A file that occupies space on a node's disk, so that no other program can use it. The file is shortened only for a
+ * write of the node that needs free space, and in small steps, because another program may take every free byte.
  */
 export class HeldRoom {
   readonly #dataDir: string;
@@ -45,7 +45,7 @@ export class HeldRoom {
     return statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0;
   }
 
-  /** Enlarges the file by a small step, up to `maxBytes`, if the disk has room. */
+  /** Enlarges the file by a small step, up to `maxBytes`, if the disk has free space. */
   grow(maxBytes: number): void {
     const { bytes } = this;
     const missing = Math.min(maxBytes - bytes, MAX_TAKEN_BYTES);
@@ -53,7 +53,7 @@ export class HeldRoom {
   }
 
   /**
-   * Runs a write. If the disk is full, shortens the file and tries again, until the write succeeds or no room is
+   * Runs a write. If the disk is full, shortens the file and tries again, until the write succeeds or no free space is
    * left. `action` must have no effect when it fails.
    */
   spendOn<T>(action: () => T): T {
@@ -78,8 +78,8 @@ export class HeldRoom {
   }
 
   /**
-   * Like `spendOn`, for the start of the node. If the room does not suffice, it waits for room until `signal` is
-   * aborted.
+   * Like `spendOn`, for the start of the node. If the reserve does not suffice, it waits for free space until `signal`
+   * is aborted.
    */
   async waitFor<T>(action: () => T, { logger, signal }: { logger: Logger; signal: AbortSignal }): Promise<T> {
     for (let isLogged = false; ; isLogged = true) {
@@ -100,13 +100,13 @@ export class HeldRoom {
     if (bytes === 0) return false;
     this.#change('r+', (handle) => {
       ftruncateSync(handle, Math.max(bytes - wanted, 0));
-      // Some file systems free the room only after a sync.
+      // Some file systems free the space only after a sync.
       fsyncSync(handle);
     });
     return true;
   }
 
-  /** Throws a StoreError `full` if there is not enough room for a start. */
+  /** Frees the space that a start needs. Throws a StoreError `full` if that is not possible. */
   #clearStart(): void {
     const isFree = () => {
       const { bavail, bsize } = statfsSync(this.#dataDir);
@@ -117,7 +117,7 @@ export class HeldRoom {
     if (!isFree()) throw new StoreError('full', `${this.#dataDir}: the disk is full; make room on it`);
   }
 
-  /** Writes random bytes: a file system that compresses would store zeros in almost no room. */
+  /** Writes random bytes: a file system that compresses would store zeros in almost no space. */
   #lengthen(from: number, bytes: number): void {
     this.#change(from === 0 ? 'w' : 'r+', (handle) => writeSync(handle, randomBytes(bytes), 0, bytes, from));
   }

@@ -11,7 +11,10 @@ export interface SyncProbeOptions {
 }
 
 const INTERVAL_MS = 1_000;
-/** It counts intervals instead of reading a clock, so a pause of the whole process raises no alarm. */
+/**
+ * An fsync counts as hanging after this many intervals. The probe counts them instead of reading a clock, so a pause of
+ * the whole process raises no alarm.
+ */
 const HANGING_INTERVALS = 4;
 
 /** Syncs the log while nothing is written. Otherwise only the next write would show that the disk hangs. */
@@ -33,7 +36,7 @@ export class SyncProbe {
   }
 
   start(): void {
-    this.#ticker = setInterval(() => this.#look(), INTERVAL_MS);
+    this.#ticker = setInterval(() => this.#check(), INTERVAL_MS);
   }
 
   stop(): void {
@@ -41,7 +44,7 @@ export class SyncProbe {
     this.#ticker = null;
   }
 
-  #look(): void {
+  #check(): void {
     const index = this.#options.lastIndex();
     if (this.#intervals !== null) {
       this.#intervals += 1;
@@ -50,7 +53,10 @@ export class SyncProbe {
     this.#lastIndex = index;
   }
 
-  /** The handle is its own, so the log's handle still gets each error. SQLite has no lock on this file. */
+  /**
+   * Syncs the log's write-ahead file through a separate handle, so that the log's own handle still gets each error.
+   * SQLite has no lock on this file, so closing the handle releases none.
+   */
   async #probe(): Promise<void> {
     this.#intervals = 0;
     try {

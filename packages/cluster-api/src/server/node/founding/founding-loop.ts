@@ -3,14 +3,14 @@ import type { FoundingProposal, NodeIdentity } from '@metad/kv-store';
 import type { NodeId } from '@metad/raft-core';
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
 import type { IdentifyOutcome } from '../../peers/transport.ts';
-import { Founding, type Sight } from './founding.ts';
+import { Founding, type MemberProbe } from './founding.ts';
 
 const IDENTIFY_TIMEOUT_MS = 2_000;
-/** Pause between two looks at the members. Each look without news adds this much, up to the maximum. */
+/** Pause between two rounds of probing the members. Each round without news adds this much, up to the maximum. */
 const PAUSE_MS = 25;
 const MAX_PAUSE_MS = 1_000;
 /** Missing members are reported only after this time, because all members may be starting at the same moment. */
-const SILENT_START_MS = 2_000;
+const QUIET_START_MS = 2_000;
 
 export interface FoundingLoopOptions {
   readonly identity: NodeIdentity;
@@ -38,7 +38,7 @@ export class FoundingLoop {
   readonly #founding: Founding;
   readonly #abort = new AbortController();
   #reason: string | null = null;
-  #looksWithoutNews = 0;
+  #roundsWithoutNews = 0;
 
   constructor(options: FoundingLoopOptions) {
     const { identity, members, isAllowed, newClusterId } = options;
@@ -62,7 +62,7 @@ export class FoundingLoop {
 
   /** See {@link Founding.allow}. */
   allow(without: readonly NodeId[]): string | null {
-    this.#looksWithoutNews = 0;
+    this.#roundsWithoutNews = 0;
     return this.#founding.allow(without);
   }
 
@@ -70,21 +70,21 @@ export class FoundingLoop {
     const { isEmpty, onWait } = this.#options;
     const began = performance.now();
     while (isEmpty()) {
-      const sights = await this.#look();
+      const probes = await this.#probe();
       if (this.#abort.signal.aborted) return;
       // A member may have added this node meanwhile.
       if (!isEmpty()) break;
-      const reason = this.#takeStep(sights);
+      const reason = this.#takeStep(probes);
       if (reason === null) continue;
-      if (performance.now() - began > SILENT_START_MS) onWait(reason);
+      if (performance.now() - began > QUIET_START_MS) onWait(reason);
       await this.#pause(reason);
     }
     onWait(null);
   }
 
   /** Carries out the next step. Returns null, or the reason why the node must wait. */
-  #takeStep(sights: ReadonlyMap<NodeId, Sight>): string | null {
-    const step = this.#founding.decide(sights);
+  #takeStep(probes: ReadonlyMap<NodeId, MemberProbe>): string | null {
+    const step = this.#founding.decide(probes);
     if (step.type === 'wait') return step.reason;
     if (step.type === 'found') {
       this.#options.found(step.proposal);
@@ -92,32 +92,32 @@ export class FoundingLoop {
     }
     this.#options.agree(step.proposal);
     this.#founding.agreed(step.proposal);
-    this.#looksWithoutNews = 0;
+    this.#roundsWithoutNews = 0;
     return null;
   }
 
-  async #look(): Promise<ReadonlyMap<NodeId, Sight>> {
+  async #probe(): Promise<ReadonlyMap<NodeId, MemberProbe>> {
     const { members, identity, identify } = this.#options;
     const others = [...members].filter(([node]) => node !== identity.node);
-    const look = async ([node, addr]: readonly [NodeId, string]) =>
-      [node, sightOf(await identify(addr, IDENTIFY_TIMEOUT_MS))] as const;
-    return new Map(await Promise.all(others.map(look)));
+    const probe = async ([node, addr]: readonly [NodeId, string]) =>
+      [node, probeOf(await identify(addr, IDENTIFY_TIMEOUT_MS))] as const;
+    return new Map(await Promise.all(others.map(probe)));
   }
 
   /** Ends early if the loop is stopped. */
   async #pause(reason: string): Promise<void> {
-    this.#looksWithoutNews = reason === this.#reason ? this.#looksWithoutNews + 1 : 1;
+    this.#roundsWithoutNews = reason === this.#reason ? this.#roundsWithoutNews + 1 : 1;
     this.#reason = reason;
     const { signal } = this.#abort;
-    const pauseMs = Math.min(MAX_PAUSE_MS, PAUSE_MS * this.#looksWithoutNews);
+    const pauseMs = Math.min(MAX_PAUSE_MS, PAUSE_MS * this.#roundsWithoutNews);
     await setTimeout(pauseMs, undefined, { signal }).catch((error: unknown) => {
       if (!signal.aborted) throw error;
     });
   }
 }
 
-function sightOf(outcome: IdentifyOutcome): Sight {
-  if (outcome.type === 'failed') return { type: 'silent', reason: outcome.reason };
+function probeOf(outcome: IdentifyOutcome): MemberProbe {
+  if (outcome.type === 'failed') return { type: 'unreachable', reason: outcome.reason };
   const { node, instance, cluster, founding = null } = outcome.identity;
   return { type: 'answered', node, instance, cluster, founding };
 }

@@ -2,9 +2,9 @@ import type { FoundingProposal } from '@metad/kv-store';
 import { type Membership, majority, type NodeId, type NodeRecord } from '@metad/raft-core';
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
 
-/** The result of the last look at another member. */
-export type Sight =
-  | { readonly type: 'silent'; readonly reason: string }
+/** The result of asking another founding member for its identity. */
+export type MemberProbe =
+  | { readonly type: 'unreachable'; readonly reason: string }
   | {
       readonly type: 'answered';
       readonly node: NodeId;
@@ -23,13 +23,16 @@ export type FoundingStep =
   | { readonly type: 'found'; readonly proposal: FoundingProposal };
 
 /**
- * The rules by which empty nodes found a cluster. The member with the lowest id makes a proposal once it has seen
- * that all others are empty. The others agree. The lowest member founds the cluster once it has seen that all have
- * agreed. The others follow when they see a member with that cluster.
+ * The rules by which empty nodes found (bootstrap) a cluster. They agree on a cluster id and a membership before any of
+ * them writes an entry. The member with the lowest id makes a proposal once it has seen that all others are empty and
+ * have the same list of members. The others save the proposal, then show that they agree. The lowest member founds the
+ * cluster once it has seen that all have agreed. The others follow when they see a member with that cluster.
  *
- * At most one cluster gets a majority of its members (DESIGN.md explains why), and none is founded while a member
- * belongs to another cluster. This class has no clock and does no I/O. The caller looks at the members repeatedly and
- * carries out the steps.
+ * No cluster is founded while a member belongs to another one. An operator may leave out a minority of the list. Then a
+ * second proposal is possible, but only one cluster can work: the nodes that remain are a majority of the full list, so
+ * a cluster without them never gets a leader.
+ *
+ * This class has no clock and does no I/O. `FoundingLoop` probes the members repeatedly and carries out the steps.
  */
 export class Founding {
   readonly #node: NodeId;
@@ -89,17 +92,17 @@ export class Founding {
     this.#proposal = proposal;
   }
 
-  /** Returns the next step. `sights` contains every other member, and each was looked at after the last step. */
-  decide(sights: ReadonlyMap<NodeId, Sight>): FoundingStep {
-    return this.#followFounded(sights) ?? this.#findMismatch(sights) ?? this.#agree(sights);
+  /** Returns the next step. `probes` contains every other member, and each was probed after the last step. */
+  decide(probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep {
+    return this.#followFounded(probes) ?? this.#findMismatch(probes) ?? this.#agree(probes);
   }
 
   /** If a member has a cluster, either it has just founded this one, or there is nothing to found. */
-  #followFounded(sights: ReadonlyMap<NodeId, Sight>): FoundingStep | null {
-    for (const [node, sight] of sights) {
-      if (sight.type !== 'answered' || sight.cluster === null) continue;
+  #followFounded(probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep | null {
+    for (const [node, probe] of probes) {
+      if (probe.type !== 'answered' || probe.cluster === null) continue;
       const proposal = this.#proposal;
-      if (proposal?.cluster === sight.cluster) return { type: 'found', proposal };
+      if (proposal?.cluster === probe.cluster) return { type: 'found', proposal };
       return wait(
         `node ${node} at ${this.#members.get(node)} has a cluster already, and the data directory of this node is empty. ` +
           'If it should contain data, stop this node and check whether the disk is mounted; ' +
@@ -110,22 +113,22 @@ export class Founding {
     return null;
   }
 
-  #findMismatch(sights: ReadonlyMap<NodeId, Sight>): FoundingStep | null {
-    for (const [node, sight] of sights) {
-      if (sight.type !== 'answered') continue;
+  #findMismatch(probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep | null {
+    for (const [node, probe] of probes) {
+      if (probe.type !== 'answered') continue;
       const where = `node ${node} at ${this.#members.get(node)}`;
-      if (sight.node !== node)
-        return wait(`node ${sight.node} answers for ${where}: correct --initial_cluster`);
-      if (sight.founding === null)
+      if (probe.node !== node)
+        return wait(`node ${probe.node} answers for ${where}: correct --initial_cluster`);
+      if (probe.founding === null)
         return wait(`${where} was started without --initial_cluster: restart it with this option`);
-      const [own, other] = [listText(this.#members), listText(sight.founding.members)];
+      const [own, other] = [listText(this.#members), listText(probe.founding.members)];
       if (own !== other) return wait(`${where} has another --initial_cluster: ${other} there, ${own} here`);
     }
     return null;
   }
 
-  #agree(sights: ReadonlyMap<NodeId, Sight>): FoundingStep {
-    const views = [...sights.values()].flatMap((sight) => foundingOf(sight) ?? []);
+  #agree(probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep {
+    const views = [...probes.values()].flatMap((probe) => foundingOf(probe) ?? []);
     for (const node of views.flatMap(({ without }) => without)) this.#without.add(node);
     this.#isAllowed ||= views.some(({ isAllowed }) => isAllowed);
     const nodes = [...this.#members.keys()].filter((node) => !this.#without.has(node)).sort((a, b) => a - b);
@@ -137,18 +140,18 @@ export class Founding {
     if (!nodes.includes(this.#node))
       return wait('the operator has left this node out of the new cluster: add it later');
     const [first] = nodes;
-    return first === this.#node ? this.#lead(nodes, sights) : this.#follow(first, sights);
+    return first === this.#node ? this.#lead(nodes, probes) : this.#follow(first, probes);
   }
 
   /** The steps of the lowest member: makes a proposal, waits until the others agree, and founds the cluster. */
-  #lead(nodes: readonly NodeId[], sights: ReadonlyMap<NodeId, Sight>): FoundingStep {
-    const silent = nodes.filter((node) => node !== this.#node && sights.get(node)?.type !== 'answered');
-    if (silent.length > 0) return wait(this.#describeSilent(silent, sights));
+  #lead(nodes: readonly NodeId[], probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep {
+    const unreachable = nodes.filter((node) => node !== this.#node && probes.get(node)?.type !== 'answered');
+    if (unreachable.length > 0) return wait(this.#describeUnreachable(unreachable, probes));
     if (!this.#isAllowed) return wait(NOT_ALLOWED);
     const records = new Map<NodeId, NodeRecord>(
       nodes.map((node) => [
         node,
-        { addr: this.#members.get(node) ?? '', instance: this.#instanceOf(node, sights) },
+        { addr: this.#members.get(node) ?? '', instance: this.#instanceOf(node, probes) },
       ]),
     );
     const membership: Membership = { configs: [nodes], nodes: records };
@@ -156,7 +159,7 @@ export class Founding {
     const isSame = present !== null && isSameMembership(present.membership, membership);
     const proposal = isSame ? present : { cluster: this.#newClusterId(), membership };
     const others = nodes.filter((node) => node !== this.#node);
-    const hasAgreed = (node: NodeId) => foundingOf(sights.get(node))?.proposal?.cluster === proposal.cluster;
+    const hasAgreed = (node: NodeId) => foundingOf(probes.get(node))?.proposal?.cluster === proposal.cluster;
     if (others.every(hasAgreed)) return { type: 'found', proposal };
     if (!isSame) return { type: 'agree', proposal };
     return wait(
@@ -165,12 +168,12 @@ export class Founding {
   }
 
   /** The steps of the other members: agree to the proposal of the lowest member. */
-  #follow(first: NodeId | undefined, sights: ReadonlyMap<NodeId, Sight>): FoundingStep {
-    const sight = first === undefined ? undefined : sights.get(first);
-    if (first === undefined || sight?.type !== 'answered') {
-      return wait(this.#describeSilent(first === undefined ? [] : [first], sights));
+  #follow(first: NodeId | undefined, probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep {
+    const probe = first === undefined ? undefined : probes.get(first);
+    if (first === undefined || probe?.type !== 'answered') {
+      return wait(this.#describeUnreachable(first === undefined ? [] : [first], probes));
     }
-    const proposal = sight.founding?.proposal ?? null;
+    const proposal = probe.founding?.proposal ?? null;
     if (proposal === null || proposal.membership.nodes.get(this.#node)?.instance !== this.#instance) {
       return wait(this.#isAllowed ? `waiting for node ${first} to propose the new cluster` : NOT_ALLOWED);
     }
@@ -179,21 +182,21 @@ export class Founding {
     return { type: 'agree', proposal };
   }
 
-  #describeSilent(nodes: readonly NodeId[], sights: ReadonlyMap<NodeId, Sight>): string {
-    const silent = nodes.map((node) => {
-      const sight = sights.get(node);
-      const reason = sight?.type === 'silent' ? sight.reason : 'no answer';
+  #describeUnreachable(nodes: readonly NodeId[], probes: ReadonlyMap<NodeId, MemberProbe>): string {
+    const unreachable = nodes.map((node) => {
+      const probe = probes.get(node);
+      const reason = probe?.type === 'unreachable' ? probe.reason : 'no answer';
       return `node ${node} (${reason})`;
     });
     const advice = this.#isMajority(this.#members.size - nodes.length)
       ? `. If there never was a cluster and the machine is missing, run metadctl found --without ${nodes.join(',')}`
       : '';
-    return `a new cluster waits for ${silent.join(', ')}${advice}`;
+    return `a new cluster waits for ${unreachable.join(', ')}${advice}`;
   }
 
-  #instanceOf(node: NodeId, sights: ReadonlyMap<NodeId, Sight>): string {
-    const sight = sights.get(node);
-    return sight?.type === 'answered' ? sight.instance : this.#instance;
+  #instanceOf(node: NodeId, probes: ReadonlyMap<NodeId, MemberProbe>): string {
+    const probe = probes.get(node);
+    return probe?.type === 'answered' ? probe.instance : this.#instance;
   }
 
   #isMajority(nodes: number): boolean {
@@ -205,8 +208,8 @@ const NOT_ALLOWED =
   'the data directory is empty, and other machines can reach this node. If it should contain data, stop the node and check ' +
   'whether the disk is mounted; to found a new cluster, run metadctl found, or start the node with --found';
 
-function foundingOf(sight: Sight | undefined): FoundingView | null {
-  return sight?.type === 'answered' ? sight.founding : null;
+function foundingOf(probe: MemberProbe | undefined): FoundingView | null {
+  return probe?.type === 'answered' ? probe.founding : null;
 }
 
 /** Returns the same text for equal lists, whatever their order. */

@@ -11,10 +11,16 @@ export interface AbsencesOptions {
   readonly now: () => number;
 }
 
-/** A partition looks like many deaths. So the leader removes one learner in this time, or in that learner's shorter one. */
+/**
+ * The pause after a removal, or the removed learner's limit of absence if that is shorter. A network partition looks
+ * like the failure of many learners, which must not all be removed at once.
+ */
 const REMOVAL_PAUSE_MS = 60_000;
 
-/** Knows how long each invited learner has had no link with this node. On the leader, it removes those that stay away. */
+/**
+ * Knows how long each invited learner has had no link with this node. On the leader, it removes those that stay away. A
+ * new leader counts afresh from its election, so nobody is removed for the time without a quorum.
+ */
 export class Absences {
   readonly #options: AbsencesOptions;
   /** When this node last had a link with each learner, or first knew of it. */
@@ -26,14 +32,14 @@ export class Absences {
     this.#options = options;
   }
 
-  /** Null while the learner has a link. */
+  /** Returns how long the learner has been absent. Null while it has a link. */
   lengthMs(learner: NodeId): number | null {
     const { isLinked, now } = this.#options;
     const at = now();
     return isLinked(learner) ? null : at - (this.#seenAt.get(learner) ?? at);
   }
 
-  /** Call it a few times a second. */
+  /** Updates the absences, and on the leader removes at most one learner. Call it a few times a second. */
   tick(): void {
     const { isLinked, ledTerm, remove } = this.#options;
     const [learners, now, term] = [this.#options.learners(), this.#options.now(), ledTerm()];

@@ -6,7 +6,7 @@ import type { CallOutcome, LearnerClaim } from '../../peers/wire/call.ts';
 import { refuse } from '../calls/problem.ts';
 import { invitedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
-import { judgeClaim } from './invitations.ts';
+import { decideJoin } from './invitations.ts';
 import { type Replicated, write } from './replicated.ts';
 
 export interface AdmissionsOptions {
@@ -20,8 +20,12 @@ export interface AdmissionsOptions {
 }
 
 /**
- * Adds and removes invited learners on the leader. Raft allows one change of the membership at a time, so they take turns. Each
- * is judged on a state that has the one before it.
+ * Adds and removes invited learners on the leader. Raft allows one change of the membership at a time, so the changes
+ * take turns. Each is decided on a state that has applied the one before.
+ *
+ * A join is one membership entry. Applying it counts a use of the invitation and stores the learner's rejoin record
+ * (see kv-store). That record outlasts a leave and a removal for absence, and lets the same key return while the
+ * invitation is neither expired nor revoked. An operator's removal deletes the record first.
  */
 export class Admissions {
   readonly #options: AdmissionsOptions;
@@ -31,36 +35,42 @@ export class Admissions {
     this.#options = options;
   }
 
-  admit(claim: LearnerClaim): Promise<CallOutcome> {
+  /**
+   * Adds the learner if its invitation or its rejoin record allows that. The voter that it has dialled has checked this
+   * already; the leader checks again.
+   */
+  admit(proof: LearnerClaim): Promise<CallOutcome> {
     const { node, state, requiredLevel, patienceTicks } = this.#options;
     return this.#inTurn(async () => {
       const { logId, membership } = state.membership();
-      const judgement = state.read((stored) =>
-        judgeClaim(claim, { stored, membership, now: state.now(), level: requiredLevel() }),
+      const decision = state.read((stored) =>
+        decideJoin(proof, { stored, membership, now: state.now(), level: requiredLevel() }),
       );
-      if (judgement.type === 'refused') return refuse({ type: 'forbidden', message: judgement.reason });
-      if (judgement.type === 'member')
+      if (decision.type === 'refused') return refuse({ type: 'forbidden', message: decision.reason });
+      if (decision.type === 'member')
         return { type: 'done', logId, membership, result: { type: 'applied', version: node.version } };
-      const [learner, { invitation }] = [learnerIdOf(claim.key), judgement];
-      const record = { addr: claim.label, instance: claim.key, invitation };
+      const [learner, { invitation }] = [learnerIdOf(proof.key), decision];
+      const record = { addr: proof.label, instance: proof.key, invitation };
       const outcome = await node.changeMembership(
         { type: 'addLearner', node: learner, record },
         patienceTicks,
       );
-      return this.#audit(outcome, { event: 'joined', learner, name: claim.label, invitation });
+      return this.#audit(outcome, { event: 'joined', learner, name: proof.label, invitation });
     });
   }
 
-  /** Removes an invited learner that leaves or is absent. It keeps its pass. */
+  /** Removes an invited learner that leaves or is absent. It keeps its rejoin record. */
   release(learner: NodeId, event: 'left' | 'absent'): Promise<CallOutcome> {
     return this.#inTurn(async () => this.#audit(await this.#takeOut(learner), { event, learner }));
   }
 
-  /** An operator removes a learner of either kind. An invited one loses its pass, even if it has left already. */
+  /**
+   * An operator removes a learner of either kind. An invited one loses its rejoin record, even if it has left already.
+   */
   remove(learner: NodeId): Promise<CallOutcome> {
     const { state } = this.#options;
-    const hasPass = state.read((stored) => readPass(stored, learner)) !== null;
-    if (!hasPass) return this.holdBack(() => this.#takeOut(learner));
+    const hasRejoinRecord = state.read((stored) => readPass(stored, learner)) !== null;
+    if (!hasRejoinRecord) return this.startBetweenTurns(() => this.#takeOut(learner));
     return this.#inTurn(async () => {
       const settings = [[`${PASS_SETTING}${learner}`, '']] as const;
       const outcome = await write(
@@ -75,7 +85,7 @@ export class Admissions {
   }
 
   /** Starts another change of the membership between two turns. Otherwise a wave of joins would make it fail. */
-  async holdBack(change: () => Promise<CallOutcome>): Promise<CallOutcome> {
+  async startBetweenTurns(change: () => Promise<CallOutcome>): Promise<CallOutcome> {
     const started = this.#lastTurn.then(() => ({ outcome: change() }));
     this.#lastTurn = started;
     return await (await started).outcome;

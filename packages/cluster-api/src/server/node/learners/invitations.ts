@@ -6,15 +6,20 @@ import { invitationIdOf, learnerIdOf } from '../../invitations/key-pair.ts';
 import type { LearnerClaim } from '../../peers/wire/call.ts';
 import { invitedNodes } from '../consensus/members.ts';
 
-/** Followed by the id of an invitation. */
+// Invitations as the state stores them, and the rules that decide whether a learner may join.
+
+/** The prefix of an invitation's setting key. The id of the invitation follows. */
 export const INVITATION_SETTING = 'invitation/';
 
-/** The most that was tried; see docs/operations/learners.md. */
+/** The limit is the largest number that was tested; see docs/operations/learners.md. */
 export const MAX_INVITED_LEARNERS = 100;
 
-/** An invitation in the state. It stays there as long as one of its learners is a member. Null means no limit. */
+/**
+ * An invitation in the state. It stays there as long as one of its learners is a member, because it defines that
+ * learner's rights. Null means no limit.
+ */
 export interface StoredInvitation {
-  /** Its public key. */
+  /** The invitation's public key. The private key is only in the string that the operator gets. */
   readonly key: string;
   readonly author: string;
   /** In ms since 1970. */
@@ -46,8 +51,11 @@ export function stateOf(
   return uses !== null && readUses(stored, invitationIdOf(key)) >= uses ? 'used' : 'valid';
 }
 
-/** What decides about a claim. `membership` is the one that `stored` has applied. */
-export interface Circumstances {
+/**
+ * The state of the cluster on which a join request is decided. `membership` is the membership that `stored` has
+ * applied.
+ */
+export interface JoinContext {
   readonly stored: SettingsReader;
   readonly membership: Membership;
   /** The cluster's time. */
@@ -56,35 +64,37 @@ export interface Circumstances {
   readonly level: number;
 }
 
-export type Judgement =
+export type JoinDecision =
   | { readonly type: 'member' }
   | { readonly type: 'joins'; readonly invitation: string }
   /** `reason` is for the operator of the learner. */
   | { readonly type: 'refused'; readonly reason: string };
 
-export function judgeClaim(claim: LearnerClaim, circumstances: Circumstances): Judgement {
-  const { membership, level } = circumstances;
-  if (claim.level < level)
+/** Decides whether a learner that has proved its keys is a member already, may join, or is refused. */
+export function decideJoin(proof: LearnerClaim, context: JoinContext): JoinDecision {
+  const { membership, level } = context;
+  if (proof.level < level)
     return refuse(
-      `this release is too old: it knows feature levels up to ${claim.level}, and the cluster is at level ${level}; start the release that the voters run`,
+      `this release is too old: it knows feature levels up to ${proof.level}, and the cluster is at level ${level}; start the release that the voters run`,
     );
-  const node = learnerIdOf(claim.key);
+  const node = learnerIdOf(proof.key);
   const record = membership.nodes.get(node);
-  if (record?.invitation !== undefined && record.instance === claim.key) return { type: 'member' };
+  if (record?.invitation !== undefined && record.instance === proof.key) return { type: 'member' };
   if (record !== undefined) return refuse(`another member has the id ${node}; start with an empty data_dir`);
-  const judgement = judgeNewcomer(claim, circumstances);
-  if (judgement.type === 'refused' || invitedNodes(membership).size < MAX_INVITED_LEARNERS) return judgement;
+  const decision = decideNewLearner(proof, context);
+  if (decision.type === 'refused' || invitedNodes(membership).size < MAX_INVITED_LEARNERS) return decision;
   return refuse(
     `the cluster has its limit of ${MAX_INVITED_LEARNERS} invited learners; remove those that metadctl status shows as absent`,
   );
 }
 
-function judgeNewcomer({ key, invitationKey }: LearnerClaim, { stored, now }: Circumstances): Judgement {
-  const pass = readPass(stored, learnerIdOf(key));
-  const first = pass?.key === key ? readInvitation(stored, pass.invitation) : null;
+/** Decides about a learner that is no member: first by its rejoin record, then by the invitation that it shows. */
+function decideNewLearner({ key, invitationKey }: LearnerClaim, { stored, now }: JoinContext): JoinDecision {
+  const rejoinRecord = readPass(stored, learnerIdOf(key));
+  const first = rejoinRecord?.key === key ? readInvitation(stored, rejoinRecord.invitation) : null;
   if (first !== null) {
     const state = stateOf(stored, first, now);
-    // A return uses nothing up.
+    // A learner that returns does not count as another use.
     if (state === 'valid' || state === 'used')
       return { type: 'joins', invitation: invitationIdOf(first.key) };
     if (invitationKey === '')
@@ -107,6 +117,6 @@ function judgeNewcomer({ key, invitationKey }: LearnerClaim, { stored, now }: Ci
 const ENDS = { used: 'is used up', expired: 'has expired', revoked: 'was revoked' };
 const ADVICE = 'make a new invitation with metadctl member invite, and start this node with it';
 
-function refuse(reason: string): Judgement {
+function refuse(reason: string): JoinDecision {
   return { type: 'refused', reason };
 }

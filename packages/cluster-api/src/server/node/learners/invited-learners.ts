@@ -14,12 +14,13 @@ import { invitedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import { Absences } from './absences.ts';
 import { Admissions } from './admissions.ts';
-import { judgeClaim, readInvitation, stateOf } from './invitations.ts';
+import { decideJoin, readInvitation, stateOf } from './invitations.ts';
 import { LearnerRights, type RightsOptions } from './learner-rights.ts';
 import type { Replicated } from './replicated.ts';
-import { RosterKeeper } from './voter-list-keeper.ts';
+import { VoterListKeeper } from './voter-list-keeper.ts';
 import type { Rosters } from './voter-lists.ts';
 
+/** In the data directory: the private key with which a voter signs voter lists and proves itself to invited learners. */
 export const NODE_KEY_FILE = 'node-key';
 
 export interface InvitedLearnersOptions
@@ -45,27 +46,39 @@ export function openNodeKey(dataDir: string): KeyPair | null {
 /** Learners dial at least every two seconds. So after this time those that run have reached a restarted voter. */
 const RECONNECT_MS = 15_000;
 
-/** All that a trusted node does for invited learners. */
+/**
+ * All that a trusted node does for invited learners. An invited learner is a Raft learner that the voters don't trust.
+ * It has neither the cluster token nor a certificate, opens no cluster port, and dials each voter and nobody else. All
+ * of this needs feature level 4.
+ *
+ * The parts are `LearnerLinks` (connections), `LearnerRights` (what a learner may send), `Admissions` (joins and
+ * removals), `Absences` and `VoterListKeeper`. The learner's own side is `OwnMembership`.
+ */
 export class InvitedLearners {
   readonly links: LearnerLinks;
   readonly admissions: Admissions;
-  readonly keeper: RosterKeeper;
+  readonly keeper: VoterListKeeper;
   readonly #options: InvitedLearnersOptions;
   readonly #absences: Absences;
 
   constructor(options: InvitedLearnersOptions) {
-    const { node, state, rosters, identity } = options;
+    const { node, state, identity } = options;
     this.#options = options;
     this.admissions = new Admissions({ ...options, patienceTicks: options.membershipPatienceTicks });
-    this.keeper = new RosterKeeper({ ...options, clusterId: () => identity().cluster });
+    this.keeper = new VoterListKeeper({
+      ...options,
+      voterLists: options.rosters,
+      clusterId: () => identity().cluster,
+    });
     this.links = new LearnerLinks({
       ...options,
-      rosters: () => rosters.all,
-      admit: (claim) => this.#admit(claim),
+      rosters: () => options.rosters.all,
+      admit: (proof) => this.#admit(proof),
       isMember: (learner, key) => state.membership().membership.nodes.get(learner)?.instance === key,
       leads: () => node.state.role === 'leader',
       handlersFor: (learner) => new LearnerRights(learner, { ...options, admissions: this.admissions }),
       onEvent: (event) => {
+        // Each new link resets the leader's view of the learner's log, so a disk that was set back needs no quarantine.
         if (event.type === 'linkOpened') node.reportReconnected(event.node);
         if (event.type === 'linkClosed') node.reportUnreachable(event.node);
         options.onEvent(event);
@@ -87,7 +100,7 @@ export class InvitedLearners {
     });
   }
 
-  /** Call it a few times a second. */
+  /** Updates the voter list and the absences. Call it a few times a second. */
   tick(): void {
     this.keeper.check();
     this.#absences.tick();
@@ -103,7 +116,7 @@ export class InvitedLearners {
     return (this.awayMs(member) ?? 0) > RECONNECT_MS;
   }
 
-  /** For the status. */
+  /** Describes each invited learner, for the status of this node. */
   describe(): Record<string, InvitedLearner> {
     const { node, state } = this.#options;
     const { membership } = node.status().membership;
@@ -126,7 +139,10 @@ export class InvitedLearners {
     return Object.fromEntries(described);
   }
 
-  /** Only the limits of absent learners are read. */
+  /**
+   * Returns how long each invited learner may be absent. To save reads, the limit is null unless this node leads and
+   * the learner has no link.
+   */
   #limitsOfAbsence(): ReadonlyMap<NodeId, number | null> {
     const { node, state } = this.#options;
     const limitOf = (learner: NodeId, id: string | undefined): number | null =>
@@ -137,25 +153,29 @@ export class InvitedLearners {
     return new Map(learners.map(([learner, { invitation }]) => [learner, limitOf(learner, invitation)]));
   }
 
-  /** A member needs no quorum. Any other claim is judged on a current state, so that a refusal holds on all voters. */
-  async #admit(claim: LearnerClaim): Promise<Verdict> {
+  /**
+   * Decides about a learner that has dialled this voter. A member is admitted at once, which needs no quorum. Any other
+   * join request is decided after a read barrier. So a refusal never comes from a stale voter, and the learner may act
+   * on it.
+   */
+  async #admit(proof: LearnerClaim): Promise<Verdict> {
     const { node, state, requiredLevel } = this.#options;
-    const judge = () =>
+    const decide = () =>
       state.read((stored) =>
-        judgeClaim(claim, {
+        decideJoin(proof, {
           stored,
           membership: state.membership().membership,
           now: state.now(),
           level: requiredLevel(),
         }),
       );
-    if (judge().type === 'member') return { type: 'admitted' };
+    if (decide().type === 'member') return { type: 'admitted' };
     const barrier = await node.readBarrier();
     if (barrier.type !== 'ready' || node.isStopped)
       return { type: 'later', reason: 'it has no leader with a quorum' };
-    const judgement = judge();
-    if (judgement.type === 'refused') return { type: 'final', reason: judgement.reason };
-    const outcome = await state.execute({ type: 'admitLearner', ...claim });
+    const decision = decide();
+    if (decision.type === 'refused') return { type: 'final', reason: decision.reason };
+    const outcome = await state.execute({ type: 'admitLearner', ...proof });
     if (outcome.type === 'done') return { type: 'admitted' };
     const { reason, message } = problemOf(outcome);
     return { type: reason === 'forbidden' ? 'final' : 'later', reason: message };

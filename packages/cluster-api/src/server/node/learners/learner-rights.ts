@@ -29,11 +29,20 @@ export interface RightsOptions {
 /** A learner asks at most once in each turn of its loop. More would crowd out the reads of other nodes. */
 const MAX_READS_PER_SECOND = 10_000;
 
-/** All that a voter accepts from an invited learner. The link has checked the sender and the receiver of each message. */
+/**
+ * All that a voter accepts from an invited learner, which it does not trust. The learner may acknowledge entries and
+ * snapshots, ask for read indexes, and leave. If its invitation allows, it may also pass on guests' reports and
+ * requests for identity tokens. Anything else closes the link, is refused, or is ignored.
+ *
+ * The link has checked the sender and the receiver of each message.
+ */
 export class LearnerRights implements LinkHandlers {
   readonly #learner: NodeId;
   readonly #options: RightsOptions;
-  /** The reports that are proposed and not applied yet. The state would still call their repeats due. */
+  /**
+   * The reports that are proposed and not applied yet. The state does not have them yet, so a repeat would be proposed
+   * again.
+   */
   readonly #openReports = new Map<string, Promise<CallOutcome>>();
   #reads = { second: 0, count: 0 };
 
@@ -46,13 +55,14 @@ export class LearnerRights implements LinkHandlers {
     const { node } = this.#options;
     const forbidden = messages.find(({ type }) => !ALLOWED.has(type));
     if (forbidden !== undefined) return `an invited learner may not send a ${forbidden.type}`;
-    // An honest learner has a higher term only if this voter is behind, and then a leader will tell it.
+    // Messages of a higher term are dropped, or the learner could depose the leader. An honest learner has a higher
+    // term only if this voter is behind, and then a leader will tell this voter.
     return node.receive(
-      messages.filter((message) => message.term <= node.state.term && this.#hasRoomFor(message)),
+      messages.filter((message) => message.term <= node.state.term && this.#hasCapacityFor(message)),
     );
   }
 
-  #hasRoomFor(message: Message): boolean {
+  #hasCapacityFor(message: Message): boolean {
     if (message.type !== 'readIndexRequest') return true;
     const second = Math.floor(performance.now() / 1000);
     if (second !== this.#reads.second) this.#reads = { second, count: 0 };
@@ -70,8 +80,9 @@ export class LearnerRights implements LinkHandlers {
   }
 
   /**
-   * The command is built anew. A learner's tag could make another node take this entry for its own write. Without a tag the
-   * learner can't find the entry in its log, and sends the report again after a fail-over. So a repeat is `done` as well.
+   * Checks the fields of a guest's report, and proposes them in a new command. The learner's own command could have a
+   * tag that makes another node take the entry for its own write. Without a tag the learner can't find the entry in its
+   * log, and sends the report again after a fail-over. So a repeat is `done` as well.
    */
   async #addReport({ address, tenure, instanceId, part, value }: GuestReport): Promise<CallOutcome> {
     const { node, state } = this.#options;
@@ -79,13 +90,13 @@ export class LearnerRights implements LinkHandlers {
       return refuse({ type: 'forbidden', message: 'the invitation of this learner does not allow reports' });
     if (!isStoredReport(part, value)) return refuse(NOT_DUE);
     const report = { type: 'addReport', address, tenure, instanceId, part, value } as const;
-    const judge = () => state.read((view) => standingOf(view, report));
+    const classify = () => state.read((view) => classifyReport(view, report));
     // A new leader, or a former one, may have applied less than the learner.
-    if (judge() !== 'due' && ((await node.readBarrier()).type !== 'ready' || node.isStopped))
+    if (classify() !== 'due' && ((await node.readBarrier()).type !== 'ready' || node.isStopped))
       return refuse({ type: 'forwardToLeader', leader: null });
-    const standing = judge();
-    if (standing === 'due') return this.#proposeOnce(report);
-    if (standing === 'foreign') return refuse(NOT_DUE);
+    const status = classify();
+    if (status === 'due') return this.#proposeOnce(report);
+    if (status === 'foreign') return refuse(NOT_DUE);
     // The learner compares the stored report with that of its guest, as every node does.
     const result = { type: 'applied', version: node.version } as const;
     return { type: 'done', logId: state.applied(), result, membership: EMPTY_MEMBERSHIP };
@@ -106,7 +117,10 @@ export class LearnerRights implements LinkHandlers {
     return outcome;
   }
 
-  /** Signing passes a read barrier. After that this voter knows if the learner was removed. */
+  /**
+   * Signs an identity token for a guest of the learner. The right is checked again afterwards: signing passes a read
+   * barrier, and only then does this voter know whether the learner was removed.
+   */
   async signToken(order: TokenOrder): Promise<TokenOutcome> {
     const outcome = this.#may('tokens') ? await this.#options.signToken(order) : NO_TOKENS;
     return this.#may('tokens') ? outcome : NO_TOKENS;
@@ -117,7 +131,8 @@ export class LearnerRights implements LinkHandlers {
     else this.#options.snapshot(frame, channel);
   }
 
-  // By these, nodes judge themselves, the cluster's time and the room for writes.
+  // Digests, clock readings and disk reports decide about quarantine, the cluster's time and the refusal of writes. An
+  // untrusted learner must not influence those.
   readonly digests = ignore;
   readonly clock = ignore;
   readonly disk = ignore;
@@ -146,8 +161,11 @@ type GuestReport = Extract<ReportCommand, { type: 'addReport' }>;
 
 const NOT_DUE = { type: 'conflict', message: 'no guest can send this report now' } as const;
 
-/** Only a report that is due may get into the log. A foreign one is not from the machine that has the address. */
-function standingOf(
+/**
+ * Classifies a report. `due`: the host has no such report yet; only these may get into the log. `reported`: it has one.
+ * `foreign`: the report's address lease or instance id is not that of the host which has the address now.
+ */
+function classifyReport(
   view: StateView,
   { address, tenure, instanceId, part }: GuestReport,
 ): 'due' | 'reported' | 'foreign' {

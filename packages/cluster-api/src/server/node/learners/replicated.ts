@@ -4,10 +4,10 @@ import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 
 /** The state of this node, for the code that looks after invited learners in the consensus thread. */
 export interface Replicated {
-  read<T>(look: (view: StateView) => T): T;
-  /** The last one that `read` has applied. */
+  read<T>(reader: (view: StateView) => T): T;
+  /** The last membership that the state of `read` has applied. */
   membership(): StoredMembership;
-  /** The last entry that `read` has applied. */
+  /** The last entry that the state of `read` has applied. */
   applied(): LogId;
   /** The cluster's time. */
   now(): number;
@@ -15,6 +15,7 @@ export interface Replicated {
   execute(call: Call): Promise<CallOutcome>;
 }
 
+/** Sends the operations to the leader as one write. */
 export function write(
   state: Replicated,
   operations: readonly ContentCommand[],

@@ -5,40 +5,49 @@ import { hasKey, type Roster, signRoster } from '../../invitations/voter-list.ts
 import type { Node } from '../consensus/node.ts';
 import { INVITATION_SETTING } from './invitations.ts';
 import { type Replicated, write } from './replicated.ts';
-import { addRoster, type Rosters } from './voter-lists.ts';
+import { addVoterList, type Rosters } from './voter-lists.ts';
 
-export interface RosterKeeperOptions {
+export interface VoterListKeeperOptions {
   readonly node: Pick<Node, 'id' | 'state' | 'status'>;
   readonly state: Replicated;
-  readonly rosters: Pick<Rosters, 'last'>;
+  readonly voterLists: Pick<Rosters, 'last'>;
   readonly key: KeyPair | null;
   /** The public key of a member that has a link with this node. */
   readonly keyOf: (member: NodeId) => string | undefined;
   readonly clusterId: () => string | null;
 }
 
-/** Writes a new roster when the voters, their addresses or their keys differ from the last one. */
-export class RosterKeeper {
-  readonly #options: RosterKeeperOptions;
+/**
+ * Writes a new voter list when the voters, their addresses or their keys differ from the last list. It begins with the
+ * cluster's first invitation.
+ *
+ * Invited learners trust the voters of that list. Each list is signed by a voter of the list before it, so a learner
+ * can follow the chain even after all voters are replaced.
+ */
+export class VoterListKeeper {
+  readonly #options: VoterListKeeperOptions;
   /** The members that are about to vote, for each change that is under way. */
   readonly #announced = new Set<readonly NodeId[]>();
   #writing: Promise<unknown> | null = null;
 
-  constructor(options: RosterKeeperOptions) {
+  constructor(options: VoterListKeeperOptions) {
     this.#options = options;
   }
 
-  /** Starts what is due. After a failure, the next call tries again. */
+  /** Starts to write the next voter list, if one is due. After a failure, the next call tries again. */
   check(): void {
     const { node, state, key } = this.#options;
     const next = this.#writing === null ? this.#findNext() : null;
     if (next === null || key === null) return;
-    this.#writing = write(state, addRoster(signRoster(next, key)), `node ${node.id}`).finally(() => {
+    this.#writing = write(state, addVoterList(signRoster(next, key)), `node ${node.id}`).finally(() => {
       this.#writing = null;
     });
   }
 
-  /** Puts new voters into the roster, then carries out their change. That may remove all who could sign it later. */
+  /**
+   * Puts new voters into the voter list, then carries out the membership change. The order matters: the change may
+   * remove all voters that could sign the list.
+   */
   async announcing<T>(added: readonly NodeId[], change: () => Promise<T>): Promise<T> {
     this.#announced.add(added);
     await this.#writing;
@@ -47,13 +56,13 @@ export class RosterKeeper {
     return await change().finally(() => this.#announced.delete(added));
   }
 
-  /** Returns the next roster, if one is due and this node is to sign it. */
+  /** Returns the next voter list, if one is due and this node is to sign it. */
   #findNext(): Roster | null {
-    const { node, state, rosters, key, clusterId } = this.#options;
+    const { node, state, voterLists, key, clusterId } = this.#options;
     const { leader, role, caughtUp } = node.state;
     const cluster = clusterId();
     if (!caughtUp || role === 'learner' || cluster === null) return null;
-    const { last } = rosters;
+    const { last } = voterLists;
     const leads = leader === node.id;
     if (last === undefined && !(leads && state.read((view) => view.settings(INVITATION_SETTING).length > 0)))
       return null;
@@ -66,7 +75,10 @@ export class RosterKeeper {
     return signs ? { cluster, serial: (last?.serial ?? 0) + 1, voters: wanted } : null;
   }
 
-  /** Leaves out a voter whose key is not known yet. One that is being removed counts until that is applied. */
+  /**
+   * Returns the voters for the next list. It leaves out a voter whose key is not known yet. A voter that is being
+   * removed counts until its removal is applied.
+   */
   #listVoters(last: Roster | undefined): Roster['voters'] {
     const { node, state, key, keyOf } = this.#options;
     const memberships = [state.membership().membership, node.status().membership.membership];

@@ -1,11 +1,15 @@
 import type { ContentCommand, StateReader, Version } from '@metad/kv-store';
 import type { SignedRoster } from '../../invitations/voter-list.ts';
 
-const ROSTER_SETTING = 'roster/';
-/** Each replacement of a voter makes two. An older roster still leads on if one of its voters has signed a kept one. */
-const KEPT_ROSTERS = 200;
+/** The prefix of a voter list's setting key. The serial follows. */
+const VOTER_LIST_SETTING = 'roster/';
+/**
+ * How many voter lists the state keeps. Each replacement of a voter makes two. A learner with an older list can still
+ * follow the chain if one of that list's voters has signed a kept list.
+ */
+const KEPT_VOTER_LISTS = 200;
 
-/** The rosters in the state of this node. */
+/** Reads the signed voter lists from the state of this node. `VoterListKeeper` writes them. */
 export class Rosters {
   readonly #state: Pick<StateReader, 'read'>;
   readonly #version: () => Version;
@@ -16,11 +20,11 @@ export class Rosters {
     this.#version = version;
   }
 
-  /** The oldest first. */
+  /** All kept lists, the oldest first. */
   get all(): readonly SignedRoster[] {
     const version = this.#version();
     if (this.#cached?.version !== version) {
-      const stored = this.#state.read((view) => view.settings(ROSTER_SETTING));
+      const stored = this.#state.read((view) => view.settings(VOTER_LIST_SETTING));
       this.#cached = { version, all: stored.map(([, text]) => JSON.parse(text)) };
     }
     return this.#cached.all;
@@ -31,11 +35,15 @@ export class Rosters {
   }
 }
 
-/** Of two voters that write the same serial, the first one wins. */
-export function addRoster(roster: SignedRoster): ContentCommand[] {
-  const settingOf = (serial: number) => `${ROSTER_SETTING}${String(Math.max(serial, 0)).padStart(12, '0')}`;
+/**
+ * Returns the operations that store a voter list and drop the oldest one. Of two voters that write the same serial, the
+ * first wins.
+ */
+export function addVoterList(voterList: SignedRoster): ContentCommand[] {
+  const settingOf = (serial: number) =>
+    `${VOTER_LIST_SETTING}${String(Math.max(serial, 0)).padStart(12, '0')}`;
   return [
-    { type: 'initSettings', settings: [[settingOf(roster.serial), JSON.stringify(roster)]] },
-    { type: 'setSettings', settings: [[settingOf(roster.serial - KEPT_ROSTERS), '']] },
+    { type: 'initSettings', settings: [[settingOf(voterList.serial), JSON.stringify(voterList)]] },
+    { type: 'setSettings', settings: [[settingOf(voterList.serial - KEPT_VOTER_LISTS), '']] },
   ];
 }

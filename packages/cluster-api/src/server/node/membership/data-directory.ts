@@ -11,6 +11,9 @@ import { writeDurably } from '../../../common/files/text-file.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 
+// What a node does with its data directory before it opens the databases: the quarantine file, and restoring a backup.
+// A quarantined node takes no part in the cluster and refuses reads, but stays up to say why.
+
 /** The data directory is quarantined. The message gives the reason and says how to rebuild the node. */
 export class QuarantineError extends Error {
   override readonly name = 'QuarantineError';
@@ -24,12 +27,15 @@ export function quarantineMessage(node: NodeId, reason: string): string {
   return `quarantined, because ${reason}. Stop it and rebuild it: ${replaceAdvice(node)}`;
 }
 
-/** For a disk that was set back in time. `loss` describes what it has lost. */
+/** The quarantine message for a disk that was set back in time. `loss` describes what it has lost. */
 export function setBackMessage(node: NodeId, loss: string): string {
   return `${quarantineMessage(node, loss)}. ${MAJORITY_ADVICE}`;
 }
 
-/** For a node that has committed entries which the leader does not have: the disks of other nodes were set back or lost. */
+/**
+ * The quarantine message for a node that has committed entries which the leader does not have: the disks of other nodes
+ * were set back or lost.
+ */
 export function lostCommitMessage(node: NodeId, reason: string): string {
   return (
     `quarantined, because ${reason}. Most voters have lost writes that they had acknowledged, but this node still has them. ` +
@@ -110,7 +116,7 @@ function restoreCluster(backup: string, { dataDir, node, addr, keepsSessions }: 
     membership: { configs: [[node]], nodes },
     settings(before, level) {
       const sessions = restoredSessionSettings(before);
-      // The record stays, so that the new cluster warns until it has a backup of its own.
+      // The record of the last backup stays, so that the new cluster warns until it has a backup of its own.
       const record = before.filter(([name]) => name === BACKUP_SETTING);
       if (keepsSessions || level >= KEPT_SESSIONS_LEVEL)
         return [...sessions, ...restoredIssuerSettings(before), ...record];

@@ -4,7 +4,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import type { TlsMode } from '../../config/tls.ts';
 import { refuseExistingData, refuseQuarantined } from './data-directory.ts';
 import { describeStart, foundingMembers, refuseOtherNode, waitsToBeAdded } from './identity.ts';
-import { firstRoster } from './own-invitation.ts';
+import { firstVoterList } from './own-invitation.ts';
 
 /**
  * Describes what a node would do with this configuration, for `metad --check`. Changes nothing. Throws the error that would end
@@ -63,7 +63,7 @@ function planOf(config: NodeConfig): string {
   }
   const remembered = readIdentity(dataDir);
   if (start.type === 'invited') {
-    const { voters, cluster } = firstRoster(dataDir, start.invitation, remembered?.cluster ?? null);
+    const { voters, cluster } = firstVoterList(dataDir, start.invitation, remembered?.cluster ?? null);
     const action = remembered?.cluster ? `node ${remembered.node} continues in` : 'this node joins';
     return `${action} the cluster ${cluster} as an invited learner; it dials ${voters.map(({ addr }) => addr).join(', ')}`;
   }

@@ -24,7 +24,10 @@ export interface OwnIdentityOptions {
   readonly transport: () => Pick<PeerTransport, 'identify'>;
 }
 
-/** The identity of this node. If it has no cluster yet, it founds one, asks to be added to one, or waits. */
+/**
+ * The identity of this node: its id, its instance (the id of its data directory) and its cluster. If the node has no
+ * cluster yet, it founds one, asks to be added to one, or waits.
+ */
 export class OwnIdentity {
   readonly #options: OwnIdentityOptions;
   #identity: NodeIdentity;

@@ -11,7 +11,10 @@ import { ROSTER, type Roster } from '../../invitations/voter-list.ts';
 import type { Trust } from '../../peers/invited/greet-voter.ts';
 import { IdentityError } from './identity.ts';
 
-const ROSTER_FILE = 'voters.json';
+// The files of an invited learner: its key, and the voter list that it trusts. The key is saved before the learner
+// dials, so it knows its id from the start, and a repeated join finds its own membership record.
+
+const VOTER_LIST_FILE = 'voters.json';
 
 /** Reads the key of an invited learner, and makes it at the first start. Throws a StoreError. */
 export function openLearnerKey(dataDir: string): KeyPair {
@@ -26,25 +29,29 @@ export function withLearnerId(config: NodeConfig): NodeConfig {
 }
 
 /**
- * Returns the roster with which an invited learner starts: the saved one, or a later one in its invitation. `cluster` is
- * the one that it has joined, if any. Throws an IdentityError or a StoreError.
+ * Returns the voter list with which an invited learner starts: the saved list, or a later one in its invitation.
+ * `cluster` is the cluster that it has joined, if any. Throws an IdentityError or a StoreError.
  */
-export function firstRoster(dataDir: string, invitation: Invitation | null, cluster: string | null): Roster {
-  const [saved, given] = [readRoster(join(dataDir, ROSTER_FILE)), invitation?.roster];
+export function firstVoterList(
+  dataDir: string,
+  invitation: Invitation | null,
+  cluster: string | null,
+): Roster {
+  const [saved, given] = [readVoterList(join(dataDir, VOTER_LIST_FILE)), invitation?.roster];
   if (given !== undefined && (cluster ?? given.cluster) !== given.cluster)
     throw new IdentityError(
       `the invitation is for another cluster than the data in ${dataDir}, as after a restore; use an empty data_dir`,
     );
   const isSavedBetter =
     given === undefined || (saved?.cluster === given.cluster && saved.serial > given.serial);
-  const roster = isSavedBetter ? saved : given;
-  if (roster !== null) return roster;
+  const voterList = isSavedBetter ? saved : given;
+  if (voterList !== null) return voterList;
   throw new IdentityError(
     `the invited learner in ${dataDir} knows no voters; start it with --invitation_file`,
   );
 }
 
-function readRoster(file: string): Roster | null {
+function readVoterList(file: string): Roster | null {
   if (!existsSync(file)) return null;
   try {
     return ROSTER.parse(JSON.parse(readFileSync(file, 'utf8')));
@@ -55,37 +62,40 @@ function readRoster(file: string): Roster | null {
   }
 }
 
-/** The roster of an invited learner, which it keeps in its data directory. */
-export class SavedRoster implements Trust {
+/**
+ * The latest voter list that an invited learner knows. It is kept in the data directory, so that a removed voter can't
+ * come back with an older list.
+ */
+export class SavedVoterList implements Trust {
   readonly #file: string;
   readonly #onChange: () => void;
-  #roster: Roster;
+  #voterList: Roster;
   #isSaved = false;
 
   /** Throws a StoreError. */
   constructor(dataDir: string, first: Roster, onChange: () => void) {
-    this.#file = join(dataDir, ROSTER_FILE);
-    this.#roster = first;
+    this.#file = join(dataDir, VOTER_LIST_FILE);
+    this.#voterList = first;
     this.#onChange = onChange;
     this.save();
   }
 
   get roster(): Roster {
-    return this.#roster;
+    return this.#voterList;
   }
 
   follow({ cluster, serial, voters }: Roster): void {
-    if (serial <= this.#roster.serial) return;
-    this.#roster = { cluster, serial, voters };
+    if (serial <= this.#voterList.serial) return;
+    this.#voterList = { cluster, serial, voters };
     this.#isSaved = false;
     this.#onChange();
   }
 
-  /** Saves a roster that has changed. On a full disk the next call tries again. Throws a StoreError. */
+  /** Saves a voter list that has changed. On a full disk the next call tries again. Throws a StoreError. */
   save(): void {
     if (this.#isSaved) return;
     this.#isSaved = unlessFull(() => {
-      namingFile(this.#file, () => writeDurably(this.#file, `${JSON.stringify(this.#roster)}\n`));
+      namingFile(this.#file, () => writeDurably(this.#file, `${JSON.stringify(this.#voterList)}\n`));
       return true;
     }, false);
   }

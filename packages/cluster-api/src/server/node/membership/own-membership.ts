@@ -11,7 +11,7 @@ import { readInvitation, stateOf } from '../learners/invitations.ts';
 import type { Replicated } from '../learners/replicated.ts';
 import type { Rosters } from '../learners/voter-lists.ts';
 import { IdentityError } from './identity.ts';
-import { firstRoster, openLearnerKey, SavedRoster } from './own-invitation.ts';
+import { firstVoterList, openLearnerKey, SavedVoterList } from './own-invitation.ts';
 import { SavedRefusal } from './saved-refusal.ts';
 
 export interface OwnMembershipOptions {
@@ -27,14 +27,17 @@ export interface OwnMembershipOptions {
   readonly logger: Logger;
 }
 
-/** After this time a stopping learner gives up. It is removed for its absence then. */
+/** How long a stopping learner tries to leave. If that fails, the leader removes it later for its absence. */
 const LEAVE_TIMEOUT_MS = 5_000;
 
-/** All that an invited learner does to become a member, to stay one, and to leave. */
+/**
+ * All that an invited learner does to become a member, to stay one, and to leave. The voters' side is
+ * `InvitedLearners`.
+ */
 export class OwnMembership {
   readonly transport: VoterLinks;
   readonly #options: OwnMembershipOptions;
-  readonly #trust: SavedRoster;
+  readonly #trust: SavedVoterList;
   readonly #refusal: SavedRefusal;
   /** The last problem that was logged for each address. */
   readonly #problems = new Map<string, string>();
@@ -45,8 +48,8 @@ export class OwnMembership {
     const { dataDir, start, clusterId } = options;
     const { invitation, addresses } = start;
     this.#options = options;
-    const first = firstRoster(dataDir, invitation, clusterId());
-    this.#trust = new SavedRoster(dataDir, first, () => this.transport.reviewLinks());
+    const first = firstVoterList(dataDir, invitation, clusterId());
+    this.#trust = new SavedVoterList(dataDir, first, () => this.transport.reviewLinks());
     this.#refusal = new SavedRefusal(dataDir);
     this.transport = new VoterLinks({
       ...options,
@@ -60,7 +63,7 @@ export class OwnMembership {
     });
   }
 
-  /** Call it before the node serves. */
+  /** Restores a saved refusal, and watches for the admission that ends it. Call it before the node serves. */
   start(): void {
     const { node, logger } = this.#options;
     node.onState(({ caughtUp }, last) => {
@@ -74,9 +77,11 @@ export class OwnMembership {
     node.reportRefusal(reason);
   }
 
-  /** Call it a few times a second. Throws a StoreError. */
+  /**
+   * Follows the voter list in the state, and saves what has changed. Call it a few times a second. Throws a StoreError.
+   */
   tick(): void {
-    // This one needs no signature, as it has come from a voter.
+    // The signature of this list needs no check, because the state has come from a voter.
     const { last } = this.#options.rosters;
     if (last !== undefined) this.#trust.follow(last);
     this.#trust.save();
@@ -104,7 +109,10 @@ export class OwnMembership {
     this.#warnOfLeaving();
   }
 
-  /** A learner that has left is admitted again only while its invitation is valid. */
+  /**
+   * With `leave_on_stop`, warns if the learner may be unable to return. It is admitted again only while its invitation
+   * is neither expired nor revoked.
+   */
   #warnOfLeaving(): void {
     const { start, node, state, logger } = this.#options;
     if (!start.leavesOnStop) return;
@@ -112,9 +120,9 @@ export class OwnMembership {
     const limit = state.read((stored) => {
       const invitation = readInvitation(stored, id);
       if (invitation === null) return null;
-      const standing = stateOf(stored, invitation, state.now());
-      if (standing === 'expired' || standing === 'revoked')
-        return `can't come back with it, because it is ${standing}`;
+      const status = stateOf(stored, invitation, state.now());
+      if (status === 'expired' || status === 'revoked')
+        return `can't come back with it, because it is ${status}`;
       return invitation.expiresAt === null
         ? null
         : `can come back with it only until ${new Date(invitation.expiresAt).toISOString()}`;
@@ -136,7 +144,10 @@ export class OwnMembership {
     }
   }
 
-  /** A node that has never joined ends, so that whoever started it sees why. Any other stays up to say why it serves nothing. */
+  /**
+   * Handles the cluster's refusal. A node that has never joined ends, so that whoever started it sees why. Any other
+   * node stays up to say why it serves nothing.
+   */
   #takeRefusal(reason: string): void {
     const { node, clusterId, logger } = this.#options;
     if (clusterId() === null) {

@@ -6,7 +6,11 @@ import { writeDurably } from '../../../common/files/text-file.ts';
 /** A file of its own, which earlier releases ignore. */
 const REFUSAL_FILE = 'refused.txt';
 
-/** Why the cluster has refused an invited learner, which it keeps in its data directory. All methods throw a StoreError. */
+/**
+ * The reason why the cluster has refused this invited learner. It is kept in the data directory, so that the learner
+ * serves nothing after a restart either. Only a later read barrier ends a refusal, because a stale voter still admits a
+ * removed member. All methods can throw a StoreError.
+ */
 export class SavedRefusal {
   readonly #file: string;
   #reason: string | null;

@@ -2,7 +2,17 @@ import type { Entry, LogId } from '@metad/raft-core';
 import type { Histogram } from 'prom-client';
 import { MetricRegistry } from './metric-registry.ts';
 
-/** The stages of a write, in order. DESIGN.md describes them. */
+/**
+ * The stages of a write, in order: the labels of `metad_write_stage_seconds`. A write begins with `http` on the cluster
+ * port, and with `hop` on the manage port. Each stage ends when:
+ * - `http`: the cluster port has encoded the command.
+ * - `hop`: the command has crossed the channel from the HTTP thread.
+ * - `propose`: the entry is sent to the peers.
+ * - `sync`: the entry is on the leader's disk.
+ * - `network`: a quorum has the entry.
+ * - `apply`: the entry is applied.
+ * - `answer`: the client is answered.
+ */
 export const WRITE_STAGES = ['http', 'hop', 'propose', 'sync', 'network', 'apply', 'answer'] as const;
 export type WriteStage = (typeof WRITE_STAGES)[number];
 

@@ -3,7 +3,7 @@
  * is ever queued there ahead of an fsync.
  */
 const MAX_RUNNING = 3;
-/** Less than a second of RS256. */
+/** Maximum number of waiting jobs: less than a second of RS256 signatures. */
 export const MAX_WAITING = 1024;
 
 /** Runs cryptographic jobs in the order of their arrival, a few at a time. */
@@ -15,7 +15,10 @@ export class CryptoQueue {
     return this.#waiting.length;
   }
 
-  /** Callers that can refuse their job must do so now. */
+  /**
+   * Whether the queue is at its limit. `run` does not enforce it: a caller that can refuse its job must check this
+   * first.
+   */
   get isFull(): boolean {
     return this.#waiting.length >= MAX_WAITING;
   }

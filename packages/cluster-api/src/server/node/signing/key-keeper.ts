@@ -20,15 +20,19 @@ export interface KeyKeeperOptions {
   readonly logger: Logger;
 }
 
-interface Work {
+interface KeyChanges {
   /** The ids of the private keys that will never sign again. */
   readonly spent: readonly string[];
+  /** The keys to make. `follows` is the id of the key that a new one succeeds, or empty. */
   readonly due: readonly { readonly algorithm: SigningAlgorithm; readonly follows: string }[];
 }
 
 /**
- * Makes this node's private keys agree with the state: a voter gets a key for each algorithm, and its successor in time.
- * Only new keys are published, so a withdrawn one never comes back.
+ * Makes this node's private keys agree with the state. It deletes the keys that will not sign again. On a voter, it
+ * makes a key for each algorithm, and a successor before that key ends.
+ *
+ * A key is saved first, and then its public half is proposed. An old file is never proposed, so a withdrawn key stays
+ * withdrawn. Voters need no agreement beyond that.
  */
 export class KeyKeeper {
   readonly #options: KeyKeeperOptions;
@@ -43,20 +47,20 @@ export class KeyKeeper {
     this.#isStopped = true;
   }
 
-  /** Does what is due. Checks must not overlap. */
+  /** Deletes, redates or publishes keys as needed. `Signer` calls it each second. Checks must not overlap. */
   async check(): Promise<void> {
     const { replica, keys } = this.#options;
     // A removed node may never apply the entry that withdraws its keys.
     if (replica.status().removal) return await this.#remove(keys.ids);
-    if (!this.#hasWrongDates() && this.#findWork() === null) return;
+    if (!this.#hasWrongDates() && this.#findChanges() === null) return;
     // A node that is behind would take its newest key for a withdrawn one.
     if ((await replica.readBarrier()).type !== 'ready') return;
     // This comes first, because wrong dates make good keys look spent.
     if (this.#hasWrongDates()) return await this.#redate();
-    const work = this.#findWork();
-    if (work === null) return;
-    await this.#remove(work.spent);
-    for (const due of work.due) await this.#publish(due);
+    const changes = this.#findChanges();
+    if (changes === null) return;
+    await this.#remove(changes.spent);
+    for (const due of changes.due) await this.#publish(due);
   }
 
   #hasWrongDates(): boolean {
@@ -69,14 +73,17 @@ export class KeyKeeper {
     );
   }
 
-  /** The leader's time decides. If that is not corrected yet, nothing changes, and the next check proposes it again. */
+  /**
+   * Proposes to fit the keys' dates to the cluster's time, after that has jumped. The leader's time decides. If it is
+   * not corrected yet, nothing changes, and the next check proposes this again.
+   */
   async #redate(): Promise<void> {
     const { node, replica, logger } = this.#options;
     const outcome = await replica.propose(writeOf([{ type: 'redateKeys' }], { author: `node ${node}` }));
     logger.info({ outcome }, "proposed to fit the dates of the signing keys to the cluster's time");
   }
 
-  #findWork(): Work | null {
+  #findChanges(): KeyChanges | null {
     if (this.#isStopped) return null;
     const { node, replica, keySet, keys } = this.#options;
     const { issuer, keys: published } = keySet();
@@ -102,8 +109,11 @@ export class KeyKeeper {
     }
   }
 
-  /** After a failure the next check finds the key unpublished, deletes it, and makes another. */
-  async #publish({ algorithm, follows }: Work['due'][number]): Promise<void> {
+  /**
+   * Makes a key and proposes its public half. After a failure the next check finds the key unpublished, deletes it, and
+   * makes another.
+   */
+  async #publish({ algorithm, follows }: KeyChanges['due'][number]): Promise<void> {
     const { node, replica, keys, logger } = this.#options;
     const { id, publicKey } = await keys.generate(algorithm);
     if (this.#isStopped) return;

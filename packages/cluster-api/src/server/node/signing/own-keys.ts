@@ -7,7 +7,10 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import type { CryptoQueue } from './crypto-queue.ts';
 import type { PrivateKey } from './private-key.ts';
 
-/** In the data directory. Snapshots and backups have only the state, so they never contain it. */
+/**
+ * The folder of the private keys, in the data directory. Snapshots and backups have only the state, so they never
+ * contain these keys.
+ */
 export const KEY_FOLDER = 'signing-keys';
 
 const FILE_NAME = /^([0-9a-f]{32})\.json$/;
@@ -17,7 +20,7 @@ export class OwnKeys {
   readonly #folder: string;
   readonly #queue: CryptoQueue;
   readonly #logger: Logger;
-  /** Null: the file is damaged. */
+  /** The keys by id. Null: the key's file is damaged. */
   readonly #keys = new Map<string, PrivateKey | null>();
 
   constructor(options: { readonly dataDir: string; readonly queue: CryptoQueue; readonly logger: Logger }) {

@@ -35,11 +35,17 @@ const MAX_ATTEMPTS = 3;
 /** For this long a voter that has failed is tried last. */
 const AVOID_MS = 10_000;
 
-// Guests read these, so they don't describe the cluster.
+// Guests read these messages, so they don't describe the cluster.
 const NO_KEY = refuse(unavailable('no node can sign a token now; try again'));
 const BUSY = refuse(unavailable('too many tokens wait to be signed; try again'));
 
-/** Signs identity tokens with this node's key, or lets another voter do that. It runs in the HTTP thread. */
+/**
+ * Signs identity tokens with this node's key, or lets another voter do that. It runs in the HTTP thread, so a flood of
+ * requests never delays a heartbeat.
+ *
+ * A node without a key sends a voter the client's address, its lease id and the audience, but never the JWT claims. The
+ * node that signs reads them from its own state.
+ */
 export class Signer implements TokenSigner {
   readonly #options: SignerOptions;
   readonly #queue = new CryptoQueue();
@@ -116,7 +122,10 @@ export class Signer implements TokenSigner {
     return NO_KEY;
   }
 
-  /** The peer's state may be old, and so may this node's. */
+  /**
+   * Signs a token for another node. It passes a read barrier first, because the peer's state may be old, and so may
+   * this node's.
+   */
   async signForPeer(order: TokenOrder): Promise<Checked<string>> {
     const barrier = await this.#passBarrier();
     return barrier.type === 'ready' && !this.#isStopped ? await this.#signHere(order) : NO_KEY;
@@ -151,14 +160,17 @@ export class Signer implements TokenSigner {
     return replica.state.read((view) => readClaims(view, order, { issuer, now: clusterTimeOf(replica) }));
   }
 
-  /** Only a key that the state has may sign. */
+  /**
+   * Returns the private key with which this node signs now, or null. Only a key that is published in the state may
+   * sign.
+   */
   #ownKey(algorithm: SigningAlgorithm): PrivateKey | null {
     const { node, replica } = this.#options;
     const key = this.#firstInLine({ node, algorithm }, clusterTimeOf(replica));
     return key === undefined ? null : this.#keys.get(key.id);
   }
 
-  /** Skips the keys that this node has lost. */
+  /** Returns the published key with which a node signs now. For this node, it skips keys whose private half is lost. */
   #firstInLine(of: Pick<SigningKey, 'node' | 'algorithm'>, now: number): SigningKey | undefined {
     const line = keysInLine(this.#keySet().keys, of, now);
     return line.find(({ id, node }) => node !== this.#options.node || this.#keys.get(id) !== null);
@@ -180,13 +192,16 @@ export class Signer implements TokenSigner {
       if (key === undefined) return [];
       const hasFailed = performance.now() - (this.#failedAt.get(node) ?? -AVOID_MS) < AVOID_MS;
       const isNew = now - key.published < noticeMs(issuer) / 2;
-      const place = node === self ? 0 : 1 + ((at + this.#turn) % nodes.length);
-      return { node, rank: (2 * Number(hasFailed) + Number(isNew)) * (nodes.length + 1) + place };
+      const position = node === self ? 0 : 1 + ((at + this.#turn) % nodes.length);
+      return { node, rank: (2 * Number(hasFailed) + Number(isNew)) * (nodes.length + 1) + position };
     });
     return ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node);
   }
 
-  /** Each change of the issuer or a key makes a version. */
+  /**
+   * Returns the issuer and the published keys. They are cached by version, because each change of them makes a new
+   * version.
+   */
   #keySet(): KeySet {
     const { replica } = this.#options;
     if (this.#cached === null || this.#cached.version < replica.version())

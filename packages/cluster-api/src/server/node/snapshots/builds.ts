@@ -3,13 +3,13 @@ import type { LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
-import { lackOfRoom } from './limits.ts';
+import { describeLackOfSpace } from './limits.ts';
 
 export interface SnapshotBuildsOptions {
   readonly store: Pick<Store, 'snapshots' | 'takeSnapshot' | 'state'>;
-  /** Free room on the disk for snapshots, in bytes. */
+  /** Free space on the disk for snapshots, in bytes. */
   readonly spareBytes: () => number;
-  /** Called after each attempt. While a state is copied, its file must not be removed. */
+  /** Called after each attempt. A replaced state file can be removed only then, not while it is being copied. */
   readonly onEnd: () => void;
   readonly logger: Logger;
   readonly metrics: ConsensusMetrics;
@@ -72,11 +72,11 @@ export class SnapshotBuilds {
     return this.#building;
   }
 
-  #checkRoom(): void {
+  #checkSpace(): void {
     const { store, spareBytes } = this.#options;
     const spare = Math.max(spareBytes(), 0);
     if (spare >= store.state.bytes) return;
-    throw new StoreError('full', lackOfRoom(store.state.bytes, spare));
+    throw new StoreError('full', describeLackOfSpace(store.state.bytes, spare));
   }
 
   async #buildOne(): Promise<SnapshotManifest> {
@@ -84,7 +84,7 @@ export class SnapshotBuilds {
     const started = performance.now();
     logger.info('taking a snapshot');
     try {
-      this.#checkRoom();
+      this.#checkSpace();
       const manifest = await store.takeSnapshot();
       const ms = Math.round(performance.now() - started);
       const { bytes, version, meta } = manifest;

@@ -5,16 +5,16 @@ import type { LogIndex } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { Node } from '../consensus/node.ts';
 import type { LayoutConversion } from './layout-conversion.ts';
-import type { LogUpkeep } from './log-compaction.ts';
+import type { LogCompaction } from './log-compaction.ts';
 import type { SnapshotSender } from './sender.ts';
 
 export interface FileRewritesOptions {
   readonly store: Store;
   readonly node: Pick<Node, 'adoptCopy' | 'betweenTurns' | 'fail' | 'isStopped'>;
-  readonly upkeep: Pick<LogUpkeep, 'compactAll'>;
+  readonly compaction: Pick<LogCompaction, 'compactAll'>;
   readonly sender: Pick<SnapshotSender, 'endInvitedBefore'>;
   readonly conversion: LayoutConversion;
-  /** Free room on the disk for a copy of the state, in bytes. */
+  /** Free space on the disk for a copy of the state, in bytes. */
   readonly spareBytes: () => number;
   /** Removes the state files that nobody reads any more. */
   readonly removeReplaced: () => void;
@@ -23,19 +23,26 @@ export interface FileRewritesOptions {
 
 const PAUSE_MS = 20;
 const RETRY_MS = 10_000;
-/** A peer that is behind for longer needs a snapshot afterwards. */
-const PEER_PATIENCE_MS = 10_000;
-/** The rewrite of the log blocks the thread. So a longer log is compacted again first, for up to `PEER_PATIENCE_MS`. */
+/** How long a rewrite keeps log entries for peers that are behind. A slower peer needs a snapshot afterwards. */
+const PEER_WAIT_MS = 10_000;
+/** The rewrite of the log blocks the thread. So a longer log is compacted again first, for up to `PEER_WAIT_MS`. */
 const SHORT_LOG_BYTES = 4 * 1024 * 1024;
 
 /**
- * Writes the node's state and log anew, and removes its older snapshots, while the node goes on. The new files have neither
- * erased values nor free pages. Also converts a state with the old layout, which leaves the log and the snapshots alone.
+ * Writes the node's state and log anew, and removes its older snapshots, while the node goes on. The new files have
+ * neither erased values nor free pages. Also converts a state with the old layout, which leaves the log and the
+ * snapshots alone.
+ *
+ * Each node starts a rewrite by itself when its state has a later erase than its files. So a node that was down needs
+ * no reminder, and `metadctl erase` only watches the two versions in the status.
  */
 export class FileRewrites {
   /** What the rewrite is doing, or why the last one failed. Null: neither. */
   progress: string | null = null;
-  /** The copy needs the entries after this one. */
+  /**
+   * The log must keep the entries after this index, because the copy of the state replays them. Null: no copy is
+   * running.
+   */
   needed: LogIndex | null = null;
   readonly #options: FileRewritesOptions;
   readonly #stopping = new AbortController();
@@ -97,7 +104,7 @@ export class FileRewrites {
   async #attempt(): Promise<StoreError | null> {
     const { store, node, logger } = this.#options;
     try {
-      // There is one copy at a time, and that one may be older than the erase.
+      // There is one copy at a time, and the copy of a conversion may be older than the erase.
       if (this.#converting !== null) await this.#converting;
       const { index, erasedVersion } = await this.#replaceState({ converts: false });
       await this.#removeOldFiles(index);
@@ -165,12 +172,12 @@ export class FileRewrites {
   }
 
   async #shortenLog(index: LogIndex): Promise<void> {
-    const { store, upkeep } = this.#options;
-    const patientUntil = performance.now() + PEER_PATIENCE_MS;
+    const { store, compaction } = this.#options;
+    const waitUntil = performance.now() + PEER_WAIT_MS;
     this.progress = 'shortening the log';
     for (;;) {
-      const sparesPeers = performance.now() < patientUntil;
-      await upkeep.compactAll({ sparesPeers });
+      const sparesPeers = performance.now() < waitUntil;
+      await compaction.compactAll({ sparesPeers });
       this.#stopping.signal.throwIfAborted();
       while (store.log.purge()) await this.#pause();
       const isShort = !sparesPeers || store.log.size().bytes <= SHORT_LOG_BYTES;

@@ -13,18 +13,21 @@ export interface LayoutConversionOptions {
 }
 
 const MIB = 1024 ** 2;
-/** Each key is stored twice in the new layout. */
+/** A conversion at most doubles the state: each key is stored twice in the new layout. */
 const MAX_GROWTH = 2;
-/** A conversion must leave room for writes below `maxStateBytes`. */
+/** The converted state may fill this share of `maxStateBytes`. The rest of the quota is for writes. */
 const MAX_QUOTA_SHARE = 0.9;
-/** After a copy has failed. Nothing is urgent, and each attempt costs a copy. */
+/** The pause after a copy has failed. Nothing is urgent, and each attempt costs a copy. */
 const RETRY_MS = 60_000;
 /** A smaller state is copied in a moment, so the voters don't take turns. */
 const SMALL_STATE_BYTES = 16 * MIB;
 /** A slow node copies this much in a second. */
 const COPY_BYTES_PER_SECOND = 8 * MIB;
 
-/** Decides when `FileRewrites` converts a state with the old layout of its tables (see kv-store). */
+/**
+ * Decides when `FileRewrites` converts a state with the old layout of its tables (see kv-store). The copy must leave
+ * the disk's reserve alone and the state below its quota, and voters with a large state take turns.
+ */
 export class LayoutConversion {
   readonly #options: LayoutConversionOptions;
   /** The size of a copy that was too large, relative to its state. */

@@ -17,7 +17,7 @@ export interface SnapshotLimits {
    * this.
    */
   readonly confirmMs: number;
-  /** A transfer fails if the receiver is silent for this long. */
+  /** A transfer fails if the receiver does not answer for this long. */
   readonly stallMs: number;
   /** Pause after a peer has refused a snapshot, or none could be taken. It doubles each time … */
   readonly retryMs: number;
@@ -55,6 +55,6 @@ export const DEFAULT_SNAPSHOT_LIMITS: SnapshotLimits = {
 };
 
 /** The message for a snapshot that does not fit on the disk. */
-export function lackOfRoom(neededBytes: number, freeBytes: number): string {
+export function describeLackOfSpace(neededBytes: number, freeBytes: number): string {
   return `the snapshot needs ${neededBytes} bytes, and the disk has ${freeBytes} bytes free besides its reserve: make room on it`;
 }

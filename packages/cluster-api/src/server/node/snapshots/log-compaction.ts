@@ -3,7 +3,7 @@ import { type LogIndex, logIndex, type RaftStatus } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { SnapshotSettings } from '../../config/node-config.ts';
 
-export interface LogUpkeepOptions {
+export interface LogCompactionOptions {
   readonly store: Store;
   readonly settings: SnapshotSettings;
   readonly status: () => RaftStatus;
@@ -11,22 +11,19 @@ export interface LogUpkeepOptions {
   readonly neededForSnapshots: () => LogIndex | null;
   /** Removes the entries up to `upTo` from the log. Keeps those that the state does not have on disk. */
   readonly compact: (upTo: LogIndex) => Promise<void>;
-  /** Whether the disk has so little room that data which can be created again should be deleted. */
+  /** Whether the disk has so little free space that data which can be created again should be deleted. */
   readonly isTight: () => boolean;
   readonly onFault: (error: unknown) => void;
   readonly logger: Logger;
 }
 
 /** The log is kept for active peers until it exceeds its limits by this factor. */
-const PATIENCE = 8;
+const MAX_EXCESS_FACTOR = 8;
 
 /** Pause between two steps of removing entries, so that the node can do its other work. */
 const PURGE_PAUSE_MS = 5;
 
-/**
- * When nobody writes, a write-ahead log of at least this length is moved into its file. Then no later write has to do
- * it.
- */
+/** When nobody writes, a write-ahead log of at least this length is checkpointed. Then no later write has to do it. */
 const QUIET_WAL_PAGES = 250;
 
 /** The log may always have this size, even if the disk is nearly full. */
@@ -37,14 +34,14 @@ const TIGHT_LOG_BYTES = 1024 * 1024;
  * other work. Keeps the last ones for peers that are a little behind. If the disk is nearly full, it also keeps all
  * other files short.
  */
-export class LogUpkeep {
-  readonly #options: LogUpkeepOptions;
+export class LogCompaction {
+  readonly #options: LogCompactionOptions;
   #isCompacting = false;
   #isPurging = false;
   #lastSeen = 0;
   #stopped = false;
 
-  constructor(options: LogUpkeepOptions) {
+  constructor(options: LogCompactionOptions) {
     this.#options = options;
   }
 
@@ -65,7 +62,7 @@ export class LogUpkeep {
       const { index } = store.log.lastLog;
       if (index === this.#lastSeen || isTight()) store.log.checkpointBeyond(QUIET_WAL_PAGES);
       this.#lastSeen = index;
-      if (isTight()) this.#giveRoomBack();
+      if (isTight()) this.#freeDiskSpace();
       const { entries, bytes } = store.log.size();
       const { logEntries, logBytes } = this.#settings;
       if (entries > logEntries || bytes > logBytes) void this.compact();
@@ -80,7 +77,7 @@ export class LogUpkeep {
     return { ...settings, logBytes: Math.min(settings.logBytes, tightBytes) };
   }
 
-  #giveRoomBack(): void {
+  #freeDiskSpace(): void {
     const { store } = this.#options;
     store.snapshots.removeUnread();
     store.state.shortenLog();
@@ -135,7 +132,7 @@ export class LogUpkeep {
     if (entries === 0) return null;
     const keep = Math.min(keepEntries, Math.floor((logBytes / 2) * (entries / bytes)));
     const tail = store.state.applied.index - keep;
-    const isTooLong = entries > PATIENCE * logEntries || bytes > PATIENCE * logBytes;
+    const isTooLong = entries > MAX_EXCESS_FACTOR * logEntries || bytes > MAX_EXCESS_FACTOR * logBytes;
     const target = isTooLong ? tail : Math.min(tail, neededForSnapshots() ?? tail, neededByPeers(status()));
     // Each compaction costs a sync, so it must remove enough entries.
     return target - store.log.compacted.index > entries / 8 ? logIndex(target) : null;

@@ -5,13 +5,13 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import type { SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
-import { lackOfRoom, type SnapshotLimits } from './limits.ts';
+import { describeLackOfSpace, type SnapshotLimits } from './limits.ts';
 
 type Offer = Extract<SnapshotRequest, { type: 'offer' }>;
 
 export interface SnapshotReceivingOptions {
   readonly store: Pick<Store, 'snapshots'>;
-  /** Free room on the disk for snapshots, in bytes. */
+  /** Free space on the disk for snapshots, in bytes. */
   readonly spareBytes: () => number;
   readonly status: () => RaftStatus;
   /** Steps the message and installs the snapshot, before it returns. */
@@ -158,7 +158,7 @@ export class SnapshotReceiving {
     // The data of another offer will be deleted.
     const spare = spareBytes() + (isSame ? 0 : here);
     const wanted = bytes - (isSame ? here : 0);
-    return spare >= wanted ? null : lackOfRoom(wanted, Math.max(spare, 0));
+    return spare >= wanted ? null : describeLackOfSpace(wanted, Math.max(spare, 0));
   }
 
   async #write(chunk: Extract<SnapshotRequest, { type: 'chunk' }>, incoming: Incoming): Promise<void> {

@@ -45,7 +45,11 @@ interface Task {
   } | null;
 }
 
-/** Sends snapshots to the peers that need one, to a few at the same time, and to voters first. */
+/**
+ * Sends snapshots to the peers that need one, to a few at the same time, and to voters first. A peer needs one when the
+ * log no longer has its next entries. Voters and learners have separate limits, and a slow transfer gives its turn
+ * away. An interrupted transfer continues where it stopped.
+ */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #tasks = new Map<NodeId, Task>();
@@ -103,7 +107,10 @@ export class SnapshotSender {
     if (running?.channel === channel && running.id === answer.id) running.transfer.receive(answer);
   }
 
-  /** Sends invited learners no more snapshots without this entry. They could keep a transfer open, and with it an erased value. */
+  /**
+   * Aborts the transfers to invited learners whose snapshots are older than `index`, and starts no more of them. An
+   * untrusted learner could keep a transfer open, and with it a file that has an erased value.
+   */
   endInvitedBefore(index: LogIndex): void {
     this.#oldestForInvited = index;
     for (const { isInvited, running, needed, abort } of this.#tasks.values())

@@ -11,7 +11,7 @@ import { SnapshotBuilds } from './builds.ts';
 import { FileRewrites } from './file-rewrites.ts';
 import { LayoutConversion } from './layout-conversion.ts';
 import { DEFAULT_SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
-import { LogUpkeep } from './log-compaction.ts';
+import { LogCompaction } from './log-compaction.ts';
 import { SnapshotReceiving } from './receiving.ts';
 import { SnapshotSender } from './sender.ts';
 
@@ -36,7 +36,7 @@ export class Snapshots {
   readonly #builds: SnapshotBuilds;
   readonly #sender: SnapshotSender;
   readonly #receiving: SnapshotReceiving;
-  readonly #upkeep: LogUpkeep;
+  readonly #compaction: LogCompaction;
   #ticker: NodeJS.Timeout | null = null;
   /** Number of readers that have not opened the current state file yet. */
   #readersBehind = 0;
@@ -70,7 +70,7 @@ export class Snapshots {
       logger,
       metrics,
     });
-    this.#upkeep = new LogUpkeep({
+    this.#compaction = new LogCompaction({
       store,
       settings,
       status,
@@ -83,7 +83,7 @@ export class Snapshots {
     this.rewrites = new FileRewrites({
       store,
       node,
-      upkeep: this.#upkeep,
+      compaction: this.#compaction,
       conversion: new LayoutConversion({ store, self: node.id, disk, maxStateBytes, logger }),
       spareBytes,
       removeReplaced: onEnd,
@@ -93,9 +93,9 @@ export class Snapshots {
   }
 
   start(): void {
-    this.#upkeep.start();
+    this.#compaction.start();
     this.#ticker = setInterval(() => {
-      this.#upkeep.tick();
+      this.#compaction.tick();
       this.rewrites.tick();
     }, this.#options.tickMs);
   }
@@ -103,7 +103,7 @@ export class Snapshots {
   /** Stops all transfers. Resolves once none of them uses the store any more. */
   async stop(): Promise<void> {
     if (this.#ticker) clearInterval(this.#ticker);
-    this.#upkeep.stop();
+    this.#compaction.stop();
     this.#sender.stop();
     this.#builds.stop();
     this.#options.store.snapshots.close();
@@ -123,11 +123,14 @@ export class Snapshots {
   /** Takes a snapshot of at least the current state, and compacts the log. Rejects with a StoreError. */
   async take(): Promise<SnapshotManifest> {
     const manifest = await this.#builds.take(this.#options.store.state.applied.index);
-    await this.#upkeep.compact();
+    await this.#compaction.compact();
     return manifest;
   }
 
-  /** A reader must open a new state file. It calls `readerReopened` when it has done so. */
+  /**
+   * The state file was replaced, and a reader (the HTTP thread) must open the new one. It calls `readerReopened` when
+   * it has done so.
+   */
   readerBehind(): void {
     this.#readersBehind += 1;
   }

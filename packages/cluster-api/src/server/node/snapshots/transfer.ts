@@ -9,7 +9,7 @@ export type TransferOutcome =
   | { readonly type: 'sent' }
   /** The connection is closed. A later transfer of the same snapshot continues where this one ended. */
   | { readonly type: 'broken' }
-  /** The peer has refused the snapshot: it has no room, or the data does not match the offer. */
+  /** The peer has refused the snapshot: it has no free space, or the data does not match the offer. */
   | { readonly type: 'refused'; readonly reason: string }
   | { readonly type: 'failed'; readonly reason: string };
 
@@ -140,8 +140,8 @@ export class SnapshotTransfer {
     await this.#answered();
     if (this.#answers.length > 0) return null;
     if (channel.closed.aborted) return { type: 'broken' };
-    const silence = `the peer has not answered for ${limits.stallMs} ms`;
-    return { type: 'failed', reason: signal.aborted ? String(signal.reason) : silence };
+    const timedOut = `the peer has not answered for ${limits.stallMs} ms`;
+    return { type: 'failed', reason: signal.aborted ? String(signal.reason) : timedOut };
   }
 
   #answered(): Promise<void> {

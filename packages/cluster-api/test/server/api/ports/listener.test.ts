@@ -69,7 +69,7 @@ test('the server uses header_timeout and request_timeout', async () => {
   expect(server).toMatchObject({ connectionsCheckingInterval: 900 });
 });
 
-test('slow answers before a malformed request are sent, until the connection is silent', async () => {
+test('slow answers before a malformed request are sent, until the connection is idle', async () => {
   const responses: ServerResponse[] = [];
   const { server, port } = await start((_, response) => responses.push(response));
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'setTimeout', 'clearTimeout'] });
@@ -136,10 +136,10 @@ test('closing resets no connection, even when clients reconnect after each answe
 
 test('closing does not wait for a connection without a request', async () => {
   const { opened, server, port } = await start((_, response) => response.end('x'));
-  const silent = connect(port, '127.0.0.1');
+  const unused = connect(port, '127.0.0.1');
   await new Promise((resolve) => server.once('connection', resolve));
   await opened.close(3_600_000);
-  silent.destroy();
+  unused.destroy();
 });
 
 test('a port that closes cannot be opened again', async () => {
@@ -299,10 +299,10 @@ describe('a client with too many connections', () => {
 
   test('cannot block other clients with further connections', async () => {
     const { port, leave } = await crowded(get('/held'));
-    const silent = Array.from({ length: 200 }, () => connect(port, '127.0.0.1').on('error', () => undefined));
-    await Promise.all(silent.slice(0, 100).map((socket) => once(socket, 'close')));
+    const unused = Array.from({ length: 200 }, () => connect(port, '127.0.0.1').on('error', () => undefined));
+    await Promise.all(unused.slice(0, 100).map((socket) => once(socket, 'close')));
     expect(await exchange(port, get('/'), '127.0.0.2')).toMatch(/served$/);
-    for (const socket of silent) socket.destroy();
+    for (const socket of unused) socket.destroy();
     leave();
   });
 });

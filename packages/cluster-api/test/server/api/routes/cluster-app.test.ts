@@ -64,7 +64,7 @@ function app(clusterToken: string | null = null) {
         isRemoved: false,
         refusal: null,
         waitsFor: null,
-        lackOfRoom: null,
+        lackOfSpace: null,
         quarantine,
       },
     },
@@ -314,8 +314,8 @@ test('/moved accepts new addresses of members only, and needs no leader', async 
     [2, '[::1]:2'],
   ]);
   expect([accepted.status, await accepted.json()]).toEqual([200, { Ok: null }]);
-  const stranger = await post('/moved', [[9, '10.0.0.9:21001']]);
-  expect([stranger.status, await stranger.json()]).toEqual([
+  const unknownNode = await post('/moved', [[9, '10.0.0.9:21001']]);
+  expect([unknownNode.status, await unknownNode.json()]).toEqual([
     404,
     { err: { code: 404, message: 'node 9 is not a member, or has no address' } },
   ]);

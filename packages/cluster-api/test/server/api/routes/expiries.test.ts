@@ -4,7 +4,7 @@ import { type Membership, nodeId } from '@metad/raft-core';
 import { describe, expect, test } from 'vitest';
 import { issueAuthority, issueNode } from '../../../../src/common/certificates/issue.ts';
 import type { Credentials } from '../../../../src/common/certificates/sign.ts';
-import { dueExpiries, readCalendar } from '../../../../src/server/api/routes/expiries.ts';
+import { dueExpiries, readExpiries } from '../../../../src/server/api/routes/expiries.ts';
 import type { PortTls, TlsConfig } from '../../../../src/server/config/tls.ts';
 import { invitationIdOf, KeyPair, newSecret } from '../../../../src/server/invitations/key-pair.ts';
 import {
@@ -33,7 +33,7 @@ function dueOn(day: number, { tls = NO_TLS, settings = [], joined = [] }: Things
   const nodes = new Map(joined.map((invitation, at) => [nodeId(at + 1), { addr: '', invitation }]));
   const membership: Membership = { configs: [], nodes };
   const now = START + day * DAY_MS;
-  return dueExpiries(readCalendar({ tls, stored, membership, now }), now).map(
+  return dueExpiries(readExpiries({ tls, stored, membership, now }), now).map(
     ({ kind, name }) => `${kind} ${name}`,
   );
 }

@@ -83,7 +83,7 @@ beforeEach(async () => {
         isRemoved: false,
         refusal: null,
         waitsFor: null,
-        lackOfRoom: null,
+        lackOfSpace: null,
         quarantine: null,
       },
     },

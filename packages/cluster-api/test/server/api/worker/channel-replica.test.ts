@@ -145,7 +145,7 @@ test('commands of several turns, with barriers between them, get their own outco
   expect(await Promise.all(outcomes)).toMatchObject([{ version: 10 }, { version: 11 }, { version: 12 }]);
 });
 
-test('the batch of an outcome is delivered before the outcome', async () => {
+test('the batch of an outcome is published before the outcome', async () => {
   const order: string[] = [];
   const outcome = put('/a').then(() => order.push('outcome'));
   const message = await next();

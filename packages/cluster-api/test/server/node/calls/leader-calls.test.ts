@@ -15,7 +15,7 @@ let usedBytes: number;
 let requiredLevel: number;
 /** The cluster's time. */
 let now: number | null;
-let shortOfRoom: NodeId[];
+let fullDisks: NodeId[];
 
 beforeEach(async () => {
   cluster = new NodeCluster(1);
@@ -26,7 +26,7 @@ beforeEach(async () => {
   usedBytes = 99;
   requiredLevel = 1;
   now = 1_700_000_000_000;
-  shortOfRoom = [];
+  fullDisks = [];
 });
 
 afterEach(() => cluster.close());
@@ -58,7 +58,7 @@ function calls(on: Member): LeaderCalls {
     maxEntryBytes: 1000,
     quota: new StateQuota({ maxBytes: 100, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
-    shortOfRoom: () => shortOfRoom,
+    shortOfRoom: () => fullDisks,
     currentLevel: () => 2,
     requiredLevel: () => requiredLevel,
     now: () => now,
@@ -490,14 +490,14 @@ describe('full disks', () => {
 
   test('accept deletions and repeated requests, and refuse other writes with the names of the nodes', async () => {
     await execute(call(put('first')));
-    shortOfRoom = [nodeId(2), nodeId(3)];
+    fullDisks = [nodeId(2), nodeId(3)];
     const full = { type: 'refused', error: { type: 'disksFull', nodes: [2, 3] } };
     expect(await execute(call(put('second')))).toEqual(full);
     expect(await execute(call(put('first')))).toMatchObject({ result: { type: 'repeated' } });
     expect(await execute(call({ type: 'delete', tree: 'data', paths: ['/a'] }))).toMatchObject({
       type: 'done',
     });
-    shortOfRoom = [];
+    fullDisks = [];
     expect(await execute(call(put('second')))).toMatchObject({ type: 'done' });
   });
 });

@@ -42,7 +42,7 @@ afterEach(() => {
 });
 
 /** The answers of the peers in that time. The last one arrives at `truth`. */
-function pass(seconds: number, truth: () => number = Date.now): void {
+function elapse(seconds: number, truth: () => number = Date.now): void {
   for (let second = 0; second < seconds; second += 1) {
     vi.advanceTimersByTime(1000);
     const now = performance.now();
@@ -52,14 +52,14 @@ function pass(seconds: number, truth: () => number = Date.now): void {
 }
 
 test('a wrong clock is logged once, and again when it agrees', () => {
-  pass(10);
+  elapse(10);
   expect(lines).toEqual([]);
   errors.set(3, 72 * HOUR_MS);
-  pass(60);
+  elapse(60);
   errors.set(3, 0);
-  pass(60);
+  elapse(60);
   errors.set(3, -5000);
-  pass(10);
+  elapse(10);
   expect(lines).toEqual([
     `the clock of node 3 is 259200.0 seconds ahead of the cluster's time: check NTP there`,
     `the clock of node 3 agrees with the cluster's time again`,
@@ -69,9 +69,9 @@ test('a wrong clock is logged once, and again when it agrees', () => {
 });
 
 test('a wrong clock of this node is logged and shown in the metric', () => {
-  pass(10);
+  elapse(10);
   vi.setSystemTime(Date.now() + HOUR_MS);
-  pass(30, () => Date.now() - HOUR_MS);
+  elapse(30, () => Date.now() - HOUR_MS);
   expect(lines).toEqual([
     `the clock of node 1 is 3600.0 seconds ahead of the cluster's time: check NTP there`,
   ]);
@@ -81,17 +81,17 @@ test('a wrong clock of this node is logged and shown in the metric', () => {
 
 test('a state time ahead of all clocks is logged once, and no clock is blamed', () => {
   lastStamp = BEGIN + HOUR_MS;
-  pass(60);
+  elapse(60);
   expect(lines).toEqual([expect.stringMatching(/^the cluster's time went back by 359\d seconds/)]);
   expect(skewSeconds).toBeCloseTo(0);
   expect(check.now()).toBe(Date.now());
 });
 
 test('each jump of the time is logged', () => {
-  pass(10);
+  elapse(10);
   for (const error of [HOUR_MS, 0]) {
     errors.set(2, error).set(3, error);
-    pass(20);
+    elapse(20);
   }
   expect(lines.filter((line) => line.startsWith("the cluster's time"))).toEqual([
     expect.stringContaining('went forward by 3600 seconds'),

@@ -30,7 +30,7 @@ class World {
     return node;
   }
 
-  pass(ms: number): void {
+  elapse(ms: number): void {
     const end = this.truth + ms;
     for (;;) {
       const step = Math.floor(this.truth / STEP_MS) + 1;
@@ -107,7 +107,7 @@ describe('three connected voters, one with a wrong clock', () => {
   test('a leader whose clock is three days ahead writes the right time', () => {
     const world = new World(3 * DAY, 0, 0);
     expect(Math.abs(world.write(1))).toBeLessThan(10);
-    world.pass(HOUR);
+    world.elapse(HOUR);
     expect(Math.abs(world.write(1))).toBeLessThan(10);
     expect(world.node(2).clock.skews().get(nodeId(1))).toBeCloseTo(3 * DAY, -2);
     expect(world.node(1).clock.skews().get(nodeId(1))).toBeCloseTo(3 * DAY, -2);
@@ -117,8 +117,8 @@ describe('three connected voters, one with a wrong clock', () => {
   const node = fc.integer({ min: 1, max: 3 });
   const action = fc.oneof(
     { weight: 4, arbitrary: fc.record({ type: fc.constant('write' as const), node }) },
-    { weight: 3, arbitrary: fc.record({ type: fc.constant('pass' as const), ms: fc.nat(30 * SECOND) }) },
-    fc.record({ type: fc.constant('pass' as const), ms: fc.nat(120 * SECOND) }),
+    { weight: 3, arbitrary: fc.record({ type: fc.constant('elapse' as const), ms: fc.nat(30 * SECOND) }) },
+    fc.record({ type: fc.constant('elapse' as const), ms: fc.nat(120 * SECOND) }),
     {
       weight: 3,
       arbitrary: fc.record({
@@ -138,7 +138,7 @@ describe('three connected voters, one with a wrong clock', () => {
       fc.property(errors, fc.array(action, { maxLength: 60 }), (small, actions) => {
         const world = new World(...small);
         for (const act of actions) {
-          if (act.type === 'pass') world.pass(act.ms);
+          if (act.type === 'elapse') world.elapse(act.ms);
           if (act.type === 'beDown') world.beDown(act.ms);
           if (act.type === 'slowNetwork') world.roundTripMs = act.roundTripMs;
           if (act.type === 'write') expect(Math.abs(world.write(act.node))).toBeLessThan(SECOND);
@@ -163,10 +163,10 @@ describe('three connected voters, one with a wrong clock', () => {
       for (let step = 0; step < STEPS; step += 1) {
         const world = new World(0, 0, 0);
         world.node(first).error = DAY;
-        world.pass(20 * SECOND + step * STEP_MS);
+        world.elapse(20 * SECOND + step * STEP_MS);
         world.node(first).error = 0;
         world.node(second).error = DAY;
-        world.pass(20 * SECOND);
+        world.elapse(20 * SECOND);
         expect(Math.abs(world.write(second))).toBeLessThan(10);
       }
     }
@@ -177,7 +177,7 @@ describe('three connected voters, one with a wrong clock', () => {
     world.write(1);
     world.node(3).isReachable = false;
     for (const leader of [1, 2, 1, 2]) {
-      world.pass(10 * 60 * SECOND);
+      world.elapse(10 * 60 * SECOND);
       expect(Math.abs(world.write(leader))).toBeLessThan(SECOND);
     }
   });
@@ -185,11 +185,11 @@ describe('three connected voters, one with a wrong clock', () => {
 
 test('a wrong clock that is lost does not support another one that becomes wrong later', () => {
   const world = new World(0, 3 * DAY, 0);
-  world.pass(20 * SECOND);
+  world.elapse(20 * SECOND);
   world.node(2).isReachable = false;
-  world.pass(20 * SECOND);
+  world.elapse(20 * SECOND);
   world.node(1).error = 3 * DAY;
-  world.pass(20 * SECOND);
+  world.elapse(20 * SECOND);
   for (const leader of [1, 3]) expect(Math.abs(world.write(leader))).toBeLessThan(SECOND);
 });
 
@@ -229,9 +229,9 @@ describe('a cluster of one', () => {
       [HOUR, 0],
     ] as const) {
       world.node(1).error = after;
-      world.pass(4 * SECOND);
+      world.elapse(4 * SECOND);
       expect(Math.abs(world.write(1) - before)).toBeLessThan(10);
-      world.pass(10 * SECOND);
+      world.elapse(10 * SECOND);
       expect(Math.abs(world.write(1) - after)).toBeLessThan(10);
     }
   });
@@ -241,7 +241,7 @@ describe('a cluster of one', () => {
     world.node(1).error = -800;
     for (let step = 0; step < 200; step += 1) {
       const before = world.node(1).clock.now() ?? 0;
-      world.pass(100);
+      world.elapse(100);
       expect(world.node(1).clock.now()).toBeGreaterThan(before);
     }
     expect(Math.abs(world.write(1) + 800)).toBeLessThan(10);
@@ -252,7 +252,7 @@ test('the time follows when all clocks are set forward together', () => {
   const world = new World(-DAY, -DAY, -DAY);
   world.write(1);
   for (const node of world.nodes.values()) node.error = 0;
-  world.pass(15 * SECOND);
+  world.elapse(15 * SECOND);
   expect(Math.abs(world.write(1))).toBeLessThan(10);
 });
 
@@ -263,11 +263,11 @@ test('the time is right soon after any wrong clocks are corrected, also after a 
     fc.property(fc.tuple(error, error, error), leader, fc.boolean(), (errors, first, isRestarted) => {
       const world = new World(0, 0, 0);
       for (const node of world.nodes.values()) node.error = errors[node.id - 1] ?? 0;
-      world.pass(16 * SECOND);
+      world.elapse(16 * SECOND);
       world.write(first);
       for (const node of world.nodes.values()) node.error = 0;
       if (isRestarted) world.beDown(SECOND);
-      world.pass(15 * SECOND);
+      world.elapse(15 * SECOND);
       for (const id of [1, 2, 3]) expect(Math.abs(world.write(id))).toBeLessThan(SECOND);
     }),
   );
@@ -276,10 +276,10 @@ test('the time is right soon after any wrong clocks are corrected, also after a 
 test('a stamp from the future does not help one wrong clock later', () => {
   const world = new World(0, 0, 0);
   world.lastStamp = BEGIN + DAY;
-  world.pass(20 * SECOND);
+  world.elapse(20 * SECOND);
   expect(world.node(1).clock.skews().get(nodeId(1)), 'no clock is blamed').toBeCloseTo(0, -2);
   world.node(3).isReachable = false;
   world.node(2).error = 3 * DAY;
-  world.pass(20 * SECOND);
+  world.elapse(20 * SECOND);
   expect(Math.abs(world.write(1))).toBeLessThan(SECOND);
 });

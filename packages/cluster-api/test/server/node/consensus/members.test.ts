@@ -13,17 +13,17 @@ function stored(index: number, addresses: readonly string[]): StoredMembership {
 
 test('contains the host names of the members, and reports changes', () => {
   const list = new PeerList({ setPeers: () => undefined });
-  const place = (one: StoredMembership): RaftPlace => ({
+  const position = (one: StoredMembership): RaftPlace => ({
     role: 'follower',
     term: term(1),
     leader: null,
     membership: one,
     committedMembership: one,
   });
-  const first = place(stored(1, ['Metad-1.Example.:21001', '10.0.0.2:21001']));
+  const first = position(stored(1, ['Metad-1.Example.:21001', '10.0.0.2:21001']));
   expect([list.follow(first), list.follow(first)]).toEqual([true, false]);
   expect([...list.hosts]).toEqual(['metad-1.example', '10.0.0.2']);
-  expect(list.follow(place(stored(2, ['metad-3:21001'])))).toBe(true);
+  expect(list.follow(position(stored(2, ['metad-3:21001'])))).toBe(true);
   expect([...list.hosts]).toEqual(['metad-3']);
 });
 

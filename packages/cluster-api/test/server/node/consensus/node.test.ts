@@ -372,7 +372,7 @@ test('a node that finds no leader after its start shows its last state, if it ha
   );
 });
 
-test('a follower with a full disk falls behind, and catches up when it has room', async () => {
+test('a follower with a full disk falls behind, and catches up when it has free space', async () => {
   let full: number | null = null;
   cluster = new NodeCluster(3, { admitEntries: (id) => id !== full });
   const leader = await cluster.leader();
@@ -390,7 +390,7 @@ test('a follower with a full disk falls behind, and catches up when it has room'
   expect(follower.faults).toEqual([]);
 });
 
-test('a leader with a full disk loses the leadership, and follows when it has room', async () => {
+test('a leader with a full disk loses the leadership, and follows when it has free space', async () => {
   let full: number | null = null;
   cluster = new NodeCluster(3, { admitEntries: (id) => id !== full });
   const old = await cluster.leader();

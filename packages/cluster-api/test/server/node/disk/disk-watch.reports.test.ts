@@ -59,14 +59,14 @@ test('a learner is never needed', () => {
   expect(reports.neededAndShort()).toEqual([]);
 });
 
-test('the leadership goes to the connected voter with the most room', () => {
+test('the leadership goes to the connected voter with the most free space', () => {
   reports.note(one, SHORT);
-  expect(reports.roomiest(0), 'no other node has reported').toBeNull();
+  expect(reports.voterWithMostSpace(0), 'no other node has reported').toBeNull();
   reports.note(two, 10);
   reports.note(three, 20);
   reports.note(learner, 30);
-  expect(reports.roomiest(0)).toBe(3);
+  expect(reports.voterWithMostSpace(0)).toBe(3);
   away.add(three);
-  expect(reports.roomiest(0)).toBe(2);
-  expect(reports.roomiest(10)).toBeNull();
+  expect(reports.voterWithMostSpace(0)).toBe(2);
+  expect(reports.voterWithMostSpace(10)).toBeNull();
 });

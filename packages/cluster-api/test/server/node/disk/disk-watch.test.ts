@@ -1,13 +1,17 @@
 import { nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { type DiskRoom, type FoundRoom, judge } from '../../../../src/server/node/disk/disk-reserve.ts';
+import {
+  type DiskSpace,
+  evaluateSpace,
+  type MeasuredSpace,
+} from '../../../../src/server/node/disk/disk-reserve.ts';
 import { DiskReports, DiskWatch } from '../../../../src/server/node/disk/disk-watch.ts';
 
 const MIB = 1024 ** 2;
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 
-let room: DiskRoom;
+let space: DiskSpace;
 let reports: DiskReports;
 let sent: number[];
 let successors: number[];
@@ -15,18 +19,18 @@ let lines: string[];
 let watch: DiskWatch;
 
 /** A disk with `mebibytes` MiB free and a reserve of 64 MiB. */
-function free(mebibytes: number, more: Partial<Record<'log' | 'state', Partial<FoundRoom['log']>>> = {}) {
+function free(mebibytes: number, more: Partial<Record<'log' | 'state', Partial<MeasuredSpace['log']>>> = {}) {
   const none = { reusableBytes: 0, owedBytes: 0 };
   const [log, state] = [
     { ...none, ...more.log },
     { ...none, ...more.state },
   ];
-  return judge({ freeBytes: mebibytes * MIB, reserveBytes: 64 * MIB, log, state });
+  return evaluateSpace({ freeBytes: mebibytes * MIB, reserveBytes: 64 * MIB, log, state });
 }
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  room = free(1000);
+  space = free(1000);
   sent = [];
   successors = [];
   lines = [];
@@ -39,10 +43,10 @@ beforeEach(() => {
     self: one,
     reserve: {
       get room() {
-        return room;
+        return space;
       },
       expect: () => true,
-      tend: () => room,
+      maintain: () => space,
       spendOn: (action) => action(),
       spendOnLater: (action) => action(),
     },
@@ -62,31 +66,31 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test('the free room is reported at the start, regularly, and with each write that finds little room', () => {
+test('the free space is reported at the start, regularly, and with each write that finds little free space', () => {
   expect(sent).toEqual([226 * MIB]);
   expect(watch.admits(100)).toBe(true);
   expect(sent).toHaveLength(1);
-  room = free(70);
+  space = free(70);
   expect(watch.admits(100)).toBe(true);
   expect(sent).toEqual([226 * MIB, 0]);
-  room = free(1000);
+  space = free(1000);
   vi.advanceTimersByTime(10_000);
   expect(sent.length).toBeGreaterThan(5);
 });
 
 test('a node whose reserve is used up takes no entries while the cluster can do without it', () => {
-  room = free(10);
+  space = free(10);
   expect(watch.admits(100)).toBe(false);
   reports.note(two, 0);
   expect(watch.admits(100), 'the leader sends only deletions now').toBe(true);
 });
 
-test('a leader with a full disk transfers the leadership to the voter with the most room', async () => {
+test('a leader with a full disk transfers the leadership to the voter with the most free space', async () => {
   reports.note(two, 40 * MIB);
   reports.note(three, 50 * MIB);
   await vi.advanceTimersByTimeAsync(1000);
   expect(successors).toEqual([]);
-  room = free(70);
+  space = free(70);
   await vi.advanceTimersByTimeAsync(250);
   expect(successors).toEqual([3]);
   reports.note(two, 0);
@@ -95,16 +99,16 @@ test('a leader with a full disk transfers the leadership to the voter with the m
 });
 
 test('with equal disks the leadership stays', async () => {
-  room = free(104);
-  expect(room.isShort).toBe(true);
-  for (const node of [two, three]) reports.note(node, room.writableBytes + 1);
+  space = free(104);
+  expect(space.isShort).toBe(true);
+  for (const node of [two, three]) reports.note(node, space.writableBytes + 1);
   await vi.advanceTimersByTimeAsync(1000);
   expect(successors).toEqual([]);
 });
 
-test('a full disk is logged once, and again when it has room', () => {
+test('a full disk is logged once, and again when it has free space', () => {
   for (const mebibytes of [70, 100, 70, 100, 500, 500]) {
-    room = free(mebibytes);
+    space = free(mebibytes);
     vi.advanceTimersByTime(250);
   }
   expect(lines).toEqual([
@@ -113,13 +117,13 @@ test('a full disk is logged once, and again when it has room', () => {
   ]);
 });
 
-test('a write needs room in both files and both write-ahead logs, besides the reserve', () => {
+test('a write needs free space in both files and both write-ahead logs, besides the reserve', () => {
   expect(free(96).writableBytes).toBe(0);
   expect(free(100).writableBytes).toBe(MIB);
   expect(free(60).writableBytes).toBe(0);
 });
 
-test('room that deletions have freed inside the files counts, and so does data that will be moved into them', () => {
+test('space that deletions have freed inside the files counts, and so does data that will be checkpointed into them', () => {
   const reusable = { reusableBytes: 100 * MIB };
   expect(free(82, { log: reusable, state: reusable }).writableBytes).toBe(MIB);
   expect(free(82, { log: reusable }).writableBytes).toBe(0);

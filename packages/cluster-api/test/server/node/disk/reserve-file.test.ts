@@ -55,7 +55,7 @@ test('the file is not shortened after other errors', () => {
   expect(held.bytes).toBe(1024 * KIB);
 });
 
-test('a start waits for room, logs that once, and can be cancelled', async () => {
+test('a start waits for free space, logs that once, and can be cancelled', async () => {
   const lines: string[] = [];
   const logger = pino({}, { write: (line) => lines.push(JSON.parse(line).msg) });
   const stopping = new AbortController();

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { nodeId } from '@metad/raft-core';
 import { afterAll, describe, expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/effort.ts';
-import { Founding, type Sight } from '../../../../src/server/node/founding/founding.ts';
+import { Founding, type MemberProbe } from '../../../../src/server/node/founding/founding.ts';
 import {
   decodeFoundingView,
   encodeFoundingView,
@@ -48,7 +48,7 @@ describe('the test notices a known bug', () => {
       'others.some(hasAgreed) || others.length === 0',
     ],
     ['leaves out a majority', 'return nodes >= majority(this.#members.size);', 'return nodes >= 1;'],
-    ['founds beside a member with a cluster', "sight.type !== 'answered' || sight.cluster === null", 'true'],
+    ['founds beside a member with a cluster', "probe.type !== 'answered' || probe.cluster === null", 'true'],
   ])('it %s', async (name, from, to) => {
     const source = readFileSync(SOURCE, 'utf8');
     expect(source.split(from).length, 'the text occurs once').toBe(2);
@@ -70,7 +70,7 @@ describe('an empty node', () => {
     proposal: null,
     ...changes,
   });
-  const seen = (id: number, changes: Partial<Extract<Sight, { type: 'answered' }>> = {}) =>
+  const seen = (id: number, changes: Partial<Extract<MemberProbe, { type: 'answered' }>> = {}) =>
     [
       nodeId(id),
       {
@@ -80,9 +80,10 @@ describe('an empty node', () => {
         cluster: null,
         founding: view(),
         ...changes,
-      } as Sight,
+      } as MemberProbe,
     ] as const;
-  const silent = (id: number) => [nodeId(id), { type: 'silent', reason: 'refused' } as Sight] as const;
+  const unreachable = (id: number) =>
+    [nodeId(id), { type: 'unreachable', reason: 'refused' } as MemberProbe] as const;
   const founding = (isAllowed = true) =>
     new Founding({
       node: nodeId(1),
@@ -96,15 +97,19 @@ describe('an empty node', () => {
   test.each([
     [
       'a member has a cluster',
-      [seen(2, { cluster: 'old', founding: null }), silent(3)],
+      [seen(2, { cluster: 'old', founding: null }), unreachable(3)],
       /node 2 at 10.0.0.2:1 has a cluster already/,
     ],
     [
       'a member is missing',
-      [seen(2), silent(3)],
+      [seen(2), unreachable(3)],
       /waits for node 3 \(refused\)\. If there never was a cluster.*metadctl found --without 3/,
     ],
-    ['a majority is missing', [silent(2), silent(3)], /waits for node 2 \(refused\), node 3 \(refused\)$/],
+    [
+      'a majority is missing',
+      [unreachable(2), unreachable(3)],
+      /waits for node 2 \(refused\), node 3 \(refused\)$/,
+    ],
     [
       'the lists differ',
       [seen(2, { founding: view({ members: new Map([...MEMBERS].slice(1)) }) }), seen(3)],
@@ -116,8 +121,8 @@ describe('an empty node', () => {
       [seen(2, { founding: null }), seen(3)],
       /started without --initial_cluster/,
     ],
-  ])('waits and logs the reason when %s', (_, sights, reason) => {
-    expect(founding().decide(new Map(sights))).toEqual({
+  ])('waits and logs the reason when %s', (_, probes, reason) => {
+    expect(founding().decide(new Map(probes))).toEqual({
       type: 'wait',
       reason: expect.stringMatching(reason),
     });
@@ -125,13 +130,13 @@ describe('an empty node', () => {
 
   test('founds no cluster without the permission of the operator', () => {
     const empty = founding(false);
-    const sights = new Map([2, 3].map((id) => seen(id, { founding: view({ isAllowed: false }) })));
-    expect(empty.decide(sights)).toMatchObject({
+    const probes = new Map([2, 3].map((id) => seen(id, { founding: view({ isAllowed: false }) })));
+    expect(empty.decide(probes)).toMatchObject({
       type: 'wait',
       reason: expect.stringContaining('metadctl found'),
     });
     expect(empty.allow([])).toBeNull();
-    expect(empty.decide(sights)).toMatchObject({ type: 'agree', proposal: { cluster: 'new' } });
+    expect(empty.decide(probes)).toMatchObject({ type: 'agree', proposal: { cluster: 'new' } });
   });
 
   test('refuses to leave out an unknown node, or a majority', () => {

@@ -22,18 +22,18 @@ function watch(...limits: (number | null)[]) {
     now: () => world.now,
   });
   absences.tick();
-  const pass = (ms: number): void => {
+  const elapse = (ms: number): void => {
     for (const end = world.now + ms; world.now < end; ) {
       world.now += MINUTE / 4;
       absences.tick();
     }
   };
-  return { absences, world, removed, pass };
+  return { absences, world, removed, elapse };
 }
 
 test('absent learners are removed after their time, one in a minute', () => {
-  const { removed, pass } = watch(HOUR, HOUR, null, HOUR, 2 * HOUR);
-  pass(3 * HOUR);
+  const { removed, elapse } = watch(HOUR, HOUR, null, HOUR, 2 * HOUR);
+  elapse(3 * HOUR);
   expect(removed).toEqual([
     [1, 60],
     [2, 61],
@@ -43,28 +43,28 @@ test('absent learners are removed after their time, one in a minute', () => {
 });
 
 test('a link begins the time anew', () => {
-  const { absences, world, removed, pass } = watch(HOUR);
-  pass(59 * MINUTE);
+  const { absences, world, removed, elapse } = watch(HOUR);
+  elapse(59 * MINUTE);
   expect(absences.lengthMs(nodeId(1))).toBe(59 * MINUTE);
   world.linked.add(1);
-  pass(2 * HOUR);
+  elapse(2 * HOUR);
   expect(absences.lengthMs(nodeId(1))).toBeNull();
   world.linked.clear();
-  pass(2 * HOUR);
+  elapse(2 * HOUR);
   expect(removed).toEqual([[1, 239]]);
 });
 
 test('only a leader removes, and a new one counts afresh', () => {
-  const { world, removed, pass } = watch(HOUR);
+  const { world, removed, elapse } = watch(HOUR);
   world.term = null;
-  pass(2 * HOUR);
+  elapse(2 * HOUR);
   world.term = 2;
-  pass(2 * HOUR);
+  elapse(2 * HOUR);
   expect(removed).toEqual([[1, 180.25]]);
 });
 
 test('a node that is no invited learner is never absent', () => {
-  const { absences, pass } = watch();
-  pass(HOUR);
+  const { absences, elapse } = watch();
+  elapse(HOUR);
   expect(absences.lengthMs(nodeId(1))).toBe(0);
 });

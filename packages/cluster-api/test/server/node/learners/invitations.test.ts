@@ -14,15 +14,15 @@ import {
 } from '../../../../src/server/invitations/key-pair.ts';
 import { followRosters, type Roster, signRoster } from '../../../../src/server/invitations/voter-list.ts';
 import {
-  judgeClaim,
+  decideJoin,
   MAX_INVITED_LEARNERS,
   type StoredInvitation,
   settingOfInvitation,
 } from '../../../../src/server/node/learners/invitations.ts';
 import { describeNode } from '../../../../src/server/node/membership/describe-node.ts';
 import {
-  firstRoster,
-  SavedRoster,
+  firstVoterList,
+  SavedVoterList,
   withLearnerId,
 } from '../../../../src/server/node/membership/own-invitation.ts';
 
@@ -31,12 +31,12 @@ afterAll(() => rmSync(root, { recursive: true }));
 
 const newKey = () => new KeyPair(newSecret());
 const [ONE, TWO, THREE] = [newKey(), newKey(), newKey()];
-const rosterOf = (serial: number, ...keys: KeyPair[]): Roster => ({
+const voterListOf = (serial: number, ...keys: KeyPair[]): Roster => ({
   cluster: 'ours',
   serial,
   voters: keys.map(({ publicKey: key }, at) => ({ id: nodeId(at + 1), addr: `voter-${at + 1}:21001`, key })),
 });
-const INVITATION = { secret: newSecret(), roster: rosterOf(2, ONE) };
+const INVITATION = { secret: newSecret(), roster: voterListOf(2, ONE) };
 const TEXT = formatInvitation(INVITATION);
 
 describe('the text of an invitation', () => {
@@ -64,9 +64,9 @@ describe('the text of an invitation', () => {
   });
 });
 
-describe('a learner follows rosters', () => {
-  const first = rosterOf(1, ONE);
-  const [both, second, third] = [rosterOf(2, ONE, TWO), rosterOf(3, TWO), rosterOf(4, THREE)];
+describe('a learner follows voter lists', () => {
+  const first = voterListOf(1, ONE);
+  const [both, second, third] = [voterListOf(2, ONE, TWO), voterListOf(3, TWO), voterListOf(4, THREE)];
   const chain = [signRoster(both, ONE), signRoster(second, TWO), signRoster(third, TWO)];
 
   test('through the replacement of every voter', () => {
@@ -76,10 +76,10 @@ describe('a learner follows rosters', () => {
   test('but not across a gap, back, or from a voter that it knows as removed', () => {
     expect(followRosters(first, chain.slice(1))).toEqual(first);
     expect(followRosters(second, [signRoster(both, TWO)])).toEqual(second);
-    expect(followRosters(second, [signRoster(rosterOf(9, ONE), ONE)])).toEqual(second);
+    expect(followRosters(second, [signRoster(voterListOf(9, ONE), ONE)])).toEqual(second);
   });
 
-  test('and not to another cluster, or to a changed roster', () => {
+  test('and not to another cluster, or to a changed voter list', () => {
     const signed = signRoster(both, ONE);
     const changes = [
       { serial: 9 },
@@ -91,7 +91,7 @@ describe('a learner follows rosters', () => {
   });
 });
 
-describe('a claim', () => {
+describe('a join request', () => {
   const NOW = 1000;
   const key = newSecret();
   const invitationKey = newSecret();
@@ -100,14 +100,21 @@ describe('a claim', () => {
 
   interface Case extends Partial<StoredInvitation> {
     readonly used?: number;
-    /** The key in the pass. */
-    readonly pass?: string;
+    /** The key in the rejoin record. */
+    readonly rejoinRecord?: string;
     readonly shows?: string;
     readonly level?: number;
     readonly members?: readonly (readonly [number, NodeRecord])[];
   }
 
-  function judge({ used = 0, pass, shows = invitationKey, level = 4, members = [], ...terms }: Case): string {
+  function decide({
+    used = 0,
+    rejoinRecord,
+    shows = invitationKey,
+    level = 4,
+    members = [],
+    ...terms
+  }: Case): string {
     const invitation = {
       key: invitationKey,
       author: '',
@@ -120,12 +127,13 @@ describe('a claim', () => {
       settingOfInvitation({ ...invitation, reports: false, tokens: false, isRevoked: false, ...terms }),
       [`${USES_SETTING}${id}`, String(used)],
     ]);
-    if (pass) settings.set(`${PASS_SETTING}${learner}`, JSON.stringify({ key: pass, invitation: id }));
+    if (rejoinRecord)
+      settings.set(`${PASS_SETTING}${learner}`, JSON.stringify({ key: rejoinRecord, invitation: id }));
     const stored = { setting: (name: string) => settings.get(name), settings: () => [] };
     const membership = { configs: [], nodes: new Map(members.map(([node, one]) => [nodeId(node), one])) };
-    const claim = { key, invitationKey: shows, label: 'name', level };
-    const judgement = judgeClaim(claim, { stored, membership, now: NOW, level: 4 });
-    return judgement.type === 'refused' ? judgement.reason : judgement.type;
+    const proof = { key, invitationKey: shows, label: 'name', level };
+    const decision = decideJoin(proof, { stored, membership, now: NOW, level: 4 });
+    return decision.type === 'refused' ? decision.reason : decision.type;
   }
 
   const others = (count: number) => Array.from({ length: count }, (_, at) => [at + 1, record] as const);
@@ -138,10 +146,13 @@ describe('a claim', () => {
     ['was revoked', { isRevoked: true }],
     ['does not know the invitation', { shows: newSecret() }],
     ['was removed from its cluster', { shows: '' }],
-    ['joins', { shows: '', pass: key, used: 2 }],
-    ['was removed from its cluster', { shows: '', pass: newSecret() }],
-    ['absent for too long, and its invitation has expired', { shows: '', pass: key, expiresAt: NOW }],
-    ['absent for too long, and its invitation was revoked', { shows: '', pass: key, isRevoked: true }],
+    ['joins', { shows: '', rejoinRecord: key, used: 2 }],
+    ['was removed from its cluster', { shows: '', rejoinRecord: newSecret() }],
+    ['absent for too long, and its invitation has expired', { shows: '', rejoinRecord: key, expiresAt: NOW }],
+    [
+      'absent for too long, and its invitation was revoked',
+      { shows: '', rejoinRecord: key, isRevoked: true },
+    ],
     ['member', { shows: '', isRevoked: true, members: [[learner, record]] }],
     ['another member has the id', { members: [[learner, { ...record, instance: newSecret() }]] }],
     ['another member has the id', { members: [[learner, { addr: 'a:1', instance: key }]] }],
@@ -149,7 +160,7 @@ describe('a claim', () => {
     ['joins', { members: others(MAX_INVITED_LEARNERS - 1) }],
     ['limit of 100 invited learners', { members: others(MAX_INVITED_LEARNERS) }],
   ])('case %#: %s', ([expected, given]) => {
-    const found = judge(given);
+    const found = decide(given);
     expect(expected.includes(' ') ? found.includes(expected) && expected : found).toBe(expected);
   });
 });
@@ -212,17 +223,17 @@ describe('the start of a learner', () => {
     expect(errorOf(load(dataDir, '--invitation_file', file))).toContain('has the data of another node');
   });
 
-  test('takes the later roster, and one of another cluster only if it has joined none', () => {
+  test('takes the later voter list, and one of another cluster only if it has joined none', () => {
     const dataDir = mkdtempSync(join(root, 'node-'));
-    expect(() => firstRoster(dataDir, null, null)).toThrow('knows no voters');
-    const saved = new SavedRoster(dataDir, INVITATION.roster, () => undefined);
-    for (const serial of [4, 3]) saved.follow(rosterOf(serial, TWO));
+    expect(() => firstVoterList(dataDir, null, null)).toThrow('knows no voters');
+    const saved = new SavedVoterList(dataDir, INVITATION.roster, () => undefined);
+    for (const serial of [4, 3]) saved.follow(voterListOf(serial, TWO));
     saved.save();
-    const given = (roster: Roster) => ({ ...INVITATION, roster });
-    expect(firstRoster(dataDir, INVITATION, 'ours')).toEqual(rosterOf(4, TWO));
-    expect(firstRoster(dataDir, given(rosterOf(5, THREE)), 'ours')).toEqual(rosterOf(5, THREE));
-    const foreign = { ...rosterOf(1, ONE), cluster: 'theirs' };
-    expect(firstRoster(dataDir, given(foreign), null)).toEqual(foreign);
-    expect(() => firstRoster(dataDir, given(foreign), 'ours')).toThrow('is for another cluster');
+    const given = (list: Roster) => ({ ...INVITATION, roster: list });
+    expect(firstVoterList(dataDir, INVITATION, 'ours')).toEqual(voterListOf(4, TWO));
+    expect(firstVoterList(dataDir, given(voterListOf(5, THREE)), 'ours')).toEqual(voterListOf(5, THREE));
+    const foreign = { ...voterListOf(1, ONE), cluster: 'theirs' };
+    expect(firstVoterList(dataDir, given(foreign), null)).toEqual(foreign);
+    expect(() => firstVoterList(dataDir, given(foreign), 'ours')).toThrow('is for another cluster');
   });
 });

@@ -133,7 +133,7 @@ describe('a peer', () => {
   const known = { membership: stored, committedMembership: stored };
   const levels = { known: 1, allowed: 1 };
   const peer = { node: nodeId(2), instance: 'two', run: 'r', cluster: 'c', membership: at(5), levels };
-  const stranger = { ...peer, node: nodeId(9) };
+  const unknownNode = { ...peer, node: nodeId(9) };
 
   test.each([
     ['a member', peer, 'admitted'],
@@ -142,9 +142,9 @@ describe('a peer', () => {
       { ...peer, cluster: null, membership: ZERO_LOG_ID },
       'admitted',
     ],
-    ['a member that this node does not know yet', { ...stranger, membership: at(6) }, 'admitted'],
-    ['a node that was removed', stranger, 'is not a member of this cluster, or was removed'],
-    ['a node that does not know that it was removed', { ...stranger, membership: at(2) }, 'not a member'],
+    ['a member that this node does not know yet', { ...unknownNode, membership: at(6) }, 'admitted'],
+    ['a node that was removed', unknownNode, 'is not a member of this cluster, or was removed'],
+    ['a node that does not know that it was removed', { ...unknownNode, membership: at(2) }, 'not a member'],
     ['a member with another data directory', { ...peer, instance: 'wiped' }, 'another data directory'],
     [
       'a member with an empty data directory',
@@ -164,7 +164,7 @@ describe('a peer', () => {
     ],
     [
       'a standby that was not added',
-      { ...stranger, cluster: null, membership: ZERO_LOG_ID },
+      { ...unknownNode, cluster: null, membership: ZERO_LOG_ID },
       'is not a member of this cluster yet',
     ],
     ['a node with the same id', { ...peer, node: nodeId(1) }, 'two nodes have the id 1'],
@@ -175,10 +175,10 @@ describe('a peer', () => {
   });
 
   test.each([
-    ['that was removed gets the membership without it', stranger, at(5)],
+    ['that was removed gets the membership without it', unknownNode, at(5)],
     ['with another data directory gets it too', { ...peer, instance: 'wiped' }, at(5)],
-    ['of another cluster gets none', { ...stranger, cluster: 'd' }, null],
-    ['that was never added gets none', { ...stranger, cluster: null, membership: ZERO_LOG_ID }, null],
+    ['of another cluster gets none', { ...unknownNode, cluster: 'd' }, null],
+    ['that was never added gets none', { ...unknownNode, cluster: null, membership: ZERO_LOG_ID }, null],
   ])('%s', (_, who, without) => {
     expect(admitPeer(self, who, known)).toMatchObject({ type: 'refused', without });
   });

@@ -19,7 +19,7 @@ import {
 import type { Call, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
 
 const TOKEN = randomBytes(24).toString('hex');
-const PATIENCE = { timeout: 30_000 };
+const MAX_EXCESS_FACTOR = { timeout: 30_000 };
 const NEW_NODE = '[4,"127.0.0.1:21004"]';
 const ADDED = { type: 'addLearner', node: 4, addr: '127.0.0.1:21004' };
 
@@ -132,7 +132,7 @@ describe('--join', () => {
       );
     });
     const lines = join(address);
-    await vi.waitFor(() => expect(lines.join('')).toContain('added as a learner'), PATIENCE);
+    await vi.waitFor(() => expect(lines.join('')).toContain('added as a learner'), MAX_EXCESS_FACTOR);
     expect(calls).toEqual([ADDED]);
   });
 
@@ -145,7 +145,10 @@ describe('--join', () => {
       response.writeHead(isQuestion ? 401 : 200, headers).end('{"Ok":{}}');
     });
     const lines = join(address);
-    await vi.waitFor(() => expect(lines.join('')).toContain('not signed with the cluster token'), PATIENCE);
+    await vi.waitFor(
+      () => expect(lines.join('')).toContain('not signed with the cluster token'),
+      MAX_EXCESS_FACTOR,
+    );
     expect(lines.join('')).not.toContain('added as a learner');
     expect(requests.length).toBeGreaterThanOrEqual(2);
     for (const { rawHeaders, url } of requests) expect([url, ...rawHeaders].join('\n')).not.toContain(TOKEN);

@@ -51,7 +51,7 @@ test('a node converts its state while it takes writes, and keeps its log', async
   expect([member.store.log.compacted.index, member.faults]).toEqual([0, []]);
 });
 
-test('the conversion waits for room on the disk', async () => {
+test('the conversion waits for free space on the disk', async () => {
   const spareBytes = vi.fn(() => 600_000);
   const member = await startOld({ spareBytes });
   const copyState = vi.spyOn(member.store, 'copyState');
@@ -60,7 +60,7 @@ test('the conversion waits for room on the disk', async () => {
   await waitFor(() => expect(spareBytes.mock.calls.length).toBeGreaterThan(3));
   await put(member, '/meanwhile');
   expect(copyState).not.toHaveBeenCalled();
-  // That is room for a rewrite, which does not convert.
+  // That is space for a rewrite, which does not convert.
   expect(await member.snapshots.rewrites.run()).toBeNull();
   expect(member.store.state.hasOldLayout).toBe(true);
   spareBytes.mockReturnValue(2 ** 30);

@@ -13,7 +13,7 @@ import {
 } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { LogUpkeep } from '../../../../src/server/node/snapshots/log-compaction.ts';
+import { LogCompaction } from '../../../../src/server/node/snapshots/log-compaction.ts';
 
 let dir: string;
 let store: Store;
@@ -22,7 +22,7 @@ let neededForSnapshots: LogIndex | null;
 const faults: unknown[] = [];
 
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'metad-upkeep-'));
+  dir = mkdtempSync(join(tmpdir(), 'metad-compaction-'));
   store = Store.open(dir);
   peers = new Map();
   neededForSnapshots = null;
@@ -52,7 +52,7 @@ async function compact(
   limits: { logEntries?: number; logBytes?: number; keepEntries?: number } = {},
   isTight = false,
 ) {
-  const upkeep = new LogUpkeep({
+  const compaction = new LogCompaction({
     store,
     settings: { logBytes: 2 ** 30, logEntries: 100, keepEntries: 10, ...limits },
     status: () => ({ peers }) as RaftStatus,
@@ -62,8 +62,8 @@ async function compact(
     onFault: (error) => faults.push(error),
     logger: pino({ level: 'silent' }),
   });
-  await upkeep.compact();
-  upkeep.stop();
+  await compaction.compact();
+  compaction.stop();
   expect(faults).toEqual([]);
   return store.log.compacted.index;
 }

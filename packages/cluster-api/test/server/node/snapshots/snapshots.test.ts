@@ -140,7 +140,7 @@ test('a snapshot that is damaged after its verification is taken again when a pe
   expect(framesTo(leader.id)).toContainEqual(expect.objectContaining({ type: 'refused' }));
 });
 
-test('a snapshot without enough room on the disk is refused with the reason, and the node goes on', async () => {
+test('a snapshot without enough free space on the disk is refused with the reason, and the node goes on', async () => {
   let full: number | null = null;
   cluster = new NodeCluster(3, {
     settings: SHORT_LOG,
@@ -161,7 +161,7 @@ test('a snapshot without enough room on the disk is refused with the reason, and
   await put(leader, '/goes-on');
 });
 
-test('a transfer to a silent peer fails and is retried', async () => {
+test('a transfer to an unresponsive peer fails and is retried', async () => {
   let deaf = true;
   cluster = new NodeCluster(3, {
     settings: SHORT_LOG,
