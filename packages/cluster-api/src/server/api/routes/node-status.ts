@@ -1,3 +1,4 @@
+import type { NodeIdentity, StateDatabase, Store } from '@metad/kv-store';
 import { storedCredentials } from '@metad/metad-api';
 import type { LogId, LogIndex, Membership, RaftStatus, Role } from '@metad/raft-core';
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
@@ -5,30 +6,40 @@ import { formatAddress, hostNameIn, isWildcard } from '../../../common/values/ad
 import { findExposures } from '../../config/exposures.ts';
 import { type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
+import type { Node } from '../../node/consensus/node.ts';
+import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
+import type { DiskReports } from '../../node/disk/disk-watch.ts';
+import type { SyncProbe } from '../../node/disk/sync-probe.ts';
+import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
+import type { Snapshots } from '../../node/snapshots/snapshots.ts';
+import type { Strays } from '../../peers/strays.ts';
+import type { PeerTransport } from '../../peers/transport.ts';
 import { droppedLogLines, stuckThreads } from '../../process/vitals.ts';
-import type { ClusterParts } from './cluster-app.ts';
-import { type CalendarEntry, dueExpiries, readCalendar } from './expiries.ts';
+import { dueExpiries, readExpiries, type TrackedExpiry } from './expiries.ts';
 import { readLastBackup } from './last-backup.ts';
 import { logIdJson, membershipJson, nodesJson } from './openraft-json.ts';
 import type { NodeStatus } from './status-schema.ts';
 
-type StatusParts = Pick<
-  ClusterParts,
-  | 'node'
-  | 'store'
-  | 'identity'
-  | 'transport'
-  | 'maxFeatureLevel'
-  | 'disk'
-  | 'diskReports'
-  | 'currentConfig'
-  | 'state'
-  | 'snapshots'
-  | 'syncProbe'
-  | 'strays'
-  | 'learners'
-  | 'now'
->;
+/** The parts of a running node from which its status is read. */
+export interface StatusParts {
+  readonly node: Node;
+  readonly store: Store;
+  readonly state: StateDatabase;
+  readonly identity: () => NodeIdentity;
+  readonly transport: Pick<PeerTransport, 'linkedPeer'>;
+  readonly snapshots: Pick<Snapshots, 'rewrites'>;
+  readonly learners: Pick<InvitedLearners, 'describe' | 'links'>;
+  /** The settings in effect, after reloads. */
+  readonly currentConfig: () => NodeConfig;
+  /** The highest feature level that this node allows. */
+  readonly maxFeatureLevel: number;
+  readonly disk: Pick<DiskReserve, 'room'>;
+  readonly diskReports: Pick<DiskReports, 'writableBytes'>;
+  readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  readonly strays: Pick<Strays, 'list'>;
+  /** The cluster's time; null if it is not known yet. */
+  readonly now: () => number | null;
+}
 
 const STATE_OF: Readonly<Record<Role, NodeStatus['state']>> = {
   leader: 'Leader',
@@ -38,7 +49,10 @@ const STATE_OF: Readonly<Record<Role, NodeStatus['state']>> = {
   candidate: 'Candidate',
 };
 
-/** The status of this node: the fields of openraft's RaftMetrics, then our own. */
+/**
+ * Returns the status of this node: the fields of openraft's RaftMetrics, then our own. It has only facts; metadctl and
+ * the console derive the health of the cluster from them.
+ */
 export function statusOf(parts: StatusParts): NodeStatus {
   const { node, store, disk } = parts;
   const { log, state } = store;
@@ -73,7 +87,10 @@ export function statusOf(parts: StatusParts): NodeStatus {
   };
 }
 
-/** A port on all interfaces has the name by which the other members know this node. */
+/**
+ * Returns the URL of the web console, if this node serves it. For a port on all interfaces, the host is the name by
+ * which the other members know this node.
+ */
 function consoleUrlOf({
   console: isServed = true,
   listenManage,
@@ -86,7 +103,10 @@ function consoleUrlOf({
   return `${scheme}://${formatAddress({ host, port: listenManage.port })}/console/`;
 }
 
-/** Only the leader knows the heartbeats and the replication. A quarantined node has no role, whatever `status` says. */
+/**
+ * Returns the fields of openraft's RaftMetrics. Only the leader knows the heartbeats and the replication. A quarantined
+ * node has no role, whatever `status` says.
+ */
 function raftMetricsOf(status: RaftStatus, { node, store: { log, state, snapshots } }: StatusParts) {
   const { id, term, leader, votedFor } = status;
   const { logId, membership } = status.membership;
@@ -144,18 +164,18 @@ function healthOf(membership: Membership, parts: StatusParts) {
     strays: parts.strays.list(),
     invited: learners.describe(),
     refused_learners: learners.links.refused.list(),
-    expiries: dueExpiries(calendarOf(parts, time), time),
+    expiries: dueExpiries(expiriesOf(parts, time), time),
     last_backup: parts.state.read((view) => readLastBackup(view, time, parts.identity().cluster)),
   } satisfies Partial<NodeStatus>;
 }
 
-export function calendarOf(
+export function expiriesOf(
   { node, state, currentConfig }: Pick<StatusParts, 'node' | 'state' | 'currentConfig'>,
   now: number,
-): CalendarEntry[] {
+): TrackedExpiry[] {
   const { tls, start } = currentConfig();
   const { membership } = node.status().membership;
   return state.read((view) =>
-    readCalendar({ tls, stored: start.type === 'invited' ? null : view, membership, now }),
+    readExpiries({ tls, stored: start.type === 'invited' ? null : view, membership, now }),
   );
 }
