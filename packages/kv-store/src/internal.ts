@@ -13,6 +13,7 @@ export { firstGrantOf, hostsToRegister } from './apply/new-hosts.ts';
 export { ERASED } from './apply/prior-values.ts';
 export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/registry-view.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
+export { isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
   BACKUPS_LEVEL,
   CORRECTED_TIME_LEVEL,

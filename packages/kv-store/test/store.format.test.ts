@@ -4,13 +4,13 @@ import { STATE_FORMAT } from '../src/apply/state-schema.ts';
 import { type Command, type WriteCommand, writeOf } from '../src/commands/command.ts';
 import {
   BARE_FORMAT,
-  COMMAND_FORMAT,
   CommandFormatError,
   commandForLevel,
   decodeCommand,
   encodeCommand,
-  HOSTS_FORMAT,
 } from '../src/commands/command-codec.ts';
+import { WRITE_FORMATS } from '../src/commands/command-table.ts';
+import { HOSTS_LEVEL, UNDO_LEVEL } from '../src/commands/feature-level.ts';
 import { tagOf, withTag } from '../src/commands/tag.ts';
 import { version } from '../src/commands/version.ts';
 import { encodeEntry } from '../src/log/entry-codec.ts';
@@ -218,7 +218,7 @@ test.each([
     BARE_FORMAT,
     [Buffer.from(encodeCommand({ type: 'setFeatureLevel', level: 2 })).toString('hex')],
   ],
-  ['write', COMMAND_FORMAT, [Buffer.from(encodeCommand(write)).toString('hex')]],
+  ['write', WRITE_FORMATS[UNDO_LEVEL], [Buffer.from(encodeCommand(write)).toString('hex')]],
   ['log', LOG_FORMAT.version, [tablesOf(LOG_FORMAT.ddl), LOG_FORMAT.applicationId, entries.map(encodeEntry)]],
   ['state', STATE_FORMAT.version, [tablesOf(STATE_FORMAT.ddl), STATE_FORMAT.applicationId]],
   ['snapshot', SNAPSHOT_FORMAT, [tablesOf(CREATE_MANIFEST)]],
@@ -226,7 +226,7 @@ test.each([
   ['additions', 0, [...logAdditions.slice(0, 1), ...stateAdditions.slice(0, 2)].map(tablesOf)],
   ['additions', 1, stateAdditions.slice(2).map(tablesOf)],
   ['additions', 2, logAdditions.slice(1).map(tablesOf)],
-  ['write', HOSTS_FORMAT, [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
+  ['write', WRITE_FORMATS[HOSTS_LEVEL], [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');
   expect(hash.slice(0, 16)).toBe(history[name][version]);

@@ -12,16 +12,14 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '../commands/command.ts';
+import { isIssuerCommand, isRegistryCommand, standsAlone } from '../commands/command-table.ts';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import { isIssuerCommand } from '../commands/issuer.ts';
 import {
   BACKUP_SETTING,
   ERASED_SETTING,
   type HostConflict,
-  isRegistryCommand,
   networkAt,
   type PutHost,
-  standsAlone,
 } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
@@ -270,10 +268,10 @@ export class CommandApplier {
     return { type: 'preconditionFailed', version: before.version, precondition: failing };
   }
 
-  /** Applies a command that stands alone. Returns null for other writes. */
+  /** Applies a command that stands alone, except an undo. Returns null for other writes. */
   #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
     const [only] = write.operations;
-    if (only === undefined || !standsAlone(only)) return null;
+    if (only === undefined || !standsAlone(only) || only.type === 'undo') return null;
     if (isIssuerCommand(only)) {
       const moment = { time, voters: voters(before.membership.membership) };
       return this.#setSettings(settingsAfter(this.#settings.keySet(), only, moment), write, { time, before });

@@ -1,5 +1,6 @@
 import { unreachable } from '@metad/raft-core';
 import type { ContentCommand, WriteCommand } from '../commands/command.ts';
+import { isRegistryCommand } from '../commands/command-table.ts';
 import { LEASES_LEVEL } from '../commands/feature-level.ts';
 import { type HostGrants, NO_GRANT, narrowest, nextGrant, unruledGrant } from '../commands/host-model.ts';
 import {
@@ -8,7 +9,6 @@ import {
   type Grant,
   type HostConflict,
   type HostRecord,
-  isRegistryCommand,
   MAX_HOST_ADDRESSES,
   MAX_HOST_CHARACTERS,
   MAX_HOST_ROWS,

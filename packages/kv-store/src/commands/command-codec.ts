@@ -13,14 +13,8 @@ import {
   type UndoCommand,
   type WriteCommand,
 } from './command.ts';
-import {
-  BACKUPS_LEVEL,
-  FIRST_FEATURE_LEVEL,
-  HOSTS_LEVEL,
-  LAST_FEATURE_LEVEL,
-  LEASES_LEVEL,
-  UNDO_LEVEL,
-} from './feature-level.ts';
+import { COMMANDS, isRegistryCommand, standsAlone, WRITE_FORMATS } from './command-table.ts';
+import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, LAST_FEATURE_LEVEL, UNDO_LEVEL } from './feature-level.ts';
 import {
   CommandFormatError,
   flatPairs,
@@ -33,17 +27,11 @@ import {
   readText,
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
-import { isRegistryCommand, standsAlone } from './registry.ts';
-import {
-  needsFifthLevel,
-  needsFourthLevel,
-  needsHostsLevel,
-  readRegistryCommand,
-  registryFields,
-} from './registry-codec.ts';
+import { readRegistryCommand, registryFields } from './registry-codec.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';
+import { levelOfFormat, levelOfOperations, levelOfWrite } from './write-level.ts';
 
 export { CommandFormatError };
 
@@ -52,17 +40,8 @@ export { CommandFormatError };
  * as MessagePack. Equal commands have equal bytes.
  */
 
-/** The first byte of a write. Increase it when the shape or the meaning of the bytes changes. */
-export const COMMAND_FORMAT = 3;
-/** The first byte of a write that needs `HOSTS_LEVEL`. Its layout is the same. */
-export const HOSTS_FORMAT = 4;
-/** The same for the commands of feature level 4. */
-export const FOURTH_LEVEL_FORMAT = 5;
-/** The same for feature level 5. The number between them is `TAGGED_FORMAT`. */
-export const FIFTH_LEVEL_FORMAT = 7;
-
-/** The first byte of a write at the first feature level. Its stamp has no `undoBytes`. */
-export const FIRST_LEVEL_FORMAT = 2;
+/** The first byte of a write at the first feature level. Its stamp has no `undoBytes`. All later formats share one layout. */
+const FIRST_LEVEL_FORMAT = WRITE_FORMATS[FIRST_FEATURE_LEVEL];
 
 /** The first byte of all other commands: `setFeatureLevel`, and those of releases before 0.1.0. */
 export const BARE_FORMAT = 1;
@@ -96,18 +75,10 @@ export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>
   return bytes;
 }
 
-/** The oldest format that has the write. */
-function formatOf(command: WriteCommand): number {
-  if (needsFifthLevel(command)) return FIFTH_LEVEL_FORMAT;
-  if (needsFourthLevel(command)) return FOURTH_LEVEL_FORMAT;
-  if (needsHostsLevel(command)) return HOSTS_FORMAT;
-  return command.undoBytes === null ? FIRST_LEVEL_FORMAT : COMMAND_FORMAT;
-}
-
 function encodeWrite(command: WriteCommand): Uint8Array {
   const fields = writeFields(command);
   readWrite(command, fields);
-  const format = formatOf(command);
+  const format = WRITE_FORMATS[levelOfWrite(command)];
   const bytes = packPlain(fields, fieldsOffset(format));
   bytes[0] = format;
   writeStamp(bytes, command);
@@ -119,12 +90,12 @@ function encodeWrite(command: WriteCommand): Uint8Array {
  * needs a higher level.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
-  if (bytes[0] === FIFTH_LEVEL_FORMAT) return level >= BACKUPS_LEVEL ? bytes : null;
-  if (bytes[0] === FOURTH_LEVEL_FORMAT) return level >= LEASES_LEVEL ? bytes : null;
-  if (bytes[0] === HOSTS_FORMAT) return level >= HOSTS_LEVEL ? bytes : null;
-  if (level >= UNDO_LEVEL || bytes[0] !== COMMAND_FORMAT) return bytes;
+  const needed = levelOfFormat(bytes[0]) ?? FIRST_FEATURE_LEVEL;
+  if (needed === FIRST_FEATURE_LEVEL || level >= needed) return bytes;
+  if (needed > UNDO_LEVEL) return null;
+  // The cluster is at the first level. The write has a form there, unless `UNDO_LEVEL` added one of its operations.
   const command = decodeCommand(bytes);
-  const isNewer = ({ type }: Operations[number]) => type === 'undo' || type === 'setSettings';
+  const isNewer = ({ type }: Operations[number]) => COMMANDS[type].level === UNDO_LEVEL;
   if (command.type !== 'write' || command.operations.some(isNewer)) return null;
   return encodeCommand({ ...command, undoBytes: null });
 }
@@ -135,29 +106,19 @@ export function decodeCommand(bytes: Uint8Array): Command {
 }
 
 function decodeUntagged(bytes: Uint8Array): Command {
-  switch (bytes[0]) {
-    case FIFTH_LEVEL_FORMAT:
-    case FOURTH_LEVEL_FORMAT:
-    case HOSTS_FORMAT:
-    case COMMAND_FORMAT:
-    case FIRST_LEVEL_FORMAT: {
-      const start = fieldsOffset(bytes[0]);
-      if (bytes.byteLength < start) throw new CommandFormatError('the write is cut off');
-      const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
-      if (write.isByAdmin && bytes[0] < HOSTS_FORMAT)
-        throw new CommandFormatError('a write has 4 fields, not 5');
-      if (
-        (bytes[0] < FOURTH_LEVEL_FORMAT && needsFourthLevel(write)) ||
-        (bytes[0] < FIFTH_LEVEL_FORMAT && needsFifthLevel(write))
-      )
-        throw new CommandFormatError(`a write of format ${bytes[0]} has a newer command`);
-      return write;
-    }
-    case BARE_FORMAT:
-      return readContent(unpack(bytes, BARE_FIELDS_OFFSET, MAX_BARE_DEPTH));
-    default:
-      throw new CommandFormatError(`unknown command format ${bytes[0] ?? '(no bytes)'}`);
-  }
+  const format = bytes[0];
+  if (format === BARE_FORMAT) return readContent(unpack(bytes, BARE_FIELDS_OFFSET, MAX_BARE_DEPTH));
+  const level = levelOfFormat(format);
+  if (format === undefined || level === undefined)
+    throw new CommandFormatError(`unknown command format ${format ?? '(no bytes)'}`);
+  const start = fieldsOffset(format);
+  if (bytes.byteLength < start) throw new CommandFormatError('the write is cut off');
+  const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
+  if (write.isByAdmin && level < HOSTS_LEVEL) throw new CommandFormatError('a write has 4 fields, not 5');
+  // Released nodes accept the commands up to `HOSTS_LEVEL` in any format, and all nodes must accept the same entries.
+  if (levelOfOperations(write.operations) > Math.max(level, HOSTS_LEVEL))
+    throw new CommandFormatError(`a write of format ${format} has a newer command`);
+  return write;
 }
 
 function unpack(bytes: Uint8Array, start: number, maxDepth: number): unknown {
@@ -202,48 +163,36 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
 const TREES: readonly TreeName[] = ['data', 'mapping'];
 const CONDITION_KINDS: readonly ConditionKind[] = [...TREES, 'rules', 'host', 'range', 'network', 'hostData'];
 
-const OPCODE = {
-  merge: 1,
-  replace: 2,
-  delete: 3,
-  deleteValue: 4,
-  setRules: 5,
-  deleteRules: 6,
-  setFeatureLevel: 7,
-  setSettings: 8,
-  undo: 16,
-} as const;
-
 function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
-  if (command.type !== 'setFeatureLevel' && isRegistryCommand(command)) return registryFields(command);
+  if (isRegistryCommand(command)) return registryFields(command);
   switch (command.type) {
     case 'merge':
-      return [OPCODE.merge, TREES.indexOf(command.tree), flatPairs(command.leaves, (leaf) => leaf)];
+      return [COMMANDS.merge.code, TREES.indexOf(command.tree), flatPairs(command.leaves, (leaf) => leaf)];
     case 'replace':
       return [
-        OPCODE.replace,
+        COMMANDS.replace.code,
         TREES.indexOf(command.tree),
         command.path,
         flatPairs(command.leaves, (leaf) => leaf),
       ];
     case 'delete':
-      return [OPCODE.delete, TREES.indexOf(command.tree), command.paths];
+      return [COMMANDS.delete.code, TREES.indexOf(command.tree), command.paths];
     case 'deleteValue':
-      return [OPCODE.deleteValue, TREES.indexOf(command.tree), command.path];
+      return [COMMANDS.deleteValue.code, TREES.indexOf(command.tree), command.path];
     case 'setRules':
       return [
-        OPCODE.setRules,
+        COMMANDS.setRules.code,
         flatPairs(command.rules, ([host, rules]) => [
           host,
           flatPairs(rules, ({ path, mode }) => [path, mode]),
         ]),
       ];
     case 'deleteRules':
-      return [OPCODE.deleteRules, command.hosts];
+      return [COMMANDS.deleteRules.code, command.hosts];
     case 'setSettings':
-      return [OPCODE.setSettings, command.settings.flat()];
+      return [COMMANDS.setSettings.code, command.settings.flat()];
     case 'setFeatureLevel':
-      return [OPCODE.setFeatureLevel, command.level];
+      return [COMMANDS.setFeatureLevel.code, command.level];
     default:
       return unreachable(command);
   }
@@ -252,32 +201,32 @@ function contentFields(command: ContentCommand | FeatureLevelCommand): Plain[] {
 function readContent(value: unknown): ContentCommand | FeatureLevelCommand {
   const [opcode, ...fields] = readList(value);
   switch (opcode) {
-    case OPCODE.merge:
+    case COMMANDS.merge.code:
       return { type: 'merge', tree: readTree(fields, 2), leaves: readLeaves(fields[1]) };
-    case OPCODE.replace:
+    case COMMANDS.replace.code:
       return {
         type: 'replace',
         tree: readTree(fields, 3),
         path: readPath(fields[1]),
         leaves: readLeaves(fields[2]),
       };
-    case OPCODE.delete:
+    case COMMANDS.delete.code:
       return { type: 'delete', tree: readTree(fields, 2), paths: readList(fields[1]).map(readPath) };
-    case OPCODE.deleteValue:
+    case COMMANDS.deleteValue.code:
       return { type: 'deleteValue', tree: readTree(fields, 2), path: readPath(fields[1]) };
-    case OPCODE.setRules:
+    case COMMANDS.setRules.code:
       return {
         type: 'setRules',
         rules: readPairs(onlyField(fields), (host, rules) => [readText(host), readRules(rules)]),
       };
-    case OPCODE.deleteRules:
+    case COMMANDS.deleteRules.code:
       return { type: 'deleteRules', hosts: readList(onlyField(fields)).map(readText) };
-    case OPCODE.setSettings:
+    case COMMANDS.setSettings.code:
       return {
         type: 'setSettings',
         settings: readPairs(onlyField(fields), (name, value) => [readText(name), readText(value)]),
       };
-    case OPCODE.setFeatureLevel:
+    case COMMANDS.setFeatureLevel.code:
       return { type: 'setFeatureLevel', level: readFeatureLevel(onlyField(fields)) };
     default:
       throw new CommandFormatError(`unknown command code ${Number(opcode)}`);
@@ -289,7 +238,7 @@ function writeFields(write: WriteCommand): Plain[] {
   return [write.author, write.idempotencyKey, ...contentOf(write), ...(write.isByAdmin ? [BY_ADMIN] : [])];
 }
 
-/** Follows the operations. Only `HOSTS_FORMAT` and later ones can have it. */
+/** Follows the operations. Only the formats from `HOSTS_LEVEL` on can have it. */
 const BY_ADMIN = 1;
 
 /** The preconditions and operations of a write. Equal requests have equal content, whoever sends them and when. */
@@ -320,7 +269,7 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
 
 function readOperations(values: readonly unknown[]): Operations {
   const [first] = values;
-  const isUndoing = Array.isArray(first) && first[0] === OPCODE.undo;
+  const isUndoing = Array.isArray(first) && first[0] === COMMANDS.undo.code;
   if (isUndoing && values.length === 1) return [readUndo(first)];
   const operations = values.map(readOperation);
   if (operations.length > 1 && operations.some(standsAlone))
@@ -338,7 +287,7 @@ function readOperation(value: unknown): ContentCommand {
 }
 
 function undoFields({ version, overwrites, exposes }: UndoCommand): Plain[] {
-  return [OPCODE.undo, String(version), Number(overwrites), Number(exposes)];
+  return [COMMANDS.undo.code, String(version), Number(overwrites), Number(exposes)];
 }
 
 function readUndo([, version, overwrites, exposes, ...rest]: readonly unknown[]): UndoCommand {

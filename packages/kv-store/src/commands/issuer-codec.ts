@@ -1,13 +1,12 @@
 import { unreachable } from '@metad/raft-core';
+import { COMMANDS } from './command-table.ts';
 import { CommandFormatError, readList, readText } from './fields.ts';
 import { type Issuer, type IssuerCommand, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer.ts';
 import type { Plain } from './message-pack.ts';
 
-const OPCODE = { setIssuer: 42, addKey: 43, retireKeys: 44, withdrawKey: 45, redateKeys: 46 } as const;
-
 /** Numbers are decimal digits, as MessagePack has several forms for integers above 127. */
 export function issuerFields(command: IssuerCommand): Plain[] {
-  const code = OPCODE[command.type];
+  const { code } = COMMANDS[command.type];
   switch (command.type) {
     case 'setIssuer': {
       if (command.issuer === null) return [code, []];
@@ -30,9 +29,9 @@ export function issuerFields(command: IssuerCommand): Plain[] {
 /** Returns null for the code of another command. Throws a CommandFormatError. */
 export function readIssuerFields(code: unknown, next: () => unknown): IssuerCommand | null {
   switch (code) {
-    case OPCODE.setIssuer:
+    case COMMANDS.setIssuer.code:
       return { type: 'setIssuer', issuer: readIssuer(readList(next())) };
-    case OPCODE.addKey:
+    case COMMANDS.addKey.code:
       return {
         type: 'addKey',
         id: readText(next()),
@@ -41,11 +40,11 @@ export function readIssuerFields(code: unknown, next: () => unknown): IssuerComm
         publicKey: readText(next()),
         follows: readText(next()),
       };
-    case OPCODE.retireKeys:
+    case COMMANDS.retireKeys.code:
       return { type: 'retireKeys', afterSeconds: readCount(next()) };
-    case OPCODE.redateKeys:
+    case COMMANDS.redateKeys.code:
       return { type: 'redateKeys' };
-    case OPCODE.withdrawKey:
+    case COMMANDS.withdrawKey.code:
       return { type: 'withdrawKey', id: readText(next()) };
     default:
       return null;

@@ -59,17 +59,6 @@ export type IssuerCommand =
   /** Removes a key from the key set. An empty id stands for all keys. */
   | { readonly type: 'withdrawKey'; readonly id: string };
 
-export function isIssuerCommand(operation: { readonly type: string }): operation is IssuerCommand {
-  const { type } = operation;
-  return (
-    type === 'setIssuer' ||
-    type === 'addKey' ||
-    type === 'retireKeys' ||
-    type === 'redateKeys' ||
-    type === 'withdrawKey'
-  );
-}
-
 /** When a key leaves the key set. */
 export function keyExpiry({ signsUntil, lifetimeSeconds }: SigningKey): number {
   return signsUntil + lifetimeSeconds * 1000 + KEY_GRACE_MS;

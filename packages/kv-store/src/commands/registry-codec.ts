@@ -1,5 +1,5 @@
 import { unreachable } from '@metad/raft-core';
-import type { Operations, WriteCommand } from './command.ts';
+import { COMMANDS, isIssuerCommand } from './command-table.ts';
 import {
   CommandFormatError,
   flatPairs,
@@ -11,15 +11,11 @@ import {
   readRules,
   readText,
 } from './fields.ts';
-import { isIssuerCommand } from './issuer.ts';
 import { issuerFields, readIssuerFields } from './issuer-codec.ts';
 import type { Plain } from './message-pack.ts';
 import {
-  clientAt,
   type Grant,
   type HostIdentity,
-  hasLayers,
-  isRegistryCommand,
   REPORT_PARTS,
   type RegistryCommand,
   type ReportPart,
@@ -27,27 +23,12 @@ import {
   type SessionMode,
 } from './registry.ts';
 
-const OPCODE = {
-  putHost: 32,
-  deleteHost: 33,
-  bindAddress: 34,
-  releaseAddress: 35,
-  setRange: 36,
-  setNetwork: 37,
-  initSettings: 38,
-  addReport: 39,
-  deleteReport: 40,
-  erase: 41,
-  setNextGrant: 48,
-  recordBackup: 49,
-} as const;
-
 /** Stands for null. A part that may be undefined is a list of no or one item. */
 const NONE = 0;
 
 export function registryFields(command: RegistryCommand): Plain[] {
   if (isIssuerCommand(command)) return issuerFields(command);
-  const code = OPCODE[command.type];
+  const { code } = COMMANDS[command.type];
   switch (command.type) {
     case 'putHost': {
       const {
@@ -134,7 +115,7 @@ export function readRegistryCommand(fields: readonly unknown[]): RegistryCommand
 
 function readFields(code: unknown, next: () => unknown): RegistryCommand | null {
   switch (code) {
-    case OPCODE.putHost:
+    case COMMANDS.putHost.code:
       return {
         type: 'putHost',
         name: readName(next()),
@@ -152,9 +133,9 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
         session: readPart(next(), readSession),
         identity: readPart(next(), readHostIdentity),
       };
-    case OPCODE.deleteHost:
+    case COMMANDS.deleteHost.code:
       return { type: 'deleteHost', name: readName(next()) };
-    case OPCODE.bindAddress:
+    case COMMANDS.bindAddress.code:
       return {
         type: 'bindAddress',
         name: readName(next()),
@@ -162,16 +143,16 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
         takesOver: readFlag(next()),
         addsNetwork: readFlag(next()),
       };
-    case OPCODE.releaseAddress:
+    case COMMANDS.releaseAddress.code:
       return { type: 'releaseAddress', name: readName(next()), address: readName(next()) };
-    case OPCODE.setNextGrant:
+    case COMMANDS.setNextGrant.code:
       return {
         type: 'setNextGrant',
         name: readName(next()),
         network: readName(next()),
         grant: { mapping: readLeaves(next()), rules: readRulesOrNone(next()) },
       };
-    case OPCODE.setRange: {
+    case COMMANDS.setRange.code: {
       const [name, mapping, rules] = [readText(next()), next(), readRulesOrNone(next())];
       return {
         type: 'setRange',
@@ -179,14 +160,14 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
         grant: mapping === NONE ? null : { mapping: readLeaves(mapping), rules },
       };
     }
-    case OPCODE.setNetwork:
+    case COMMANDS.setNetwork.code:
       return { type: 'setNetwork', name: readName(next()), value: readText(next()) };
-    case OPCODE.initSettings:
+    case COMMANDS.initSettings.code:
       return {
         type: 'initSettings',
         settings: readPairs(next(), (name, value) => [readText(name), readText(value)]),
       };
-    case OPCODE.addReport:
+    case COMMANDS.addReport.code:
       return {
         type: 'addReport',
         address: readName(next()),
@@ -195,11 +176,11 @@ function readFields(code: unknown, next: () => unknown): RegistryCommand | null 
         part: readReportPart(next()),
         value: readText(next()),
       };
-    case OPCODE.deleteReport:
+    case COMMANDS.deleteReport.code:
       return { type: 'deleteReport', name: readName(next()) };
-    case OPCODE.erase:
+    case COMMANDS.erase.code:
       return { type: 'erase', path: readPath(next()) };
-    case OPCODE.recordBackup:
+    case COMMANDS.recordBackup.code:
       return { type: 'recordBackup', value: readText(next()) };
     default:
       return readIssuerFields(code, next);
@@ -258,31 +239,4 @@ function readReportPart(value: unknown): ReportPart {
   const part = REPORT_PARTS.find((one) => one === value);
   if (part === undefined) throw new CommandFormatError('unknown part of a report');
   return part;
-}
-
-/** Whether release 0.4.0 could not read a write. */
-export function needsFifthLevel({ operations }: WriteCommand): boolean {
-  return operations.some(({ type }) => type === 'recordBackup');
-}
-
-/** Whether release 0.3.0 could not read a write. */
-export function needsFourthLevel({ operations }: WriteCommand): boolean {
-  return operations.some(({ type }) => type === 'setNextGrant' || type === 'redateKeys');
-}
-
-/** Whether release 0.2.0 could not read a write, or would give it another meaning. */
-export function needsHostsLevel({ preconditions, operations, isByAdmin }: WriteCommand): boolean {
-  return (
-    isByAdmin === true ||
-    preconditions.some(({ tree, path }) => (tree === 'mapping' ? path.startsWith('/@') : tree !== 'data')) ||
-    operations.some(isNew)
-  );
-}
-
-function isNew(operation: Operations[number]): boolean {
-  if (operation.type === 'setRules') return operation.rules.some(([client]) => client.includes('@'));
-  if (!('tree' in operation)) return isRegistryCommand(operation);
-  // A deletion in a network finds nothing below that level, in any release.
-  if (operation.tree === 'data' || !('leaves' in operation)) return false;
-  return operation.leaves.some(([path, value]) => clientAt(path).includes('@') || hasLayers(value));
 }

@@ -1,5 +1,5 @@
-import type { AccessRule, Leaf, Operations, Setting } from './command.ts';
-import { type IssuerCommand, isIssuerCommand } from './issuer.ts';
+import type { AccessRule, Leaf, Setting } from './command.ts';
+import type { IssuerCommand } from './issuer.ts';
 import type { Version } from './version.ts';
 
 /**
@@ -149,23 +149,12 @@ export interface RecordBackupCommand {
 /** JSON: the `time` of the last `recordBackup`, and its `value`. */
 export const BACKUP_SETTING = 'backup/last';
 
-type LoneCommand = ReportCommand | EraseCommand | IssuerCommand | RecordBackupCommand;
-
-const LONE_TYPES = new Set<string>([
-  'addReport',
-  'deleteReport',
-  'erase',
-  'recordBackup',
-] satisfies LoneCommand['type'][]);
-
-/** Whether this must be the only operation of its write. */
-export function standsAlone(operation: Operations[number]): operation is LoneCommand {
-  return LONE_TYPES.has(operation.type) || isIssuerCommand(operation);
-}
-
 export type RegistryCommand =
   | PutHost
-  | LoneCommand
+  | ReportCommand
+  | EraseCommand
+  | IssuerCommand
+  | RecordBackupCommand
   | { readonly type: 'deleteHost'; readonly name: string }
   | {
       readonly type: 'bindAddress';
@@ -185,25 +174,6 @@ export type RegistryCommand =
   | { readonly type: 'setNetwork'; readonly name: string; readonly value: string }
   /** Sets all settings, unless one of them exists. They may be random: a retry may have other ones, or none. */
   | { readonly type: 'initSettings'; readonly settings: readonly Setting[] };
-
-const REGISTRY_TYPES = new Set<string>([
-  'putHost',
-  'deleteHost',
-  'bindAddress',
-  'releaseAddress',
-  'setNextGrant',
-  'setRange',
-  'setNetwork',
-  'initSettings',
-  'addReport',
-  'deleteReport',
-  'erase',
-  'recordBackup',
-] satisfies RegistryCommand['type'][]);
-
-export function isRegistryCommand(operation: Operations[number]): operation is RegistryCommand {
-  return REGISTRY_TYPES.has(operation.type) || isIssuerCommand(operation);
-}
 
 export function isRecordKind(kind: string): kind is RecordKind {
   return RECORD_KINDS.some((one) => one === kind);

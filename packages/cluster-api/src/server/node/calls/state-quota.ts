@@ -1,5 +1,5 @@
-import { type Command, isUndo } from '@metad/kv-store';
-import { unreachable } from '@metad/raft-core';
+import type { Command } from '@metad/kv-store';
+import { mayGrowState } from '@metad/kv-store/internal';
 
 /**
  * Limits the size of the state. The leader checks the limit before it proposes a command. No node checks it when it
@@ -51,41 +51,7 @@ function growthAtMost(command: Uint8Array): number {
   return PAGE_BYTES * (4 + Math.ceil(command.byteLength / 4));
 }
 
-/** Whether a command needs no room, because it only removes data or changes settings. */
+/** Whether the leader proposes the command even without quota or free space, as it only removes data or changes settings. */
 export function isRemoval(command: Command): boolean {
-  switch (command.type) {
-    case 'write':
-      return !isUndo(command.operations) && command.operations.every(isRemoval);
-    case 'delete':
-    case 'deleteValue':
-    case 'deleteRules':
-    case 'deleteHost':
-    case 'deleteReport':
-    case 'erase':
-    case 'releaseAddress':
-    case 'setFeatureLevel':
-    // Few and small. A credential must be revocable at any time.
-    case 'setSettings':
-    case 'initSettings':
-    case 'setNetwork':
-    case 'recordBackup':
-    case 'setIssuer':
-    case 'addKey':
-    case 'retireKeys':
-    case 'redateKeys':
-    case 'withdrawKey':
-      return true;
-    case 'setRange':
-      return command.grant === null;
-    case 'putHost':
-    case 'setNextGrant':
-    case 'addReport':
-    case 'bindAddress':
-    case 'merge':
-    case 'replace':
-    case 'setRules':
-      return false;
-    default:
-      return unreachable(command);
-  }
+  return !mayGrowState(command);
 }

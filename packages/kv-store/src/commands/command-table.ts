@@ -1,0 +1,119 @@
+import type { Command, ContentCommand, FeatureLevelCommand, UndoCommand } from './command.ts';
+import {
+  BACKUPS_LEVEL,
+  CORRECTED_TIME_LEVEL,
+  FIRST_FEATURE_LEVEL,
+  HOSTS_LEVEL,
+  LEASES_LEVEL,
+  UNDO_LEVEL,
+} from './feature-level.ts';
+import type { IssuerCommand } from './issuer.ts';
+import type { RegistryCommand } from './registry.ts';
+
+/**
+ * The first byte of an encoded write, by the feature level that the write needs. A node stops at a format that it does
+ * not know, rather than misread it. The bytes 1 and 6 are taken: see `BARE_FORMAT` and `TAGGED_FORMAT`.
+ */
+export const WRITE_FORMATS = {
+  [FIRST_FEATURE_LEVEL]: 2,
+  [UNDO_LEVEL]: 3,
+  [HOSTS_LEVEL]: 4,
+  [LEASES_LEVEL]: 5,
+  [BACKUPS_LEVEL]: 7,
+} as const;
+
+/** A feature level that has a write format. */
+export type WriteLevel = keyof typeof WRITE_FORMATS;
+
+/** Every command except `write`, which only wraps other commands and has no code. */
+export type CodedCommand = ContentCommand | UndoCommand | FeatureLevelCommand;
+type CommandType = CodedCommand['type'];
+
+/** The properties of one type of command. */
+interface CommandRow<Type extends CommandType> {
+  /** The opcode: the first field of the encoded command. Never change or reuse a code, as old logs are replayed. */
+  readonly code: number;
+  /**
+   * The first feature level that has the command. With too low a level here, the command would reach nodes that can't
+   * read it, and they would stop. Some content needs a higher level than its command: see `levelOfWrite`.
+   */
+  readonly level: WriteLevel;
+  /** Says which file encodes the command: command-codec.ts (`basic`), registry-codec.ts or issuer-codec.ts. */
+  readonly family: FamilyOf<Type>;
+  /** Whether the command never shares a write with another one. */
+  readonly isAlone: boolean;
+  /**
+   * Whether the command counts as growth, which the leader refuses at the quota or while disks are full. Removals don't
+   * count. Nor do settings: they are few and small, and a credential must be revocable at any time.
+   */
+  readonly grows: boolean;
+}
+
+type FamilyOf<Type> = Type extends IssuerCommand['type']
+  ? 'issuer'
+  : Type extends RegistryCommand['type']
+    ? 'registry'
+    : 'basic';
+
+/** Declares each command once. The compiler refuses a command without a row, and a level without a write format. */
+export const COMMANDS = {
+  merge: { code: 1, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: true },
+  replace: { code: 2, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: true },
+  delete: { code: 3, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: false },
+  deleteValue: { code: 4, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: false },
+  setRules: { code: 5, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: true },
+  deleteRules: { code: 6, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: false, grows: false },
+  setFeatureLevel: { code: 7, level: FIRST_FEATURE_LEVEL, family: 'basic', isAlone: true, grows: false },
+  setSettings: { code: 8, level: UNDO_LEVEL, family: 'basic', isAlone: false, grows: false },
+  undo: { code: 16, level: UNDO_LEVEL, family: 'basic', isAlone: true, grows: true },
+  putHost: { code: 32, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
+  deleteHost: { code: 33, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
+  bindAddress: { code: 34, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
+  releaseAddress: { code: 35, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
+  setRange: { code: 36, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: true },
+  setNetwork: { code: 37, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
+  initSettings: { code: 38, level: HOSTS_LEVEL, family: 'registry', isAlone: false, grows: false },
+  addReport: { code: 39, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: true },
+  deleteReport: { code: 40, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: false },
+  erase: { code: 41, level: HOSTS_LEVEL, family: 'registry', isAlone: true, grows: false },
+  setIssuer: { code: 42, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
+  addKey: { code: 43, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
+  retireKeys: { code: 44, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
+  withdrawKey: { code: 45, level: HOSTS_LEVEL, family: 'issuer', isAlone: true, grows: false },
+  redateKeys: { code: 46, level: CORRECTED_TIME_LEVEL, family: 'issuer', isAlone: true, grows: false },
+  setNextGrant: { code: 48, level: LEASES_LEVEL, family: 'registry', isAlone: false, grows: true },
+  recordBackup: { code: 49, level: BACKUPS_LEVEL, family: 'registry', isAlone: true, grows: false },
+} as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
+
+/** The commands whose row has `isAlone`. */
+type LoneCommand = Extract<
+  CodedCommand,
+  {
+    type: {
+      [Type in CommandType]: (typeof COMMANDS)[Type]['isAlone'] extends true ? Type : never;
+    }[CommandType];
+  }
+>;
+
+/** Whether the command must be the only operation of its write. */
+export function standsAlone(command: CodedCommand): command is LoneCommand {
+  return COMMANDS[command.type].isAlone;
+}
+
+/** Whether this is a RegistryCommand. The commands on the issuer are among them. */
+export function isRegistryCommand(command: CodedCommand): command is RegistryCommand {
+  // A JavaScript caller can pass an unknown type to `encodeCommand`, whose error then names that type.
+  const family = COMMANDS[command.type]?.family;
+  return family === 'registry' || family === 'issuer';
+}
+
+export function isIssuerCommand(command: CodedCommand): command is IssuerCommand {
+  return COMMANDS[command.type].family === 'issuer';
+}
+
+/** Whether the command needs quota and free disk space: see `CommandRow.grows`. A write does if any operation does. */
+export function mayGrowState(command: Command | UndoCommand): boolean {
+  if (command.type === 'write') return command.operations.some(mayGrowState);
+  const removesRange = command.type === 'setRange' && command.grant === null;
+  return COMMANDS[command.type].grows && !removesRange;
+}

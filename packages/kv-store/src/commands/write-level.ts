@@ -1,0 +1,55 @@
+import type { Operations, Precondition, WriteCommand } from './command.ts';
+import { COMMANDS, WRITE_FORMATS, type WriteLevel } from './command-table.ts';
+import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import { clientAt, hasLayers } from './registry.ts';
+
+// A write is encoded in the format of the lowest feature level that has it. So the leader can tell from the first byte
+// whether all members can read the write.
+
+const LEVEL_BY_FORMAT = new Map<number | undefined, number>(
+  Object.entries(WRITE_FORMATS).map(([level, format]) => [format, Number(level)]),
+);
+
+/** The feature level that a write with this first byte needs; undefined if the byte is not a write format. */
+export function levelOfFormat(format: number | undefined): number | undefined {
+  return LEVEL_BY_FORMAT.get(format);
+}
+
+/** The highest level that the table gives to any of the operations. Does not look at their content. */
+export function levelOfOperations(operations: Operations): WriteLevel {
+  let highest: WriteLevel = FIRST_FEATURE_LEVEL;
+  for (const { type } of operations) {
+    const { level } = COMMANDS[type];
+    if (level > highest) highest = level;
+  }
+  return highest;
+}
+
+/** The feature level in whose format the write is encoded. */
+export function levelOfWrite(write: WriteCommand): WriteLevel {
+  const level = levelOfOperations(write.operations);
+  if (level >= HOSTS_LEVEL) return level;
+  if (contentNeedsHostsLevel(write)) return HOSTS_LEVEL;
+  // The first two formats differ in their stamp, so the stamp alone chooses between them.
+  return write.undoBytes === null ? FIRST_FEATURE_LEVEL : UNDO_LEVEL;
+}
+
+/** Whether a write of older commands has content that release 0.2.0 could not read, or would give another meaning. */
+function contentNeedsHostsLevel({ preconditions, operations, isByAdmin }: WriteCommand): boolean {
+  return (
+    isByAdmin === true || preconditions.some(conditionNeedsHostsLevel) || operations.some(setsNetworkOrLayers)
+  );
+}
+
+/** Below `HOSTS_LEVEL` a precondition is about the data or the mappings, and never about a whole network. */
+function conditionNeedsHostsLevel({ tree, path }: Precondition): boolean {
+  return tree === 'mapping' ? path.startsWith('/@') : tree !== 'data';
+}
+
+/** Whether the operation sets rules or a mapping for a client such as `10.0.0.5@red`, or a mapping with layers. */
+function setsNetworkOrLayers(operation: Operations[number]): boolean {
+  if (operation.type === 'setRules') return operation.rules.some(([client]) => client.includes('@'));
+  // A deletion in a network needs no higher level: below `HOSTS_LEVEL` it finds nothing, in any release.
+  if (!('leaves' in operation) || operation.tree === 'data') return false;
+  return operation.leaves.some(([path, value]) => clientAt(path).includes('@') || hasLayers(value));
+}

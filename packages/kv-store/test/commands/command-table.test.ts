@@ -1,0 +1,172 @@
+import { describe, expect, test } from 'vitest';
+import { type Command, type ContentCommand, type Operations, writeOf } from '../../src/commands/command.ts';
+import {
+  BARE_FORMAT,
+  commandForLevel,
+  decodeCommand,
+  encodeCommand,
+} from '../../src/commands/command-codec.ts';
+import {
+  COMMANDS,
+  type CodedCommand,
+  mayGrowState,
+  WRITE_FORMATS,
+} from '../../src/commands/command-table.ts';
+import { MAX_FEATURE_LEVEL } from '../../src/commands/feature-level.ts';
+import { TAGGED_FORMAT } from '../../src/commands/tag.ts';
+import { version } from '../../src/commands/version.ts';
+
+type Operation = Operations[number];
+
+/** What the releases have sent and stored. Add rows, but never change one. */
+type Expected<One> = readonly [
+  example: One,
+  code: number,
+  level: number,
+  format: number,
+  ...('alone' | 'grows')[],
+];
+
+const grant = { mapping: [], rules: null };
+const address = '10.0.0.1';
+
+const EXPECTED: { readonly [Type in Operation['type']]: Expected<Extract<Operation, { type: Type }>> } = {
+  merge: [{ type: 'merge', tree: 'data', leaves: [['/a', '1']] }, 1, 1, 2, 'grows'],
+  replace: [{ type: 'replace', tree: 'data', path: '/a', leaves: [] }, 2, 1, 2, 'grows'],
+  delete: [{ type: 'delete', tree: 'data', paths: ['/a'] }, 3, 1, 2],
+  deleteValue: [{ type: 'deleteValue', tree: 'data', path: '/a' }, 4, 1, 2],
+  setRules: [{ type: 'setRules', rules: [[address, []]] }, 5, 1, 2, 'grows'],
+  deleteRules: [{ type: 'deleteRules', hosts: [address] }, 6, 1, 2],
+  setSettings: [{ type: 'setSettings', settings: [['a', 'b']] }, 8, 2, 3],
+  undo: [
+    { type: 'undo', version: version(1), overwrites: false, exposes: false },
+    16,
+    2,
+    3,
+    'alone',
+    'grows',
+  ],
+  putHost: [{ type: 'putHost', name: 'a', creates: true, takesOver: false }, 32, 3, 4, 'grows'],
+  deleteHost: [{ type: 'deleteHost', name: 'a' }, 33, 3, 4],
+  bindAddress: [
+    { type: 'bindAddress', name: 'a', address, takesOver: false, addsNetwork: false },
+    34,
+    3,
+    4,
+    'grows',
+  ],
+  releaseAddress: [{ type: 'releaseAddress', name: 'a', address }, 35, 3, 4],
+  setRange: [{ type: 'setRange', name: '10.0.0.0/8', grant }, 36, 3, 4, 'grows'],
+  setNetwork: [{ type: 'setNetwork', name: 'red', value: '{}' }, 37, 3, 4],
+  initSettings: [{ type: 'initSettings', settings: [['a', 'b']] }, 38, 3, 4],
+  addReport: [
+    { type: 'addReport', address, tenure: 't', instanceId: 'i', part: 'boot', value: '' },
+    39,
+    3,
+    4,
+    'alone',
+    'grows',
+  ],
+  deleteReport: [{ type: 'deleteReport', name: 'a' }, 40, 3, 4, 'alone'],
+  erase: [{ type: 'erase', path: '/a' }, 41, 3, 4, 'alone'],
+  setIssuer: [{ type: 'setIssuer', issuer: null }, 42, 3, 4, 'alone'],
+  addKey: [
+    { type: 'addKey', id: 'k', node: 1, algorithm: 'ES256', publicKey: 'p', follows: '' },
+    43,
+    3,
+    4,
+    'alone',
+  ],
+  retireKeys: [{ type: 'retireKeys', afterSeconds: 0 }, 44, 3, 4, 'alone'],
+  withdrawKey: [{ type: 'withdrawKey', id: 'k' }, 45, 3, 4, 'alone'],
+  redateKeys: [{ type: 'redateKeys' }, 46, 4, 5, 'alone'],
+  setNextGrant: [{ type: 'setNextGrant', name: 'a', network: 'red', grant }, 48, 4, 5, 'grows'],
+  recordBackup: [{ type: 'recordBackup', value: 'v' }, 49, 5, 7, 'alone'],
+};
+
+const LEVELS = Array.from({ length: MAX_FEATURE_LEVEL }, (_, below) => below + 1);
+
+function writeWith(...operations: Operation[]) {
+  return writeOf(operations as Operations);
+}
+
+/** The levels at which the leader proposes the command. */
+function levelsThatAllow(command: Command): number[] {
+  return LEVELS.filter((level) => commandForLevel(encodeCommand(command), level) !== null);
+}
+
+test('no two commands have the same code, and no two formats the same byte', () => {
+  const codes = Object.values(COMMANDS).map(({ code }) => code);
+  expect(codes).toEqual([...new Set(codes)]);
+  const formats = [BARE_FORMAT, TAGGED_FORMAT, ...Object.values(WRITE_FORMATS)];
+  expect(formats).toEqual([...new Set(formats)]);
+});
+
+const types = (Object.keys(COMMANDS) as CodedCommand['type'][]).filter((type) => type !== 'setFeatureLevel');
+
+describe.for(types)('%s', (type) => {
+  const [example, code, level, format, ...traits] = EXPECTED[type];
+  const write = writeWith(example);
+
+  test('is refused below its level, and allowed from there on', () => {
+    expect(LEVELS).toContain(level);
+    expect(levelsThatAllow(write)).toEqual(LEVELS.filter((one) => one >= level));
+  });
+
+  test('has its code, in the format of its level', () => {
+    const bytes = commandForLevel(encodeCommand(write), level) ?? expect.unreachable();
+    // The stamp, then six bytes: the list of fields, the author, the key, the preconditions, and two list headers.
+    const codeOffset = (level === 1 ? 9 : 17) + 6;
+    expect([bytes[0], bytes[codeOffset]]).toEqual([format, code]);
+    expect(decodeCommand(bytes)).toEqual({ ...write, ...(level === 1 && { undoBytes: null }) });
+  });
+
+  test('shares a write only if it need not be alone, and gives the write its level', () => {
+    const shared = writeWith(EXPECTED.merge[0], example);
+    if (traits.includes('alone')) expect(() => encodeCommand(shared)).toThrow(/only operation|"type":"undo"/);
+    else expect(levelsThatAllow(shared)).toEqual(levelsThatAllow(write));
+  });
+
+  test('is read in an older format only if it is of level 3 or below', () => {
+    for (const older of [3, 4, 5, 7].filter((one) => one < format)) {
+      const read = () => decodeCommand(Buffer.from(encodeCommand(write)).fill(older, 0, 1));
+      if (level > 3) expect(read).toThrow(`a write of format ${older} has a newer command`);
+      else expect(read()).toEqual(write);
+    }
+  });
+
+  test('needs quota only if it may grow the state', () => {
+    expect(mayGrowState(write)).toBe(traits.includes('grows'));
+  });
+});
+
+test('setFeatureLevel has its code outside a write, is allowed at every level, and needs no quota', () => {
+  const command = { type: 'setFeatureLevel', level: 2 } as const;
+  expect([...encodeCommand(command)]).toEqual([1, 0x92, 7, 2]);
+  expect(levelsThatAllow(command)).toEqual(LEVELS);
+  expect(mayGrowState(command)).toBe(false);
+});
+
+test('the removal of a range needs no quota, unless its write also adds something', () => {
+  const removal: ContentCommand = { type: 'setRange', name: '10.0.0.0/8', grant: null };
+  expect(mayGrowState(writeOf([removal]))).toBe(false);
+  expect(mayGrowState(writeOf([removal, EXPECTED.merge[0]]))).toBe(true);
+});
+
+test.for([
+  ['the mark of an admin', writeOf([], { isByAdmin: true })],
+  [
+    'a precondition on rules',
+    writeOf([], { preconditions: [{ type: 'absent', tree: 'rules', path: '/a' }] }),
+  ],
+  [
+    'a precondition on a network',
+    writeOf([], { preconditions: [{ type: 'absent', tree: 'mapping', path: '/@red' }] }),
+  ],
+  ['rules in a network', writeWith({ type: 'setRules', rules: [['::1@red', []]] })],
+  ['a mapping in a network', writeWith({ type: 'merge', tree: 'mapping', leaves: [['/::1@red/a', '/a']] })],
+  ['layers', writeWith({ type: 'merge', tree: 'mapping', leaves: [['/::1/a', '["/a","/b"]']] })],
+] as const)('a write with %s needs level 3, although its commands are older', ([, write]) => {
+  expect(encodeCommand(write)[0]).toBe(4);
+  expect(levelsThatAllow(write)).toEqual(LEVELS.filter((one) => one >= 3));
+});
