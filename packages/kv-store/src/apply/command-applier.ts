@@ -14,13 +14,7 @@ import {
 } from '../commands/command.ts';
 import { isIssuerCommand, isRegistryCommand, standsAlone } from '../commands/command-table.ts';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
-import {
-  BACKUP_SETTING,
-  ERASED_SETTING,
-  type HostConflict,
-  networkAt,
-  type PutHost,
-} from '../commands/registry.ts';
+import { BACKUP_SETTING, ERASED_SETTING, type HostConflict, networkAt } from '../commands/registry.ts';
 import { type Version, version } from '../commands/version.ts';
 import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
 import { ClientRows, clearsNetwork } from './client-rows.ts';
@@ -33,7 +27,7 @@ import { KEPT_LIMITS, type KeptLimits, KeptValues } from './kept-values.ts';
 import { settingsAfter, withdrawals } from './key-set.ts';
 import { LARGE_LIMITS, type LargeLimits } from './large-edits.ts';
 import { passesAfter } from './learner-passes.ts';
-import { hostsToRegister } from './new-hosts.ts';
+import { isRegistration, planRegistration, type Registration } from './new-hosts.ts';
 import { type Effect, type Position, timeOfWrite } from './position.ts';
 import { Preconditions } from './preconditions.ts';
 import { HISTORY_ONLY, PriorValues } from './prior-values.ts';
@@ -66,14 +60,6 @@ const ROWS_PER_HOST = 5;
 
 /** For the history. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
-
-/** The plan of a registration. See new-hosts.ts. */
-export interface Registration {
-  readonly hosts: readonly PutHost[];
-  /** On data, mappings, rules and settings. */
-  readonly commands: readonly ContentCommand[];
-  readonly records: ReturnType<RecordEdits['changed']>;
-}
 
 interface ContentChange extends ChangedRows {
   /** Whether restored rows have kept their old versions. */
@@ -182,21 +168,13 @@ export class CommandApplier {
 
   /** Plans a write that would be applied as a registration. Null for any other write. Changes no row. */
   planRegistration(write: WriteCommand, before: Position): Registration | null {
-    const { operations } = write;
-    const hosts = hostsToRegister(operations);
-    if (hosts === null || isUndo(operations) || before.featureLevel < HOSTS_LEVEL) return null;
     const time = timeOfWrite(write.time, before);
-    if (this.#refuse(write, time, before) !== null) return null;
-    const edits = this.#editHosts(version(before.version + 1), time, before);
-    const commands = new HostPlan(edits, this.#settings, before.featureLevel).expand(operations, write);
-    return 'cause' in commands || !this.#areNew(hosts)
-      ? null
-      : { hosts, commands, records: this.#records.changed() };
-  }
-
-  /** Call it after the plan: an earlier look at the records would change their order in the history. */
-  #areNew(hosts: readonly PutHost[] | null): boolean {
-    return hosts?.every(({ name }) => !this.#records.wasStored('host', name)) ?? false;
+    return planRegistration(write, {
+      featureLevel: before.featureLevel,
+      settings: this.#settings,
+      isRefused: () => this.#refuse(write, time, before) !== null,
+      editHosts: () => this.#editHosts(version(before.version + 1), time, before),
+    });
   }
 
   /**
@@ -323,7 +301,7 @@ export class CommandApplier {
       this.#record(write, { time, before }, (recording) => {
         const changed = change(recording);
         if (hosts === null) return changed;
-        if (this.#areNew(hostsToRegister(operations)))
+        if (isRegistration(operations, this.#records))
           return { ...changed, records: hosts.finishNew(recording) };
         return this.#withRecords(changed, hosts, recording);
       });

@@ -1,14 +1,60 @@
-import type { Operations } from '../commands/command.ts';
+import { type ContentCommand, isUndo, type Operations, type WriteCommand } from '../commands/command.ts';
+import { HOSTS_LEVEL } from '../commands/feature-level.ts';
 import { unruledGrant } from '../commands/host-model.ts';
 import type { Grant, PutHost } from '../commands/registry.ts';
+import type { HostEdits } from './host-edits.ts';
+import { HostPlan } from './host-plan.ts';
 import { sorted, withParts } from './leases.ts';
+import type { RecordEdits } from './record-edits.ts';
 import { mapsSeed } from './registry-view.ts';
+import type { SettingsTable } from './settings-table.ts';
 
 // A registration is a write that adds hosts, and changes no other mapping, rule or record. Its operations say all that it
 // does to access, so nothing needs to be read back. Any other write takes the full way, with the same outcome.
 
 /** `firstGrantOf` sorts the keys of a mapping in one step. */
 const MAX_KEYS = 100;
+
+/** The plan of a registration. */
+export interface Registration {
+  readonly hosts: readonly PutHost[];
+  /** The commands on data, mappings, rules and settings that the write expands to. */
+  readonly commands: readonly ContentCommand[];
+  readonly records: ReturnType<RecordEdits['changed']>;
+}
+
+/** The state against which a write is planned, as CommandApplier provides it. */
+interface PlanningState {
+  readonly featureLevel: number;
+  readonly settings: SettingsTable;
+  /** Whether the idempotency key or a precondition keeps the write from being applied. */
+  readonly isRefused: () => boolean;
+  /** Starts the edits of the write's version. */
+  readonly editHosts: () => HostEdits;
+}
+
+/** Plans a write that would be applied as a registration. Returns null for any other write. Changes no row. */
+export function planRegistration(write: WriteCommand, state: PlanningState): Registration | null {
+  const { operations } = write;
+  const hosts = hostsToRegister(operations);
+  if (hosts === null || isUndo(operations) || state.featureLevel < HOSTS_LEVEL || state.isRefused())
+    return null;
+  const edits = state.editHosts();
+  const commands = new HostPlan(edits, state.settings, state.featureLevel).expand(operations, write);
+  if ('cause' in commands || !areNew(hosts, edits.records)) return null;
+  return { hosts, commands, records: edits.records.changed() };
+}
+
+/** Whether a write is a registration. Call it only after HostPlan has filled `records`: see `areNew`. */
+export function isRegistration(operations: Operations, records: RecordEdits): boolean {
+  const hosts = hostsToRegister(operations);
+  return hosts !== null && areNew(hosts, records);
+}
+
+/** Call it after the plan. The history lists records in the order of their first use, and this check uses them. */
+function areNew(hosts: readonly PutHost[], records: RecordEdits): boolean {
+  return hosts.every(({ name }) => !records.wasStored('host', name));
+}
 
 /** The hosts of a write that is a registration if none of them exists; null for other writes. */
 export function hostsToRegister(operations: Operations): readonly PutHost[] | null {

@@ -1,5 +1,5 @@
-import type { Registration } from '../apply/command-applier.ts';
 import { holdsNewNames } from '../apply/kept-values.ts';
+import type { Registration } from '../apply/new-hosts.ts';
 import { encodeRules } from '../apply/rule-table.ts';
 import { eachOnce } from '../commands/combine-commands.ts';
 import type { ChangeKind } from '../commands/command.ts';
