@@ -1,17 +1,12 @@
 export type { AppliedBatch, Change } from './apply/change.ts';
 export { decodeRules } from './apply/rule-table.ts';
 export {
-  type AccessMode,
-  type AccessRule,
   type Command,
   type ContentCommand,
   isUndo,
-  type Leaf,
   type Obstacle,
   type Operations,
   type Precondition,
-  type Setting,
-  type TreeName,
   type UndoCommand,
   type WriteCommand,
   type WriteResult,
@@ -28,6 +23,7 @@ export {
 } from './commands/command-codec.ts';
 export { FIRST_FEATURE_LEVEL, LAST_FEATURE_LEVEL, MAX_FEATURE_LEVEL } from './commands/feature-level.ts';
 export { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, segmentsOf } from './commands/path.ts';
+export type { AccessMode, AccessRule, Leaf, Setting, TreeName } from './commands/state-content.ts';
 export { type Version, version } from './commands/version.ts';
 export { awaitedLater, stampTime, VERSION_STEP, versionAfterRestore } from './deprecated.ts';
 export type { FileRoom } from './files/database-size.ts';

@@ -6,11 +6,11 @@
  */
 
 export type { AccessPrior, EarlierAccess } from './apply/earlier-access.ts';
+export { ERASED } from './apply/history-changes.ts';
 export { redatedKeys } from './apply/key-dates.ts';
 export { type KeySet, readKeySet, type SettingsReader } from './apply/key-set.ts';
 export { PASS_SETTING, readPass, readUses, USES_SETTING } from './apply/learner-passes.ts';
 export { firstGrantOf, hostsToRegister } from './apply/new-hosts.ts';
-export { ERASED } from './apply/prior-values.ts';
 export { mapsSeed, type RecordPage, type RecordRow, type RegistryView } from './apply/registry-view.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
 export { isRegistryCommand, mayGrowState } from './commands/command-table.ts';

@@ -12,7 +12,7 @@ import {
   SAVE_POSITION,
 } from './apply/position.ts';
 import { DROP_MANIFEST, STATE_FORMAT } from './apply/state-schema.ts';
-import type { Setting } from './commands/command.ts';
+import type { Setting } from './commands/state-content.ts';
 import { type Version, version } from './commands/version.ts';
 import { stateFileName } from './data-directory.ts';
 import { openForWriting } from './files/database.ts';

@@ -1,9 +1,9 @@
 import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../commands/combine-commands.ts';
-import type { Leaf } from '../commands/command.ts';
 import { hostNamedBy } from '../commands/host-model.ts';
 import { ROOT, rangeBelow } from '../commands/path.ts';
 import { clientAt, type Grant, networkAt, networkNameOf } from '../commands/registry.ts';
+import type { Leaf } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 import { decodeRules } from './rule-table.ts';
 

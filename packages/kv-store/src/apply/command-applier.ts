@@ -6,8 +6,6 @@ import {
   type ContentCommand,
   isUndo,
   type Obstacle,
-  type Setting,
-  type TreeName,
   type UndoCommand,
   type WriteCommand,
   type WriteResult,
@@ -15,6 +13,7 @@ import {
 import { isIssuerCommand, isRegistryCommand, standsAlone } from '../commands/command-table.ts';
 import { ERASES_HIDDEN_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from '../commands/feature-level.ts';
 import { BACKUP_SETTING, ERASED_SETTING, type HostConflict, networkAt } from '../commands/registry.ts';
+import type { Setting, TreeName } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
 import { type ChangedRows, changesOf, hostsOf, joinChanges } from './change.ts';
 import { ClientRows, clearsNetwork } from './client-rows.ts';
@@ -30,13 +29,13 @@ import { passesAfter } from './learner-passes.ts';
 import { isRegistration, planRegistration, type Registration } from './new-hosts.ts';
 import { type Effect, type Position, timeOfWrite } from './position.ts';
 import { Preconditions } from './preconditions.ts';
-import { HISTORY_ONLY, PriorValues } from './prior-values.ts';
+import { HISTORY_ONLY, PriorValues, type Recording } from './prior-values.ts';
 import { RecordEdits } from './record-edits.ts';
 import { RegistryUndo } from './registry-undo.ts';
 import { REQUEST_LIMITS, type RequestLimits, RequestTable } from './request-table.ts';
 import { type RuleCommand, RuleTable } from './rule-table.ts';
 import { type SettingsCommand, SettingsTable } from './settings-table.ts';
-import { type Recording, Tree } from './tree.ts';
+import { Tree } from './tree.ts';
 import { Undo } from './undo.ts';
 import { type UndoAreas, UndoConflicts } from './undo-conflicts.ts';
 

@@ -1,9 +1,9 @@
 import type Database from 'better-sqlite3';
 import { isAtOrBelow, rangeBelow, segmentsOf } from '../commands/path.ts';
 import { type Version, version as versionOf } from '../commands/version.ts';
+import { type ChangedName, decodeNames, ERASED, type PriorValue } from './history-changes.ts';
 import type { HistoryTable } from './history-table.ts';
 import type { KeptValues } from './kept-values.ts';
-import { type ChangedName, decodeNames, ERASED, type PriorValue } from './prior-values.ts';
 import type { RequestTable } from './request-table.ts';
 
 /** What the state has at and below a path. */

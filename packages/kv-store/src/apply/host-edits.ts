@@ -10,9 +10,9 @@ import {
 import type { Version } from '../commands/version.ts';
 import type { ChangedRows } from './change.ts';
 import type { ClientRows } from './client-rows.ts';
+import type { Recording } from './prior-values.ts';
 import type { RecordEdits } from './record-edits.ts';
 import { type IndexKind, indexName } from './registry-view.ts';
-import type { Recording } from './tree.ts';
 
 /** Changes hosts during one write, together with the owners of their addresses and their indexes. */
 export class HostEdits {

@@ -1,8 +1,8 @@
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { Version } from '../commands/version.ts';
-import { asideTables, purgeAside } from './large-edits.ts';
-import type { PriorValue } from './prior-values.ts';
+import { asideTables, purgeAside } from './aside-tables.ts';
+import type { PriorValue } from './history-changes.ts';
 
 /** All nodes must have the same limits, or their rows would differ. */
 export interface KeptLimits {

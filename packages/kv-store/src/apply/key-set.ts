@@ -1,5 +1,4 @@
 import { unreachable } from '@metad/raft-core';
-import type { Setting } from '../commands/command.ts';
 import {
   ISSUER_SETTING,
   type Issuer,
@@ -9,6 +8,7 @@ import {
   SIGNING_KEY_SETTING,
   type SigningKey,
 } from '../commands/issuer.ts';
+import type { Setting } from '../commands/state-content.ts';
 import { redatedKeys } from './key-dates.ts';
 
 /** The issuer and the public keys in the state. */

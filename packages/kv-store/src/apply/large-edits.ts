@@ -1,7 +1,8 @@
 import type Database from 'better-sqlite3';
-import type { TreeName } from '../commands/command.ts';
 import { ROOT, rangeBelow } from '../commands/path.ts';
+import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
+import { asideTable, asideTables } from './aside-tables.ts';
 import type { KeptWriter } from './kept-values.ts';
 import { treeTable } from './state-schema.ts';
 
@@ -173,35 +174,6 @@ export class LargeEdits {
     const spared = `FROM ${aside} WHERE path IN (SELECT path FROM spared)`;
     this.#db.exec(`INSERT INTO ${this.#tree} SELECT * ${spared}; DELETE ${spared}`);
   }
-}
-
-/** The name of an aside table. */
-function asideTable(tree: TreeName, version: Version): string {
-  return `kept_${tree}_${version}`;
-}
-
-/** The existing aside tables of a version. */
-export function asideTables(
-  db: Database.Database,
-  version: Version,
-): { readonly tree: TreeName; readonly table: string }[] {
-  const exists = db.prepare<[string], 1>('SELECT 1 FROM main.sqlite_schema WHERE name = ?');
-  const trees: readonly TreeName[] = ['data', 'mapping'];
-  return trees
-    .map((tree) => ({ tree, table: asideTable(tree, version) }))
-    .filter(({ table }) => exists.get(table) !== undefined);
-}
-
-/** Removes `rows` rows from an aside table of a version. Returns false if there is no aside table. */
-export function purgeAside(db: Database.Database, version: Version, rows: number): boolean {
-  const [aside] = asideTables(db, version);
-  if (aside === undefined) return false;
-  const { table } = aside;
-  const at = db.prepare<[number], string>(`SELECT path FROM ${table} ORDER BY path LIMIT 1 OFFSET ?`).pluck();
-  const next = at.get(rows);
-  if (next === undefined) db.exec(`DROP TABLE ${table}`);
-  else db.prepare<[string]>(`DELETE FROM ${table} WHERE path < ?`).run(next);
-  return true;
 }
 
 /** All paths except the root, which has no row. */

@@ -1,5 +1,5 @@
 import type { Membership } from '@metad/raft-core';
-import type { Setting } from '../commands/command.ts';
+import type { Setting } from '../commands/state-content.ts';
 import type { SettingsReader } from './key-set.ts';
 
 /** Followed by a node id. */

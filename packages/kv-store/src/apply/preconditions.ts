@@ -1,12 +1,13 @@
 import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import type { ConditionKind, Precondition, TreeName } from '../commands/command.ts';
+import type { ConditionKind, Precondition } from '../commands/command.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { clientAt, dataPathOf, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
+import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 import { ClientRows } from './client-rows.ts';
+import { decodeNames } from './history-changes.ts';
 import type { Position } from './position.ts';
-import { decodeNames } from './prior-values.ts';
 import { RegistryView } from './registry-view.ts';
 
 /** Maximum number of versions to search for changes below a path. The search delays all writes. */

@@ -1,27 +1,19 @@
-import type { ChangeKind } from '../commands/command.ts';
+import type { Version } from '../commands/version.ts';
+import type { ChangedName, PriorValue } from './history-changes.ts';
 import type { KeptWriter } from './kept-values.ts';
-
-/**
- * The value of a path, or the rules of a host, before a change; null if there were none. The fourth item is 1 if the
- * change removed it, and `ERASED` if the value is no longer known.
- */
-export type PriorValue = readonly [
-  kind: ChangeKind,
-  name: string,
-  before: string | null,
-  removed?: 1 | typeof ERASED,
-];
-
-export const ERASED = 2;
-
-/** `name` is a path or a host. */
-export type ChangedName = readonly [kind: ChangeKind, name: string];
 
 /** Size of a value in the JSON text, without its name and the old value. */
 const overhead = 16;
 
 /** The write is from a cluster at the first feature level: its values are only in the history, as in release 0.1.0. */
 export const HISTORY_ONLY = 'historyOnly';
+
+export interface Recording {
+  /** The version of changed rows; 0 for a command outside a write. */
+  readonly version: Version;
+  /** Gets the old values; null if they are not recorded. */
+  readonly prior: PriorValues | null;
+}
 
 /**
  * Collects the old values that one write replaces. They go to two tables:
@@ -128,25 +120,4 @@ export class PriorValues {
   #keepNoted(): void {
     for (const value of this.#noted ?? []) if (value.length !== 2) this.#keptWriter?.add(value);
   }
-}
-
-/** Reads the column `changes`; null if it has only names. */
-export function decodeValues(text: string): readonly PriorValue[] | null {
-  const list: readonly PriorValue[] | readonly ChangedName[] = JSON.parse(text);
-  return hasValues(list) ? list : null;
-}
-
-/** Whether the history is enough to undo them. Removed values can be undone only with KeptValues, and expire there. */
-export function areUndoable(values: readonly PriorValue[]): boolean {
-  return values.every(([, , , removed]) => removed === undefined);
-}
-
-/** Reads the names in the column `changes`. */
-export function decodeNames(text: string): readonly (ChangedName | PriorValue)[] {
-  return JSON.parse(text);
-}
-
-/** Either all items have a value or none has. */
-function hasValues(list: readonly PriorValue[] | readonly ChangedName[]): list is readonly PriorValue[] {
-  return list[0]?.length !== 2;
 }

@@ -1,9 +1,9 @@
 import type Database from 'better-sqlite3';
 import { isRecordKind, type RecordKind } from '../commands/registry.ts';
+import type { Recording } from './prior-values.ts';
 import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
 import { ReportTable } from './report-table.ts';
 import { RowInserter } from './row-inserter.ts';
-import type { Recording } from './tree.ts';
 
 /** Null: there is no row. */
 interface Edit {

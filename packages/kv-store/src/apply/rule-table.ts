@@ -1,7 +1,8 @@
 import type Database from 'better-sqlite3';
-import type { AccessMode, AccessRule, ContentCommand } from '../commands/command.ts';
+import type { ContentCommand } from '../commands/command.ts';
+import type { AccessMode, AccessRule } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
-import type { Recording } from './tree.ts';
+import type { Recording } from './prior-values.ts';
 
 export type RuleCommand = Extract<ContentCommand, { readonly type: 'setRules' | 'deleteRules' }>;
 

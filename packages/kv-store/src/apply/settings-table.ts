@@ -1,5 +1,6 @@
 import type Database from 'better-sqlite3';
-import type { ContentCommand, Setting } from '../commands/command.ts';
+import type { ContentCommand } from '../commands/command.ts';
+import type { Setting } from '../commands/state-content.ts';
 import { type KeySet, readKeySet, type SettingsReader } from './key-set.ts';
 
 export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;

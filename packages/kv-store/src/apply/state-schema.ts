@@ -1,4 +1,4 @@
-import type { TreeName } from '../commands/command.ts';
+import type { TreeName } from '../commands/state-content.ts';
 import type { ConnectionOptions, FileFormat } from '../files/database.ts';
 import { REBUILD_ADVICE } from '../files/store-error.ts';
 

@@ -1,11 +1,11 @@
 import type Database from 'better-sqlite3';
 import { combineCommands, type Outcome, type TreeCommand } from '../commands/combine-commands.ts';
-import type { Leaf, TreeName } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
+import type { Leaf, TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 import type { ChangedLeaves, TreeChange } from './change.ts';
 import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.ts';
-import type { PriorValues } from './prior-values.ts';
+import type { PriorValues, Recording } from './prior-values.ts';
 import { RowInserter } from './row-inserter.ts';
 
 /** The change of one row. Has no old value, as there may be too many for the memory: see PriorValues. */
@@ -20,13 +20,6 @@ type Edits = Map<string, Edit>;
 
 /** Rows whose `hidden` has changed, with the new value. */
 type HiddenChanges = readonly (readonly [path: string, hidden: 0 | 1])[];
-
-export interface Recording {
-  /** The version of changed rows; 0 for a command outside a write. */
-  readonly version: Version;
-  /** Gets the old values; null if they are not recorded. */
-  readonly prior: PriorValues | null;
-}
 
 /**
  * The writing side of one tree. A path can have a value and other paths below it; then its value is hidden. The cost of

@@ -1,12 +1,5 @@
 import type Database from 'better-sqlite3';
-import type {
-  AccessRule,
-  ChangeKind,
-  Obstacle,
-  TreeName,
-  UndoCommand,
-  WriteCommand,
-} from '../commands/command.ts';
+import type { ChangeKind, Obstacle, UndoCommand, WriteCommand } from '../commands/command.ts';
 import { LEASES_LEVEL } from '../commands/feature-level.ts';
 import {
   canonicalPath,
@@ -18,8 +11,9 @@ import {
   segmentsOf,
 } from '../commands/path.ts';
 import { type Grant, type HostConflict, targetsOf } from '../commands/registry.ts';
+import type { AccessRule, TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
-import { asideTables } from './large-edits.ts';
+import { asideTables } from './aside-tables.ts';
 import { LaterHosts } from './later-hosts.ts';
 import type { Position } from './position.ts';
 import type { RegistryUndo } from './registry-undo.ts';

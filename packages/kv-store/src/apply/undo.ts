@@ -1,10 +1,10 @@
 import type Database from 'better-sqlite3';
 import type { TreeCommand } from '../commands/combine-commands.ts';
-import type { Leaf, TreeName } from '../commands/command.ts';
+import type { Leaf, TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
+import { areUndoable, decodeValues } from './history-changes.ts';
 import { IS_UNDOABLE } from './kept-values.ts';
 import type { LargeLimits } from './large-edits.ts';
-import { areUndoable, decodeValues } from './prior-values.ts';
 import { decodeRules, type RuleCommand } from './rule-table.ts';
 
 /** Makes commands that restore the values which a version replaced. Must run inside a transaction. */

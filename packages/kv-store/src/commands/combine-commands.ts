@@ -1,6 +1,7 @@
 import { unreachable } from '@metad/raft-core';
-import type { ContentCommand, Leaf, TreeName } from './command.ts';
+import type { ContentCommand } from './command.ts';
 import { parentOf } from './path.ts';
+import type { Leaf, TreeName } from './state-content.ts';
 
 export type TreeCommand = Extract<ContentCommand, { readonly tree: TreeName }>;
 

@@ -9,7 +9,6 @@ import {
   MAX_KEY_BYTES,
   type Operations,
   type Precondition,
-  type TreeName,
   type UndoCommand,
   type WriteCommand,
 } from './command.ts';
@@ -28,6 +27,7 @@ import {
 } from './fields.ts';
 import { type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { readRegistryCommand, registryFields } from './registry-codec.ts';
+import type { TreeName } from './state-content.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
 import { type Version, version } from './version.ts';
 import { WireError } from './wire-reader.ts';

@@ -1,29 +1,12 @@
 import type { HostConflict, RecordKind, RegistryCommand } from './registry.ts';
+import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
-
-/** A replicated tree of string values: the metadata itself, or the mappings (`/ADDRESS/NAME… → path`). */
-export type TreeName = 'data' | 'mapping';
 
 /** What a write can change: values of a tree, access rules, or records. */
 export type ChangeKind = TreeName | 'rules' | RecordKind;
 
 /** What a precondition can be about. Outside the trees its path is `/NAME`. `hostData` is the branch `/nodes/NAME`. */
 export type ConditionKind = TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData';
-
-/** An absolute canonical path and its value. */
-export type Leaf = readonly [path: string, value: string];
-
-/** The state does not interpret the names and the values of settings. */
-export type Setting = readonly [name: string, value: string];
-
-/** 0 forbids, 1 allows reading. */
-export type AccessMode = 0 | 1;
-
-export interface AccessRule {
-  /** Canonical; a segment `*` matches exactly one name. */
-  readonly path: string;
-  readonly mode: AccessMode;
-}
 
 /**
  * One change of the data, the mappings or the rules. All of it is canonical and checked before it is proposed. So

@@ -1,8 +1,8 @@
 // The parts of which the bytes of commands are made.
 
-import type { AccessMode, AccessRule, Leaf } from './command.ts';
 import type { Plain } from './message-pack.ts';
 import { isCanonicalPath, ROOT } from './path.ts';
+import type { AccessMode, AccessRule, Leaf } from './state-content.ts';
 
 /** The bytes are not a valid command, or the command has no valid bytes. */
 export class CommandFormatError extends Error {

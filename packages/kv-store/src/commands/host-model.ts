@@ -1,7 +1,6 @@
 // What a host is called, what it sees at first, and what a new address gets. The state machine, the manage API, metadctl and
 // the console all take these rules from here, so this module must also run in a browser.
 
-import type { AccessRule, Leaf } from './command.ts';
 import { canonicalPath, parentOf, segmentsOf } from './path.ts';
 import {
   dataPathOf,
@@ -12,6 +11,7 @@ import {
   networkNameOf,
   targetsOf,
 } from './registry.ts';
+import type { AccessRule, Leaf } from './state-content.ts';
 
 export { dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
 

@@ -1,4 +1,4 @@
-import type { Setting } from './command.ts';
+import type { Setting } from './state-content.ts';
 
 // The issuer of identity tokens, and the public keys of the voters. Both are settings, so no undo brings a key back.
 

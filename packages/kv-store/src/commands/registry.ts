@@ -1,5 +1,5 @@
-import type { AccessRule, Leaf, Setting } from './command.ts';
 import type { IssuerCommand } from './issuer.ts';
+import type { AccessRule, Leaf, Setting } from './state-content.ts';
 import type { Version } from './version.ts';
 
 /**

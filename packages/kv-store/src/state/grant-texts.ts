@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import type { AccessMode } from '../commands/command.ts';
+import type { AccessMode } from '../commands/state-content.ts';
 import { type Version, version } from '../commands/version.ts';
 
 /** `address`: the clients of hosts. `unnamed`: those that have a mapping or rules, and no host. */

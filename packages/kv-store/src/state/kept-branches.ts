@@ -1,8 +1,9 @@
 import type Database from 'better-sqlite3';
-import { asideTables } from '../apply/large-edits.ts';
-import type { ChangeKind, TreeName } from '../commands/command.ts';
+import { asideTables } from '../apply/aside-tables.ts';
+import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
+import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 
 /** The deepest branch that contains all values of one tree that a version changed. */

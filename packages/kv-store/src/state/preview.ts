@@ -1,18 +1,6 @@
-import type Database from 'better-sqlite3';
-import type { CommandApplier } from '../apply/command-applier.ts';
-import type { AccessPrior } from '../apply/earlier-access.ts';
-import type { Position } from '../apply/position.ts';
-import {
-  type ChangeKind,
-  isUndo,
-  type Setting,
-  type WriteCommand,
-  type WriteResult,
-} from '../commands/command.ts';
-import { SESSION_SETTINGS, SESSION_STAMP_SETTING } from '../commands/registry.ts';
-import { type Version, version as versionOf } from '../commands/version.ts';
-import { planPreview } from './planned-preview.ts';
-import { StateView } from './state-view.ts';
+import type { ChangeKind, WriteResult } from '../commands/command.ts';
+import type { Setting } from '../commands/state-content.ts';
+import type { Version } from '../commands/version.ts';
 import type { AccessChange } from './version-effects.ts';
 
 /** What a write would do to the present state. */
@@ -39,87 +27,4 @@ export interface PreviewedChange {
   readonly path: string;
   readonly before: string | null;
   readonly after: string | null;
-}
-
-const MAX_CHANGES = 10_000;
-/** The list ends with the change that makes it longer than this. */
-const MAX_CHARACTERS = 4 * 1024 * 1024;
-
-/** Applies writes on the writer's connection, reads what they did, and rolls them back. A registration is only planned. */
-export class Previewer {
-  readonly #db: Database.Database;
-  readonly #view: StateView;
-
-  constructor(db: Database.Database) {
-    this.#db = db;
-    this.#view = new StateView(db, () => db.inTransaction);
-  }
-
-  run(commands: CommandApplier, write: WriteCommand, before: Position, { isBrief }: PreviewOptions): Preview {
-    const reset = commands.mark();
-    this.#db.exec('BEGIN IMMEDIATE');
-    try {
-      const registration = commands.planRegistration({ ...write, idempotencyKey: '' }, before);
-      const planned = registration && planPreview(registration, write.undoBytes, this.#view.effects());
-      if (planned !== null) {
-        const result = { type: 'applied', version: versionOf(before.version + 1) } as const;
-        const { access, changes } = planned;
-        return { version: before.version, result, ...firstOf(isBrief ? [] : changes), access };
-      }
-      const stamp = this.#view.setting(SESSION_STAMP_SETTING);
-      const { result } = commands.apply({ ...write, idempotencyKey: '' }, before);
-      const { version } = result;
-      const head = { version: before.version, result };
-      if (version === before.version) return { ...head, changes: [], isTruncated: false, access: [] };
-      const undone = isUndo(write.operations) ? write.operations[0].version : null;
-      const access = [...this.#view.effects().accessChanges(version, undone)].filter(
-        (one) => one !== undefined,
-      );
-      const isSame = this.#view.setting(SESSION_STAMP_SETTING) === stamp;
-      const settings = isSame ? {} : { sessionSettings: this.#view.settings(SESSION_SETTINGS) };
-      return { ...head, ...this.#changesOf(version), access, ...settings };
-    } finally {
-      // SQLite has rolled back by itself after a disk error.
-      if (this.#db.inTransaction) this.#db.exec('ROLLBACK');
-      reset();
-    }
-  }
-
-  #changesOf(version: Version): Pick<Preview, 'changes' | 'isTruncated'> {
-    const effects = this.#view.effects();
-    const listed = effects.listed(version)?.toSorted(([a], [b]) => rankOf(a) - rankOf(b));
-    const priors: AccessPrior[] = [];
-    let characters = 0;
-    for (const [kind, path, before] of listed ?? effects.kept(version)) {
-      characters += before?.length ?? 0;
-      if (priors.push([kind, path, before]) > MAX_CHANGES || characters > MAX_CHARACTERS) break;
-    }
-    const changes: PreviewedChange[] = [];
-    characters = 0;
-    for (const [kind, path, before] of priors) {
-      const after = this.#view.text(kind, path);
-      if (changes.length === MAX_CHANGES) return { changes, isTruncated: true };
-      if (before !== after) changes.push({ kind, path, before, after });
-      characters += (before?.length ?? 0) + (after?.length ?? 0);
-      if (characters > MAX_CHARACTERS) return { changes, isTruncated: true };
-    }
-    const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
-    return { changes, isTruncated: !isWhole || priors.length > MAX_CHANGES };
-  }
-}
-
-/** Cuts a list where `#changesOf` would. */
-function firstOf(all: readonly PreviewedChange[]): Pick<Preview, 'changes' | 'isTruncated'> {
-  let characters = 0;
-  const last = all.findIndex(({ after }) => {
-    characters += after?.length ?? 0;
-    return characters > MAX_CHARACTERS;
-  });
-  const changes = all.slice(0, last < 0 ? MAX_CHANGES : Math.min(last + 1, MAX_CHANGES));
-  return { changes, isTruncated: last >= 0 || changes.length < all.length };
-}
-
-/** If the list is cut, it has the changes of access, which a sender can foresee least. */
-function rankOf(kind: ChangeKind): number {
-  return ['mapping', 'file', 'data'].indexOf(kind);
 }

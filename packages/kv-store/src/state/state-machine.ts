@@ -38,7 +38,8 @@ import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../fil
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { readCommand } from './entry-command.ts';
 import { FileLoans } from './file-loans.ts';
-import { type Preview, Previewer, type PreviewOptions } from './preview.ts';
+import type { Preview, PreviewOptions } from './preview.ts';
+import { Previewer } from './previewer.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
 
 export interface AppliedEntries {

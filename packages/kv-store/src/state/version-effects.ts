@@ -1,10 +1,10 @@
 import type Database from 'better-sqlite3';
+import { asideTables } from '../apply/aside-tables.ts';
 import { ClientRows } from '../apply/client-rows.ts';
 import { type AccessPrior, EarlierAccess } from '../apply/earlier-access.ts';
+import { decodeValues, type PriorValue } from '../apply/history-changes.ts';
 import { IS_UNDOABLE } from '../apply/kept-values.ts';
-import { asideTables } from '../apply/large-edits.ts';
 import { firstGrantOf, hostsToRegister } from '../apply/new-hosts.ts';
-import { decodeValues, type PriorValue } from '../apply/prior-values.ts';
 import { RegistryView } from '../apply/registry-view.ts';
 import { type ChangeKind, isUndo, type Operations } from '../commands/command.ts';
 import { LEASES_LEVEL } from '../commands/feature-level.ts';

@@ -6,11 +6,11 @@ import { isLong } from '../../../../test/effort.ts';
 import { STATE_LIMITS, type StateLimits } from '../../src/apply/command-applier.ts';
 import {
   type ContentCommand,
-  type Leaf,
   type Precondition,
   type WriteCommand,
   writeOf,
 } from '../../src/commands/command.ts';
+import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { buildSnapshot } from '../../src/snapshots/build-snapshot.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';

@@ -1,18 +1,18 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { STATE_LIMITS } from '../../src/apply/command-applier.ts';
+import type { PriorValue } from '../../src/apply/history-changes.ts';
 import { KeptWriter } from '../../src/apply/kept-values.ts';
 import { MAX_LOOK_BACK_VERSIONS } from '../../src/apply/preconditions.ts';
-import { type PriorValue, PriorValues } from '../../src/apply/prior-values.ts';
+import { PriorValues } from '../../src/apply/prior-values.ts';
 import {
   type ContentCommand,
   type Precondition,
-  type Setting,
-  type TreeName,
   type WriteCommand,
   type WriteResult,
   writeOf,
 } from '../../src/commands/command.ts';
+import type { Setting, TreeName } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';

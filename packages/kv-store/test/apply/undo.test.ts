@@ -6,12 +6,12 @@ import { isLong } from '../../../../test/effort.ts';
 import { STATE_LIMITS, type StateLimits } from '../../src/apply/command-applier.ts';
 import {
   type ContentCommand,
-  type Leaf,
   type UndoCommand,
   type WriteCommand,
   type WriteResult,
   writeOf,
 } from '../../src/commands/command.ts';
+import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';

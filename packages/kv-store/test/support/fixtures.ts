@@ -9,12 +9,12 @@ import type { AppliedBatch } from '../../src/apply/change.ts';
 import {
   type Command,
   type ContentCommand,
-  type Leaf,
   type Precondition,
   type WriteCommand,
   writeOf,
 } from '../../src/commands/command.ts';
 import { encodeCommand } from '../../src/commands/command-codec.ts';
+import type { Leaf } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import type { LogStore } from '../../src/log/log-store.ts';
 import type { LogBatch } from '../../src/log/log-writes.ts';

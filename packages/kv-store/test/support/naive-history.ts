@@ -1,11 +1,11 @@
 import {
   isUndo,
   type Precondition,
-  type TreeName,
   type WriteCommand,
   type WriteResult,
 } from '../../src/commands/command.ts';
 import { isAtOrBelow, ROOT } from '../../src/commands/path.ts';
+import type { TreeName } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { NaiveState } from './naive-state.ts';
 

@@ -1,5 +1,6 @@
-import type { AccessRule, ContentCommand, Leaf, TreeName } from '../../src/commands/command.ts';
+import type { ContentCommand } from '../../src/commands/command.ts';
 import { isAtOrBelow, segmentsOf } from '../../src/commands/path.ts';
+import type { AccessRule, Leaf, TreeName } from '../../src/commands/state-content.ts';
 
 type Values = Map<string, string>;
 

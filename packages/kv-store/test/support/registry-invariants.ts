@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type Database from 'better-sqlite3';
 import { decodeRules } from '../../src/apply/rule-table.ts';
-import type { Leaf, Operations, WriteResult } from '../../src/commands/command.ts';
+import type { Operations, WriteResult } from '../../src/commands/command.ts';
 import { LEASES_LEVEL } from '../../src/commands/feature-level.ts';
 import { nextGrant } from '../../src/commands/host-model.ts';
 import {
@@ -15,6 +15,7 @@ import {
   networkNameOf,
   type Report,
 } from '../../src/commands/registry.ts';
+import type { Leaf } from '../../src/commands/state-content.ts';
 
 export function rowsOf(db: Database.Database) {
   const all = (sql: string) => db.prepare<[], [string, string]>(sql).raw().all();

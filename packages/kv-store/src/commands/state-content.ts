@@ -1,0 +1,19 @@
+// The plain content of the state: the leaves of its two trees, access rules, and settings. All families of commands carry these.
+
+/** A replicated tree of string values: the metadata itself, or the mappings (`/ADDRESS/NAME… → path`). */
+export type TreeName = 'data' | 'mapping';
+
+/** An absolute canonical path and its value. */
+export type Leaf = readonly [path: string, value: string];
+
+/** The state does not interpret the names and the values of settings. */
+export type Setting = readonly [name: string, value: string];
+
+/** 0 forbids, 1 allows reading. */
+export type AccessMode = 0 | 1;
+
+export interface AccessRule {
+  /** Canonical; a segment `*` matches exactly one name. */
+  readonly path: string;
+  readonly mode: AccessMode;
+}
