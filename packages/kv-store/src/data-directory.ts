@@ -74,8 +74,8 @@ export function openFiles(dataDir: string, onStep: (step: SnapshotStep) => void)
 }
 
 /**
- * An unfinished installation leaves both the present state and a later one. If there is only a later one, the log is
- * older than the state.
+ * Throws if the state that log.db names is missing, but a later one exists. Then log.db is older than the state: an
+ * unfinished installation of a snapshot would have left both states.
  */
 function checkNoLaterState(dataDir: string, log: LogStore): void {
   const later = stateGenerations(dataDir).find((generation) => generation > log.stateGeneration);
@@ -84,7 +84,10 @@ function checkNoLaterState(dataDir: string, log: LogStore): void {
   throw mismatch(dataDir, `${what}: log.db was lost or replaced by an older one`);
 }
 
-/** If the rest of the directory can replace a damaged state, the error says so. Then no other node is needed. */
+/**
+ * Opens the state. If it is damaged and the other files can rebuild it, the error says so, as no other node is needed
+ * then.
+ */
 function openState(stateFile: string, log: LogStore, snapshots: SnapshotStore): StateMachine {
   try {
     return StateMachine.open(stateFile);
@@ -117,7 +120,10 @@ function restoreLostState(stateFile: string, log: LogStore, snapshots: SnapshotS
   syncDirectory(dirname(stateFile));
 }
 
-/** An entry is synced before it is applied, so the state can't be ahead of the log. */
+/**
+ * Throws unless the state and the log belong together. An entry is synced before it is applied, so the state can't be
+ * ahead of the log. If it is, the log was lost, and the node must not start: it may have forgotten a vote.
+ */
 function checkTogether(dataDir: string, log: LogStore, state: StateMachine): void {
   const { applied } = state;
   const name = stateFileName(log.stateGeneration);
@@ -137,7 +143,9 @@ function checkTogether(dataDir: string, log: LogStore, state: StateMachine): voi
   }
 }
 
-/** A snapshot has only applied entries, and those were in the log. */
+/**
+ * Throws if the newest snapshot is ahead of the log. A snapshot has only applied entries, and those were in the log.
+ */
 function checkSnapshot(dataDir: string, { lastLog }: LogStore, { newest }: SnapshotStore): void {
   if (newest === null || newest.last.index <= lastLog.index) return;
   const what = `a snapshot holds entry ${newest.last.index}, but log.db ends at entry ${lastLog.index}`;

@@ -33,7 +33,7 @@ export interface RestorePlan {
   readonly backup: string;
   /** Must have no files of a node. Other files in it, such as `lost+found`, are left alone. */
   readonly dataDir: string;
-  /** Of the new cluster. Its first voter must be this node. */
+  /** The membership of the new cluster. Its first voter must be this node. */
   readonly membership: Membership;
   /** Must have a new cluster id, so that nodes and clients of the old cluster don't use this one. */
   readonly identity: NodeIdentity;
@@ -43,14 +43,15 @@ export interface RestorePlan {
 
 /**
  * A restored state starts at the next multiple of this, as clients may know any version that the old cluster made after
- * the backup. Nobody writes so often between a backup and its use, and versions are large enough for 8000 restores.
+ * the backup. No cluster makes this many versions between a backup and its restore, and the numbers suffice for 8000
+ * restores.
  */
 export const VERSION_STEP = 2 ** 40;
 
 /** Files of a node in its data directory, complete or not. */
 const OWN_FILE = /^(log\.db|state(-\d+)?\.db|snapshots$)/;
 
-/** The first version of a restored state. `before` is that of the backup. */
+/** The first version of a restored state. `before` is the version of the backup. */
 export function versionAfterRestore(before: Version): Version {
   return version((Math.floor(before / VERSION_STEP) + 1) * VERSION_STEP);
 }

@@ -7,8 +7,9 @@ import type { StateMachine } from './state/state-machine.ts';
 /** The name of a copy while its rows are written. */
 export const COPY_PART = 'state-copy.part';
 
-/** Bytes of entries that are replayed at once: a few milliseconds of work, and the most that may delay a switch. */
+/** Bytes of entries that `advance` replays at once: a few milliseconds of work. */
 const STEP_BYTES = 64 * 1024;
+/** Bytes of entries that `finish` replays at most. They delay the switch to the copy. */
 const LAST_STEP_BYTES = 1024 * 1024;
 
 interface CopyParts {
@@ -21,7 +22,18 @@ interface CopyParts {
   readonly present: () => StateMachine;
 }
 
-/** A new state file with only the rows of the present one. It follows the log until it can take that one's place. */
+/**
+ * A new state file with only the rows of the present state. It replays the log until it can replace the present file. A
+ * node makes one to convert the layout of its tables (table-layout.ts), and after an erase: SQLite leaves removed bytes
+ * inside live pages, even with `secure_delete`. The steps are:
+ *
+ * 1. `Store.copyState` copies the rows like a snapshot. The copy then replays the log, while the node goes on with the
+ *    old file.
+ * 2. `Store.adoptCopy` names the copy as the state, in one transaction of log.db. A crash before that leaves a file
+ *    that the next start removes.
+ * 3. Only after an erase: once the log is compacted past the copy and older files are gone, `LogStore.rewrite` vacuums
+ *    log.db. Only then does it note the erase as done, so after a crash the node starts again at step 1.
+ */
 export class StateCopy {
   readonly state: StateMachine;
   readonly generation: number;
@@ -39,7 +51,10 @@ export class StateCopy {
     this.erasedVersion = parts.state.erasedVersion;
   }
 
-  /** Replays some entries. Resolves to true if none were left at the call. Rejects with a StoreError if the copy is of no use. */
+  /**
+   * Replays some entries. Resolves to true if none were left at the call. Rejects with a StoreError if the copy is of
+   * no use.
+   */
   async advance(): Promise<boolean> {
     if (this.#isLost) throw new StoreError('io', 'the log has moved on while the state was copied');
     const target = this.#parts.source.applied.index;

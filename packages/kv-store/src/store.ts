@@ -57,10 +57,12 @@ export class Store {
   readonly #cacheBytes: number | undefined;
   #state: StateMachine;
   #hasCheckpointThread = false;
-  /** The number of backups that are being written. */
+  /** The number of backups and copies of the state that are being written. */
   #backups = 0;
   #copy: StateCopy | 'building' | null = null;
-  /** No two files get the same name, as a thread may still be closing the first. */
+  /**
+   * The number of the newest state file. No two files get the same name, as a thread may still be closing the first.
+   */
   #lastGeneration = 0;
 
   private constructor(
@@ -140,7 +142,10 @@ export class Store {
     return this.log.compact(logIndex(Math.min(upTo, this.state.durable.index)));
   }
 
-  /** See `LogStore.reserve`. Does nothing if it needs more disk space than `spareBytes`. */
+  /**
+   * Allocates the write-ahead log of log.db, which makes syncs faster. Does nothing if that needs more than
+   * `spareBytes`.
+   */
   reserveLog(spareBytes = Number.POSITIVE_INFINITY): void {
     if (spareBytes >= RESERVED_WAL_BYTES) this.log.reserve();
   }
@@ -170,8 +175,9 @@ export class Store {
   }
 
   /**
-   * Copies the state into a new file, in a worker thread. Only one at a time: end it with `adoptCopy` or `dropCopy`. Rejects
-   * with a StoreError, or with the reason of `signal`. `converts`: see SnapshotPlan.
+   * Copies the state into a new file, in a worker thread. Only one at a time: end it with `adoptCopy` or `dropCopy`.
+   * Rejects with a StoreError, or with the reason of `signal`. With `converts`, tables of the old layout get the new
+   * one.
    * @internal
    */
   async copyState(signal: AbortSignal, { converts = false } = {}): Promise<StateCopy> {
@@ -195,8 +201,8 @@ export class Store {
   }
 
   /**
-   * Makes the copy the state, and returns the batch for the readers. Changes nothing if the copy must advance first, or if the
-   * disk is full. No entry may be in the middle of being applied.
+   * Makes the copy the state, and returns the batch for the readers. Changes nothing if the copy must advance first, or
+   * if the disk is full. No entry may be in the middle of being applied.
    * @internal
    */
   adoptCopy(copy: StateCopy): AppliedBatch | 'behind' | 'full' {
@@ -229,7 +235,8 @@ export class Store {
   }
 
   /**
-   * Removes the snapshots without the entry `index`. Resolves to true when these and all replaced states are gone for good.
+   * Removes the snapshots that end before the entry `index`. Resolves to true if they and all replaced states are
+   * durably gone.
    * @internal
    */
   async removeFilesBefore(index: LogIndex): Promise<boolean> {
@@ -258,8 +265,8 @@ export class Store {
   }
 
   /**
-   * One transaction of log.db switches to the new state. After a crash, the old state and log are there, or the new
-   * ones.
+   * Makes a received snapshot the state, as `state-N.db`. One transaction of log.db names that file and restarts the
+   * log after it. So a crash leaves either the old state and log, or the new ones.
    */
   #install(meta: SnapshotMeta, batch: LogBatch): AppliedBatch {
     const received = this.snapshots.takeReceived(meta.last);

@@ -13,10 +13,10 @@ export interface DirectoryReport {
   /** Null if no node was ever started here successfully. */
   readonly identity: NodeIdentity | null;
   readonly initial: InitialState;
-  /** For StateDatabase, until a node is started here. */
+  /** The file to open with StateDatabase. The name is valid until a node is started here. */
   readonly stateFile: string;
   readonly version: Version;
-  /** See StateMachine. */
+  /** SHA-256 in hex. Equal on all nodes that have applied the same entries. */
   readonly digest: string;
   readonly featureLevel: number;
   /** Last entry of the newest snapshot; null if there is none. */
@@ -67,7 +67,7 @@ function hasState(dataDir: string): boolean {
   return files.some((file) => existsSync(file) && statSync(file).size > 0);
 }
 
-/** Reading an entry checks its checksum. */
+/** Reads all entries of the log, which verifies their checksums. */
 function readEntries({ log }: Store): void {
   const to = logIndex(log.lastLog.index + 1);
   for (let next = log.compacted.index + 1; next < to; ) {

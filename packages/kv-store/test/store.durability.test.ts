@@ -7,7 +7,7 @@ import { STATE_CONNECTION, STATE_FORMAT } from '../src/apply/state-schema.ts';
 import { openForWriting } from '../src/files/database.ts';
 import { LOG_CONNECTION, LOG_FORMAT } from '../src/log/log-schema.ts';
 import { Store } from '../src/store.ts';
-import { childScript, compactingScript, movingScript } from './support/child.ts';
+import { checkpointScript, childScript, compactingScript } from './support/child.ts';
 import { temporaryDirectory } from './support/fixtures.ts';
 
 /** With V8's threads, `process.exit` can hang: https://github.com/nodejs/node/issues/54918. */
@@ -103,9 +103,9 @@ test('a compaction syncs the state once, and the batches behind it are synced as
   expect(count(compacting, 'state.db-wal') - count(plain, 'state.db-wal')).toBe(1);
 });
 
-test.each(['log', 'state'])('an error in a checkpoint of the %s is thrown, and is final', (moved) => {
+test.each(['log', 'state'])('an error in a checkpoint of the %s is thrown, and is final', (database) => {
   const limited = `trap '' XFSZ; ulimit -f 1000; exec "$@"`;
-  const node = [...RUN_SCRIPT, movingScript, temporaryDirectory(), moved];
+  const node = [...RUN_SCRIPT, checkpointScript, temporaryDirectory(), database];
   const child = spawnSync('sh', ['-c', limited, 'sh', ...node]);
   expect(child.status).toBe(3);
   expect(child.stdout.toString().trim().split('\n')).toEqual([

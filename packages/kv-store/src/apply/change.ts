@@ -3,7 +3,7 @@ import { clientAt } from '../commands/registry.ts';
 import type { Version } from '../commands/version.ts';
 
 /**
- * What one command changed, for waiting readers. It has names and no values: a reader that is concerned reads again. A
+ * What one command changed, for waiting readers. It has names and no values: an affected reader reads again. A
  * command that changes nothing makes no version and no Change.
  */
 export type Change =
@@ -39,14 +39,14 @@ export interface AppliedBatch {
   readonly stateFile?: string;
 }
 
-/** `many`: more leaves than `LargeLimits.names`. */
+/** The changed leaves of one tree, or `many` if there are more than `LargeLimits.names`. */
 export type TreeChange = ChangedLeaves | 'many';
 
 /** The changed rows of each kind; null if there are none. */
 export interface ChangedRows {
   readonly data: TreeChange | null;
   readonly mapping: TreeChange | null;
-  /** Hosts. */
+  /** The clients whose rules changed. */
   readonly rules: readonly string[] | null;
   /** Whether settings changed, which concern no reader of the trees. */
   readonly hasNewSettings?: boolean;
@@ -54,7 +54,10 @@ export interface ChangedRows {
   readonly records?: { readonly clients: readonly string[]; readonly networks: readonly string[] } | null;
 }
 
-/** One change for each kind of rows. Its list of names is empty if only hidden values or settings changed. */
+/**
+ * Returns one Change for each kind of changed rows. Its list of names is empty if only hidden values or settings
+ * changed.
+ */
 export function changesOf(
   { data, mapping, rules, hasNewSettings = false, records }: ChangedRows,
   next: Version,
@@ -70,7 +73,7 @@ export function changesOf(
   return changes;
 }
 
-/** The first segment of each path, without duplicates. */
+/** The clients that changed leaves of the mapping tree belong to, without duplicates. */
 export function hostsOf({ paths }: ChangedLeaves): string[] {
   return [...new Set(paths.map(clientAt))];
 }

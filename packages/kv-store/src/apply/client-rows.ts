@@ -15,7 +15,7 @@ export class ClientRows {
     this.#statements = prepareStatements(db);
   }
 
-  /** Includes hidden values of the mapping. */
+  /** The stored mapping and rules of a client. Includes hidden values of the mapping. */
   grant(client: string): Grant {
     const { from, to } = rangeBelow(`/${client}`);
     const rules = this.#statements.rules.get(client);
@@ -33,7 +33,9 @@ export class ClientRows {
     return this.#statements.has.get(from, to, client) === 1;
   }
 
-  /** The host that the key `node` names, and the version that set the key. */
+  /**
+   * The host that the client's key `node` leads to, and the version that set the key. Null outside the default network.
+   */
   named(client: string): { readonly host: string; readonly since: Version } | null {
     const row = client.includes('@') ? undefined : this.#statements.leaf.get(`/${client}/node`);
     const host = row && hostNamedBy(row.value);
@@ -55,14 +57,17 @@ export class ClientRows {
     return this.#statements.exceed.get(rows, rows) === 1;
   }
 
-  /** Replaces the paths of networks in commands on the mappings by those of their clients. */
+  /**
+   * Rewrites commands on the mappings: the path of a whole network (see `networkPath`) becomes the paths of its
+   * clients.
+   */
   withinNetworks(commands: readonly TreeCommand[]): readonly TreeCommand[] {
     if (!commands.some(clearsNetwork)) return commands;
     const stored = this.#statements.mapped.all();
     const networks = new Set<string>();
     const kept: TreeCommand[] = [];
     const survives = ([path]: Leaf) => !networks.has(networkNameOf(path.split('/', 2)[1] ?? ''));
-    // From the end, as a network also loses what earlier commands have set.
+    // Goes backwards, as clearing a network also removes the keys that earlier commands have set in it.
     for (const command of commands.toReversed()) {
       const cleared = clearedBy(command);
       if (command.type === 'deleteValue') kept.push(command);
@@ -91,7 +96,7 @@ export function clearedBy(command: TreeCommand): readonly string[] {
   if (command.type !== 'replace') return [];
   const network = networkAt(command.path);
   if (network === null) return [command.path];
-  // It also replaces the clients of other networks that it names.
+  // The replacement of a network also replaces the clients of other networks for which it has leaves.
   const foreign = command.leaves
     .map(([path]) => clientAt(path))
     .filter((one) => networkNameOf(one) !== network);
@@ -104,7 +109,7 @@ export function clearsNetwork(command: TreeCommand): boolean {
   );
 }
 
-/** SQL for the first name of a path. */
+/** `clientAt` as an SQL expression. */
 export function clientSql(path: string): string {
   return `substr(${path}, 2, instr(substr(${path}, 2) || '/', '/') - 1)`;
 }

@@ -25,7 +25,7 @@ import { HostPlan } from './host-plan.ts';
 import { KEPT_LIMITS, type KeptLimits, KeptValues } from './kept-values.ts';
 import { settingsAfter, withdrawals } from './key-set.ts';
 import { LARGE_LIMITS, type LargeLimits } from './large-edits.ts';
-import { passesAfter } from './learner-passes.ts';
+import { rejoinSettingsAfter } from './learner-passes.ts';
 import { isRegistration, planRegistration, type Registration } from './new-hosts.ts';
 import { type Effect, type Position, timeOfWrite } from './position.ts';
 import { Preconditions } from './preconditions.ts';
@@ -54,10 +54,10 @@ export const STATE_LIMITS: StateLimits = {
   large: LARGE_LIMITS,
 };
 
-/** A host with its indexes. One key of a mapping can make one. */
+/** The rows of a host with its indexes, for estimates. A single key of a mapping can create a host. */
 const ROWS_PER_HOST = 5;
 
-/** For the history. */
+/** The author and the undo budget of the version that withdraws the keys of former voters. */
 const VOTERS_CHANGED = { author: 'a change of the voters', undoBytes: 0 };
 
 interface ContentChange extends ChangedRows {
@@ -108,7 +108,9 @@ export class CommandApplier {
     return this.#history.bytes + this.#requests.bytes + this.#kept.bytes;
   }
 
-  /** Returns a function to call after a rollback to this point. The commands in between must have no idempotency key. */
+  /**
+   * Returns a function to call after a rollback to this point. The commands in between must have no idempotency key.
+   */
   mark(): () => void {
     const resets = [this.#history.mark(), this.#kept.mark()];
     return () => {
@@ -116,7 +118,10 @@ export class CommandApplier {
     };
   }
 
-  /** Whether applying the command could block the thread for too long. */
+  /**
+   * Whether applying the command could block the thread for too long, so that heartbeats would be late. A worker
+   * applies it then.
+   */
   isLarge(command: Command): boolean {
     const { rows } = this.#limits.large;
     if (command.type === 'setFeatureLevel') return this.#clients.exceed(rows / ROWS_PER_HOST);
@@ -171,18 +176,20 @@ export class CommandApplier {
     return planRegistration(write, {
       featureLevel: before.featureLevel,
       settings: this.#settings,
-      isRefused: () => this.#refuse(write, time, before) !== null,
+      isRefused: () => this.#findRefusal(write, time, before) !== null,
       editHosts: () => this.#editHosts(version(before.version + 1), time, before),
     });
   }
 
   /**
-   * Keeps the passes of invited learners. Withdraws the keys of the nodes that a new membership has no more as voters: those
-   * nodes may be gone for good.
+   * Applies a membership entry. Updates the rejoin records of invited learners. Withdraws the signing keys of all nodes
+   * that are not voters in the new membership, as those nodes may be gone for good.
    */
   applyMembership(membership: Membership, before: Position): Effect {
     const step = { before: before.membership.membership, after: membership, index: before.applied.index + 1 };
-    this.#settings.apply([{ type: 'setSettings', settings: passesAfter(this.#settings.reader, step) }]);
+    this.#settings.apply([
+      { type: 'setSettings', settings: rejoinSettingsAfter(this.#settings.reader, step) },
+    ]);
     const staying: ReadonlySet<number> = voters(membership);
     const gone = this.#settings.keySet().keys.filter(({ node }) => !staying.has(node));
     return this.#setSettings(withdrawals(gone), VOTERS_CHANGED, { time: before.time, before });
@@ -195,10 +202,10 @@ export class CommandApplier {
     const hasHosts =
       before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#findHosts(before);
     const changes = hasHosts ? [{ type: 'reset', version: before.version } as const] : [];
-    return { result: { type: 'applied', version: before.version }, changes, moves: { featureLevel } };
+    return { result: { type: 'applied', version: before.version }, changes, updates: { featureLevel } };
   }
 
-  /** Makes hosts of the mappings of earlier releases. Returns whether there are any. */
+  /** Creates the hosts that the mappings from before `HOSTS_LEVEL` lead to. Returns whether there are any. */
   #findHosts(before: Position): boolean {
     const hosts = this.#editHosts(before.version, before.time, before);
     const all = this.#clients.all();
@@ -221,9 +228,9 @@ export class CommandApplier {
 
   #write(write: WriteCommand, before: Position): Effect {
     const time = timeOfWrite(write.time, before);
-    const refusal = this.#refuse(write, time, before);
-    if (refusal !== null) return { ...withoutChange(refusal), moves: { time } };
-    const effect = this.#applyAlone(write, time, before) ?? this.#carryOut(write, time, before);
+    const refusal = this.#findRefusal(write, time, before);
+    if (refusal !== null) return { ...withoutChange(refusal), updates: { time } };
+    const effect = this.#applyAlone(write, time, before) ?? this.#applyOperations(write, time, before);
     // A refused request is not remembered, as it may succeed later.
     const isApplied = effect.result.type === 'applied';
     if (isApplied && write.idempotencyKey !== '')
@@ -231,8 +238,11 @@ export class CommandApplier {
     return effect;
   }
 
-  /** The reason not to apply the write; null if there is none. */
-  #refuse(write: WriteCommand, time: number, before: Position): WriteResult | null {
+  /**
+   * Checks the idempotency key, then the preconditions. Returns the result that ends the write there; null if it may go
+   * on.
+   */
+  #findRefusal(write: WriteCommand, time: number, before: Position): WriteResult | null {
     const known = write.idempotencyKey === '' ? null : this.#requests.find(write, time);
     if (known !== null) {
       return known.isSame
@@ -250,15 +260,18 @@ export class CommandApplier {
     const [only] = write.operations;
     if (only === undefined || !standsAlone(only) || only.type === 'undo') return null;
     if (isIssuerCommand(only)) {
-      const moment = { time, voters: voters(before.membership.membership) };
-      return this.#setSettings(settingsAfter(this.#settings.keySet(), only, moment), write, { time, before });
+      const context = { time, voters: voters(before.membership.membership) };
+      return this.#setSettings(settingsAfter(this.#settings.keySet(), only, context), write, {
+        time,
+        before,
+      });
     }
     if (only.type === 'erase') return this.#erase(only.path, write, { time, before });
     if (only.type === 'recordBackup') {
       const record = JSON.stringify({ time, value: only.value });
       this.#settings.apply([{ type: 'setSettings', settings: [[BACKUP_SETTING, record]] }]);
     } else this.#records.reports.apply(only, time);
-    return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
+    return { ...withoutChange({ type: 'applied', version: before.version }), updates: { time } };
   }
 
   #erase(
@@ -274,7 +287,7 @@ export class CommandApplier {
     ];
     eraseOldValues(this.#db, path, tables);
     const effect = this.#record(write, at, (recording) => this.#execute(operations, recording));
-    // The hidden values have become old values of this version. So old reads know that they are erased.
+    // The hidden values have become old values of this version. So a read of an older version is refused, not wrong.
     if (hidden.length > 0) eraseOldValues(this.#db, path, tables);
     return effect;
   }
@@ -289,7 +302,8 @@ export class CommandApplier {
     );
   }
 
-  #carryOut(write: WriteCommand, time: number, before: Position): Effect {
+  /** Applies an undo, or operations that may share a write. The hosts or the later versions can still refuse them. */
+  #applyOperations(write: WriteCommand, time: number, before: Position): Effect {
     const { operations } = write;
     const isData = operations.every((one) => 'tree' in one && one.tree === 'data');
     const hosts =
@@ -309,7 +323,7 @@ export class CommandApplier {
         'cause' in why
           ? ({ type: 'hostConflict', conflict: why } as const)
           : ({ type: 'undoRefused', obstacle: why } as const);
-      return { ...withoutChange({ ...result, version: before.version }), moves: { time } };
+      return { ...withoutChange({ ...result, version: before.version }), updates: { time } };
     };
     if (!isUndo(operations)) {
       const plan =
@@ -322,14 +336,17 @@ export class CommandApplier {
     }
     const [undo] = operations;
     const effect = this.#undo.withKept(undo.version, () => {
-      const verdict = this.#conflicts.judge(undo, before, write);
-      if ('cause' in verdict || verdict.type !== 'clear') return refused(verdict);
-      return record((recording) => this.#restore(undo, verdict, hosts, recording));
+      const checked = this.#conflicts.check(undo, before, write);
+      if ('cause' in checked || checked.type !== 'clear') return refused(checked);
+      return record((recording) => this.#restore(undo, checked, hosts, recording));
     });
     return effect ?? refused({ type: 'notKept' });
   }
 
-  /** Writes the records, after the mappings and rules. */
+  /**
+   * Updates the owners of the changed clients, and writes the records. Call it after the mappings and rules are
+   * written.
+   */
   #withRecords(changed: ContentChange, hosts: HostEdits, recording: Recording): ContentChange {
     const { mapping, rules } = changed;
     const clients =
@@ -353,13 +370,13 @@ export class CommandApplier {
     const changed = change({ version: next, prior });
     const changes = changesOf(changed, next);
     if (changes.length === 0)
-      return { ...withoutChange({ type: 'applied', version: before.version }), moves: { time } };
+      return { ...withoutChange({ type: 'applied', version: before.version }), updates: { time } };
     const trimmed = this.#history.add({ version: next, time, author, changes: prior.finish() });
     this.#kept.end(keptWriter, { version: next, time, author });
     return {
       result: { type: 'applied', version: next, ...(prior.hasLost ? { isFinal: true } : {}) },
       changes,
-      moves: {
+      updates: {
         version: next,
         time,
         historyStart: trimmed ?? before.historyStart,
@@ -368,7 +385,10 @@ export class CommandApplier {
     };
   }
 
-  /** Records nothing, as other nodes may have applied the same entry with a release that had no history. */
+  /**
+   * Applies a command without a write around it, as the oldest logs have them. Adds nothing to the history, as other
+   * nodes may have applied the same entry with a release that had no history.
+   */
   #applyBare(command: ContentCommand, before: Position): Effect {
     const next = version(before.version + 1);
     const changes = changesOf(this.#execute([command], { version: version(0), prior: null }), next);
@@ -376,7 +396,7 @@ export class CommandApplier {
     return {
       result: { type: 'applied', version: next },
       changes,
-      moves: { version: next, versionFloor: next, historyStart: next },
+      updates: { version: next, versionFloor: next, historyStart: next },
     };
   }
 
@@ -426,7 +446,7 @@ function clearsAny(operations: readonly ContentCommand[]): boolean {
   return operations.some(({ type }) => type === 'delete' || type === 'replace');
 }
 
-/** The number of paths, hosts and rules that an operation lists. */
+/** The number of paths, clients and rules that an operation lists. */
 function namesIn(operation: ContentCommand): number {
   if ('leaves' in operation) return operation.leaves.length;
   if ('paths' in operation) return operation.paths.length;
@@ -436,7 +456,10 @@ function namesIn(operation: ContentCommand): number {
     : 0;
 }
 
-/** Operations of different kinds change different rows, so only the order within a kind matters. */
+/**
+ * Groups operations by table. Operations of different kinds change different rows, so only the order within a kind
+ * matters.
+ */
 function byKind(operations: readonly ContentCommand[]) {
   const found = {
     data: [] as TreeCommand[],
@@ -453,5 +476,5 @@ function byKind(operations: readonly ContentCommand[]) {
 }
 
 function withoutChange(result: WriteResult): Effect {
-  return { result, changes: [], moves: {} };
+  return { result, changes: [], updates: {} };
 }

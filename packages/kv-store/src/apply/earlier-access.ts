@@ -5,10 +5,15 @@ import type { ClientRows } from './client-rows.ts';
 import type { RegistryView } from './registry-view.ts';
 import { decodeRules } from './rule-table.ts';
 
-/** The old value of a row that is neither data nor a boot file; null if there was no row. */
+/**
+ * The old value of a row that decides access: any row except data and boot files. `before` is null if there was no row.
+ */
 export type AccessPrior = readonly [kind: ChangeKind, name: string, before: string | null];
 
-/** Mappings, rules and records as they were before some changes. Without changes, as they are. */
+/**
+ * Reads mappings, rules and records as they were at an earlier version, by laying old values (`priors`) over the
+ * present rows. Without old values it reads the present state.
+ */
 export class EarlierAccess {
   readonly #rows: ClientRows;
   readonly #registry: RegistryView;

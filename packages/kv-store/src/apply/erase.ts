@@ -6,13 +6,13 @@ import type { HistoryTable } from './history-table.ts';
 import type { KeptValues } from './kept-values.ts';
 import type { RequestTable } from './request-table.ts';
 
-/** What the state has at and below a path. */
-export interface Erasable {
+/** The versions that an erase of a path affects. */
+export interface ErasableVersions {
   /** The versions with old values in the history. */
   readonly inHistory: readonly Version[];
   /** The versions with old values that are kept for an undo. */
   readonly inKept: readonly Version[];
-  /** The versions that changed something there, or may have. */
+  /** The versions that changed something at or below the path, or may have. */
   readonly changing: readonly Version[];
   /** Whether there are present values, which an erase leaves alone. */
   readonly isPresent: boolean;
@@ -21,7 +21,15 @@ export interface Erasable {
 /** Rows that are read between two pauses. */
 const PAGE_ROWS = 64;
 
-/** Must run inside a transaction. */
+/**
+ * Removes the old values at and below a path, boot files included. Must run inside a transaction.
+ *
+ * - The history marks each of these values as erased, so other paths can still be read at old versions.
+ * - A version that lost a value can't be undone, so all its kept data and files go.
+ * - The digests of the affected requests go too, as they would confirm a guess of a value.
+ *
+ * The bytes are still in the files afterwards. Each node removes them by writing new files: see StateCopy.
+ */
 export function eraseOldValues(
   db: Database.Database,
   path: string,
@@ -31,7 +39,7 @@ export function eraseOldValues(
   let step = search.next();
   while (!step.done) step = search.next();
   const { inHistory, inKept, changing } = step.value;
-  const covers = coverOf(path);
+  const covers = matcherOf(path);
   const erased = (change: ChangedName | PriorValue) =>
     covers(change) && change[2] != null ? [change[0], change[1], null, ERASED] : change;
   for (const version of inHistory)
@@ -40,18 +48,21 @@ export function eraseOldValues(
   tables.requests.forgetContent([...changing, ...inKept]);
 }
 
-/** Reads the whole history, so it yields often. Must run inside one transaction. */
+/**
+ * Finds what an erase of the path affects. Reads the whole history, so it yields often. Must run inside one
+ * transaction.
+ */
 export function* findErasable(
   db: Database.Database,
   path: string,
-): Generator<undefined, Erasable, undefined> {
+): Generator<undefined, ErasableVersions, undefined> {
   const { inHistory, changing } = yield* searchHistory(db, path);
   const has = (rows: string, column: string) => {
     const [at, below] = [`${column} = :path`, `${column} >= :from AND ${column} < :to`];
     return `EXISTS (SELECT 1 FROM ${rows} ${at}) OR EXISTS (SELECT 1 FROM ${rows} ${below})`;
   };
   const ask = (sql: string) =>
-    db.prepare<Names & { version?: number; kind?: string }, 0 | 1>(`SELECT ${sql}`).pluck();
+    db.prepare<NameRange & { version?: number; kind?: string }, 0 | 1>(`SELECT ${sql}`).pluck();
   const [data, files] = [{ path, ...rangeBelow(path) }, fileNamesAt(path)];
   const kept = ask(has('kept WHERE version = :version AND kind = :kind AND before IS NOT NULL AND', 'name'));
   const inKept = new Set<Version>();
@@ -80,7 +91,7 @@ function* searchHistory(db: Database.Database, path: string) {
       `SELECT version, changes FROM history WHERE version > ? ORDER BY version LIMIT ${PAGE_ROWS}`,
     )
     .raw();
-  const covers = coverOf(path);
+  const covers = matcherOf(path);
   const [inHistory, changing]: [Version[], Version[]] = [[], []];
   for (let after: number | undefined = 0; after !== undefined; ) {
     const rows = page.all(after);
@@ -96,13 +107,14 @@ function* searchHistory(db: Database.Database, path: string) {
 }
 
 /** One name, and a range of names: `from` is inclusive, `to` is exclusive. */
-interface Names {
+interface NameRange {
   readonly path: string;
   readonly from: string;
   readonly to: string;
 }
 
-function coverOf(path: string): (change: ChangedName | PriorValue) => boolean {
+/** Returns a test for whether a change in the history is at or below the path. */
+function matcherOf(path: string): (change: ChangedName | PriorValue) => boolean {
   const files = fileNamesAt(path);
   return ([kind, name]) => {
     if (kind === 'data') return isAtOrBelow(name, path);
@@ -111,7 +123,7 @@ function coverOf(path: string): (change: ChangedName | PriorValue) => boolean {
 }
 
 /** The records `HOST/FILE` that count as being at or below a path; null for none. */
-function fileNamesAt(path: string): Names | null {
+function fileNamesAt(path: string): NameRange | null {
   const [top = 'nodes', host, folder = 'cloud-init', file, deeper] = segmentsOf(path);
   if (top !== 'nodes' || folder !== 'cloud-init' || deeper !== undefined) return null;
   if (host === undefined) return { path: '', from: '', to: '\u{10ffff}' };

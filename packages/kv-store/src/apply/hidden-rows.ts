@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import { rangeBelow } from '../commands/path.ts';
 
-/** The hidden values among some rows of the data. */
+/** The hidden values among some rows of the data. A value is hidden while there are rows below its path. */
 export interface HiddenPage {
   readonly paths: readonly string[];
   /** The row after which the next page begins. Null on the last page. */
@@ -11,7 +11,10 @@ export interface HiddenPage {
 /** `hidden` has no index, so a page is limited by the rows that it looks at. */
 const PAGE_ROWS = 512;
 
-/** Looks at the next rows at and below `path`, in byte order. `after` is null, or a path at or below `path`. */
+/**
+ * Finds the hidden values among the next rows at and below `path`, in byte order.
+ * `after` is null, or a path at or below `path`.
+ */
 export function readHiddenPage(db: Database.Database, path: string, after: string | null): HiddenPage {
   const { from, to } = rangeBelow(path);
   const own = db

@@ -3,8 +3,8 @@ import type { ChangeKind } from '../commands/command.ts';
 // The format of the column `history.changes`: a JSON list of what one version replaced. PriorValues writes it.
 
 /**
- * The value of a path, or the rules of a host, before a change; null if there were none. The fourth item is 1 if the
- * change removed it, and `ERASED` if the value is no longer known.
+ * The value of a path, the rules of a client, or a record before a change; null if there were none. The fourth item is
+ * 1 if the change removed it, and `ERASED` if the value is no longer known.
  */
 export type PriorValue = readonly [
   kind: ChangeKind,
@@ -15,7 +15,7 @@ export type PriorValue = readonly [
 
 export const ERASED = 2;
 
-/** `name` is a path or a host. */
+/** A change without its old value. `name` is a path, a client, or the name of a record. */
 export type ChangedName = readonly [kind: ChangeKind, name: string];
 
 /** Reads the column `changes`; null if it has only names. */
@@ -24,7 +24,9 @@ export function decodeValues(text: string): readonly PriorValue[] | null {
   return hasValues(list) ? list : null;
 }
 
-/** Whether the history is enough to undo them. Removed values can be undone only with KeptValues, and expire there. */
+/**
+ * Whether the history is enough to undo these changes. A removal can be undone only from KeptValues, where it expires.
+ */
 export function areUndoable(values: readonly PriorValue[]): boolean {
   return values.every(([, , , removed]) => removed === undefined);
 }

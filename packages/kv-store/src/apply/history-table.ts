@@ -29,13 +29,16 @@ export interface HistoryRow {
   readonly version: Version;
   readonly time: number;
   readonly author: string;
-  /** See `PriorValues.finish`. */
+  /** The old values as JSON (see history-changes.ts); null if even their names are too large. */
   readonly changes: string | null;
 }
 
 type Columns = [version: number, time: number, author: string, bytes: number, changes: string | null];
 
-/** The writing side of the history, which has the old values of each version. Must run inside a transaction. */
+/**
+ * The writing side of the history: one row for each version, with the values that it replaced. Above the limits, the
+ * oldest versions are removed. Must run inside a transaction.
+ */
 export class HistoryTable {
   readonly #limits: HistoryLimits;
   readonly #insert: Database.Statement<Columns>;
@@ -68,7 +71,7 @@ export class HistoryTable {
     return this.#bytes;
   }
 
-  /** See CommandApplier. */
+  /** Returns a function that resets the sums in memory after a rollback to this point. */
   mark(): () => void {
     const sums = [this.#versions, this.#bytes] as const;
     return () => {

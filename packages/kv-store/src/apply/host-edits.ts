@@ -14,7 +14,13 @@ import type { Recording } from './prior-values.ts';
 import type { RecordEdits } from './record-edits.ts';
 import { type IndexKind, indexName } from './registry-view.ts';
 
-/** Changes hosts during one write, together with the owners of their addresses and their indexes. */
+/**
+ * Changes hosts during one write, together with the owners of their addresses and their indexes.
+ *
+ * A registered host is one that a host command has put. Mappings make hosts, too: a free address of the default network
+ * whose key `node` leads to `/nodes/NAME` belongs to the host NAME. Such a host follows its mappings and has no
+ * history, until a host command registers it.
+ */
 export class HostEdits {
   readonly records: RecordEdits;
   readonly rows: ClientRows;
@@ -22,11 +28,11 @@ export class HostEdits {
   readonly settled = new Set<string>();
   readonly #version: Version;
   readonly #seed: string;
-  /** An undo restores the records of registered hosts, so their addresses are settled, too. */
+  /** Set during an undo. It restores the records of registered hosts, so all their addresses count as `settled`. */
   isUndoing = false;
   #ids = 0;
 
-  /** `seed` must be equal on all nodes, and differ from that of every other entry. */
+  /** `seed` is the source of new ids. It must be equal on all nodes, and differ from the seed of every other entry. */
   constructor(
     records: RecordEdits,
     rows: ClientRows,
@@ -47,12 +53,16 @@ export class HostEdits {
     return JSON.parse(this.records.get('address', client) ?? 'null');
   }
 
-  /** Hexadecimal digits that no other call returns. */
+  /**
+   * Returns a new id in hexadecimal digits. It is a hash of the seed, so it is equal on all nodes and never repeats.
+   * The sender can't choose ids, because a retry of its request must be the same command.
+   */
   unique(length: number): string {
     this.#ids += 1;
     return hash('sha256', `${this.#seed} ${this.#ids}`).slice(0, length);
   }
 
+  /** The record of a new host, with new ids. */
   newLife(): HostRecord {
     const digits = this.unique(41);
     const [id, instanceId] = [`h-${digits.slice(0, 24)}`, `i-${digits.slice(24)}`];
@@ -79,12 +89,12 @@ export class HostEdits {
     this.records.record('host', name, host && JSON.stringify({ ...host, born }));
   }
 
-  /** Begins a tenure. The host's record must have the address. */
+  /** Gives the address to the host, with a new address lease. The host's record must have the address. */
   bind(client: string, host: string): void {
     this.#bind(client, { host, since: this.#version, tenure: this.unique(16), bindsTokens: true });
   }
 
-  /** Frees a client for the host `name`, if another one has it only through its mapping. */
+  /** Frees a client for the host `name`, if its present owner is another host that is not registered. */
   takeFromMapped(client: string, name: string): void {
     const owner = this.binding(client)?.host ?? name;
     const host = owner === name ? null : this.host(owner);
@@ -94,7 +104,7 @@ export class HostEdits {
     this.#bind(client, null);
   }
 
-  /** Lets the owners follow the stored mappings and rules of these clients, which may have changed. */
+  /** Updates the owners of these clients from their stored mappings and rules, which may have changed. */
   follow(clients: readonly string[]): void {
     const left = new Set<string>();
     for (const client of clients) {
@@ -108,20 +118,21 @@ export class HostEdits {
         left.add(binding.host);
       }
       const isAdopted = named !== null && this.#adopt(named.host, client);
-      // A new target is an ordinary change for a client of the Metad API: its waits go on.
-      const tenure = () => ({
+      // The address keeps its lease: for a client of the Metad API a new target is an ordinary change, and its waits go
+      // on.
+      const lease = () => ({
         tenure: binding?.tenure ?? this.unique(16),
         bindsTokens: binding?.bindsTokens ?? false,
       });
-      this.#bind(client, isAdopted ? { ...named, ...tenure() } : null);
+      this.#bind(client, isAdopted ? { ...named, ...lease() } : null);
     }
-    // Only now, as a host that moves to another address lives on.
+    // Hosts without an address are removed last, as a host that moves to another address lives on.
     for (const name of left) if (this.host(name)?.addresses.length === 0) this.#derive(name, null);
     for (const name of new Set(clients.map((client) => this.binding(client)?.host)))
       if (name !== undefined) this.#followSeed(name);
   }
 
-  /** Writes everything. `clients` are those whose mappings or rules have changed. */
+  /** Writes the records and their indexes. `clients` are those whose mappings or rules have changed. */
   finish(clients: readonly string[], recording: Recording): NonNullable<ChangedRows['records']> | null {
     const [hosts, owned, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
     const changed = this.records.changed();
@@ -146,22 +157,26 @@ export class HostEdits {
     return changed.length === 0 ? null : { clients: [...owned], networks: [...networks] };
   }
 
-  /** `follow` and `finish` for a registration. Its addresses were free and have a grant now, so only the hosts need indexes. */
+  /**
+   * Replaces `follow` and `finish` for a registration. Its addresses were free and have a grant now, so only hosts need
+   * indexes.
+   */
   finishNew(recording: Recording): NonNullable<ChangedRows['records']> {
     const clients: string[] = [];
     for (const { kind, name, value } of this.records.changed()) {
       if (kind === 'address') clients.push(name);
       else if (kind === 'host') this.#reindex(name, null, value);
     }
-    // As `finish` does. So the rows are the same even in a state with a stray mark.
+    // `finish` does this too. So both give the same rows, even if the state wrongly has such an index row.
     for (const client of clients) this.records.mark('unnamed', client, false);
     this.records.flush(recording, new Set());
     return { clients, networks: [] };
   }
 
   /**
-   * Whether a registered host keeps the client. It does not if the Metad API has removed the machine, or has pointed the
-   * key `node` at another one, which must not get this host's boot files.
+   * Whether a registered host keeps the client. Releases the address in two cases. It has lost both its mapping and its
+   * rules, which is how programs of the Metad API remove a machine. Or its key `node` now leads to another host, whose
+   * machine must not get this host's boot files.
    */
   #staysRegistered(client: string): boolean {
     const name = this.binding(client)?.host;
@@ -176,7 +191,10 @@ export class HostEdits {
     return false;
   }
 
-  /** A new mapping may lead to another seed, and the index must have the instance id in it. */
+  /**
+   * Stores the instance id of the `cloud-init` branch that the host's mapping now leads to, for the index. So the index
+   * has that id as of the last write to the host or its mappings. A write of data changes no index.
+   */
   #followSeed(name: string): void {
     const host = this.host(name);
     if (host === null) return;
@@ -184,6 +202,10 @@ export class HostEdits {
     if (instanceId !== host.instanceId) this.#derive(name, { ...host, instanceId });
   }
 
+  /**
+   * Adds a mapped client to a host, and returns whether it did. A registered host refuses: that would hand out its boot
+   * files.
+   */
   #adopt(name: string, client: string): boolean {
     const host = this.host(name) ?? { ...this.newLife(), networks: [DEFAULT_NETWORK] };
     if (host.isRegistered || host.addresses.length >= MAX_HOST_ADDRESSES) return false;
@@ -191,6 +213,7 @@ export class HostEdits {
     return true;
   }
 
+  /** Sets or removes a host's record without history, as the change follows from the mappings. */
   #derive(name: string, host: HostRecord | null): void {
     this.records.set('host', name, host && JSON.stringify(host));
   }

@@ -19,13 +19,17 @@ import {
 } from '../commands/registry.ts';
 import type { HostEdits } from './host-edits.ts';
 import { findGuardedHost, needsAdmin } from './identity-guard.ts';
-import { leftNetworks, nextGrants, sorted, withParts } from './leases.ts';
+import { leftNetworks, nextGrants, sortedGrant, withParts } from './leases.ts';
 import { PlannedGrants } from './planned-grants.ts';
 import type { SettingsTable } from './settings-table.ts';
 
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver'> & { readonly takesOver?: boolean };
 
-/** Turns the registry commands of one write into edits of records, and into commands on mappings, rules and settings. */
+/**
+ * Turns the registry commands of one write into edits of records, and into ordinary commands on the mappings, rules and
+ * settings of each address. The plan is made in memory. So a conflict, such as a taken address, refuses the whole write
+ * before a row changes.
+ */
 export class HostPlan {
   readonly #hosts: HostEdits;
   readonly #grants: PlannedGrants;
@@ -34,10 +38,10 @@ export class HostPlan {
   /** The names of the files of each host for which this write has set them. */
   readonly #files = new Map<string, readonly string[]>();
   readonly #size = { rows: 0, characters: 0 };
-  readonly #hasLeases: boolean;
+  readonly #keepsNextGrants: boolean;
 
   constructor(hosts: HostEdits, settings: SettingsTable, featureLevel: number) {
-    this.#hasLeases = featureLevel >= LEASES_LEVEL;
+    this.#keepsNextGrants = featureLevel >= LEASES_LEVEL;
     this.#hosts = hosts;
     this.#grants = new PlannedGrants(hosts.rows);
     this.#storedSettings = settings;
@@ -75,7 +79,7 @@ export class HostPlan {
       case 'setNextGrant':
         return this.#setNext(command);
       case 'setRange':
-        records.record('range', command.name, command.grant && JSON.stringify(sorted(command.grant)));
+        records.record('range', command.name, command.grant && JSON.stringify(sortedGrant(command.grant)));
         return null;
       case 'setNetwork':
         records.record('network', command.name, command.value || null);
@@ -107,7 +111,7 @@ export class HostPlan {
     const host = found ?? { ...this.#hosts.newLife(), parked: unruledGrant(name) };
     // A host that moves out of a network must not be bound there again by that network's DHCP hook.
     const left = new Set(addresses?.length ? host.addresses.map(networkNameOf) : []);
-    if (this.#hasLeases) for (const network of leftNetworks(host, addresses ?? [])) left.add(network);
+    if (this.#keepsNextGrants) for (const network of leftNetworks(host, addresses ?? [])) left.add(network);
     const isNowhere = found === null && !addresses?.length;
     const networks =
       command.networks ?? (isNowhere ? [DEFAULT_NETWORK] : host.networks.filter((one) => !left.has(one)));
@@ -141,8 +145,8 @@ export class HostPlan {
   }: Extract<RegistryCommand, { type: 'setNextGrant' }>): HostConflict | null {
     const host = this.#hosts.host(name);
     if (!host?.isRegistered || !host.networks.includes(network)) return null;
-    if (!this.#hasRoomFor(grant)) return { cause: 'tooManyRows', host: name, address: '' };
-    const next = new Map(host.next).set(network, sorted(grant));
+    if (!this.#fitsLimits(grant)) return { cause: 'tooManyRows', host: name, address: '' };
+    const next = new Map(host.next).set(network, sortedGrant(grant));
     this.#hosts.save(name, { ...host, next: [...next].sort(([a], [b]) => (a < b ? -1 : 1)) });
     return null;
   }
@@ -155,6 +159,7 @@ export class HostPlan {
     return conflict;
   }
 
+  /** Plans any change of one host, and registers the host. All commands on a host's addresses end here. */
   #change(name: string, host: HostRecord, change: HostChange): HostConflict | null {
     const addresses = change.addresses ?? host.addresses;
     const networks = [
@@ -169,16 +174,16 @@ export class HostPlan {
       if (conflict !== null) return conflict;
     }
     const isMoving = added.length + removed.length > 0 || addresses.length === 0 || host.next !== undefined;
-    const grants = this.#hasLeases && isMoving ? this.#grantsOf(host, change) : null;
+    const grants = this.#keepsNextGrants && isMoving ? this.#grantsOf(host, change) : null;
     const grantFor = (address: string): Grant =>
       grants === null ? this.#copyFor(address, host, change) : nextGrant(grants, networkNameOf(address));
     const last = grants && (grants.parked ?? narrowest(grants.addresses.map(([, grant]) => grant)));
-    const parked = addresses.length === 0 ? sorted(last ?? grantFor('')) : null;
+    const parked = addresses.length === 0 ? sortedGrant(last ?? grantFor('')) : null;
     const next = grants === null ? [] : nextGrants(grants, { addresses, networks });
-    if (!next.every(() => this.#hasRoomFor(change))) return { cause: 'tooManyRows', host: name, address: '' };
+    if (!next.every(() => this.#fitsLimits(change))) return { cause: 'tooManyRows', host: name, address: '' };
     for (const address of addresses) {
       const grant = added.includes(address) ? grantFor(address) : change;
-      if (!this.#hasRoomFor(grant)) return { cause: 'tooManyRows', host: name, address };
+      if (!this.#fitsLimits(grant)) return { cause: 'tooManyRows', host: name, address };
       this.#grants.set(address, grant);
       if (grant.mapping !== undefined || grant.rules !== undefined) this.#hosts.settled.add(address);
     }
@@ -206,6 +211,9 @@ export class HostPlan {
     return null;
   }
 
+  /**
+   * Makes an address available. If it has an owner, a mapping or rules, that is a conflict unless `takesOver` is set.
+   */
   #free(address: string, takesOver: boolean): HostConflict | null {
     const owner = this.#hosts.binding(address)?.host;
     if (owner !== undefined)
@@ -225,14 +233,17 @@ export class HostPlan {
     };
   }
 
-  /** Below `LEASES_LEVEL`, a new address is a copy of one other. */
+  /** The grant of a new address below `LEASES_LEVEL`: a copy of the grant of one other address, or the parked grant. */
   #copyFor(address: string, host: HostRecord, change: HostChange): Grant {
     const model = modelFor(address, host.addresses);
     return withParts(model === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(model), change);
   }
 
-  /** Each address gets a copy, so a small command could make very many rows. */
-  #hasRoomFor({ mapping = [], rules }: HostChange): boolean {
+  /**
+   * Counts a grant, and returns whether the write stays within its limits. Each address gets a copy, which can make
+   * many rows.
+   */
+  #fitsLimits({ mapping = [], rules }: HostChange): boolean {
     const size = this.#size;
     size.rows += mapping.length + (rules?.length ?? 0);
     for (const [key, value] of mapping) size.characters += key.length + value.length;
@@ -240,7 +251,10 @@ export class HostPlan {
     return size.rows <= MAX_HOST_ROWS && size.characters <= MAX_HOST_CHARACTERS;
   }
 
-  /** A machine that boots from a branch of the data has the instance id in that branch. With another, it would set itself up again. */
+  /**
+   * The instance id that the host's machine has now. A machine that boots from a branch of the data has the id in that
+   * branch. If it got another id, cloud-init would set the machine up again.
+   */
   #presentInstanceId(name: string, host: HostRecord): string {
     const { stored } = this.#hosts.records;
     const own = host.addresses.filter((address) => stored.binding(address)?.host === name);
@@ -261,7 +275,10 @@ export class HostPlan {
     );
   }
 
-  /** Session modes that were set by address go with the host. One that all its addresses have becomes the host's own. */
+  /**
+   * Carries session modes that were set by address over to the host's new addresses. A mode that all its addresses
+   * share becomes the mode of the host.
+   */
   #moveModes(
     name: string,
     { addresses }: HostRecord,
@@ -304,7 +321,7 @@ export class HostPlan {
   }
 }
 
-/** The address from which a new one is copied. */
+/** The address that a new one is copied from: the first one in its network, or else the first one. */
 function modelFor(address: string, others: readonly string[]): string | undefined {
   return others.find((one) => networkNameOf(one) === networkNameOf(address)) ?? others[0];
 }

@@ -5,8 +5,9 @@ import { clearedBy, clearsNetwork } from './client-rows.ts';
 import type { HostEdits } from './host-edits.ts';
 import type { PlannedGrants } from './planned-grants.ts';
 
-// Only an admin may change a host that has an identity. This is decided when the write is applied: the host may get its
-// identity after the sender's scopes were checked.
+// Only a write with the mark `isByAdmin` may change a host that has an identity. This is checked when the write is
+// applied, because the host may get its identity after the sender's scopes were checked. So no race and no route gets
+// around the check, and a sender that forgets the mark is refused. RegistryUndo makes the same check for an undo.
 
 export function needsAdmin(host: string): HostConflict {
   return { cause: 'needsAdmin', host, address: '' };
@@ -17,7 +18,7 @@ export function findGuardedHost(hosts: HostEdits, grants: PlannedGrants): string
   const { stored } = hosts.records;
   const hasIdentity = (name: string) => stored.host(name)?.identity !== undefined;
   for (const { kind, name } of hosts.records.changed()) {
-    // An address that is released and bound again leaves the host's record unchanged, but has a new tenure.
+    // An address that is released and bound again leaves the host's record unchanged, but has a new address lease.
     const owner = kind === 'address' ? stored.binding(name)?.host : undefined;
     if (owner !== undefined && hasIdentity(owner)) return owner;
     if (kind !== 'host' && kind !== 'file' && kind !== 'session') continue;

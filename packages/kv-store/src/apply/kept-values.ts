@@ -16,7 +16,10 @@ export const KEPT_LIMITS: KeptLimits = { maxVersions: 50_000, purgedRows: 100 };
 /** Size of a row without its texts. */
 const rowBytes = 32;
 
-/** Whether a budget holds these names, which had no old values. */
+/**
+ * Whether the rows for these names fit into a budget of `maxBytes`. The names must be new, so that they have no old
+ * values.
+ */
 export function holdsNewNames(maxBytes: number, names: readonly string[]): boolean {
   return names.reduce((sum, name) => sum + rowBytes + Buffer.byteLength(name), 0) <= maxBytes;
 }
@@ -33,8 +36,9 @@ export interface KeptVersion {
 
 /**
  * The old values that an undo needs, a row for each: those of versions that removed something, and those that are too
- * large for the history. They have a budget. Above it, the oldest versions expire. An expired version may have a
- * million rows, so the versions after it remove them in small parts. Must run inside a transaction.
+ * large for the history. The leader stamps a budget into each write. Above it, the oldest versions expire. An
+ * expired version may have a million rows, so the versions after it remove them in small parts. Must run inside a
+ * transaction.
  */
 export class KeptValues {
   readonly #db: Database.Database;
@@ -57,7 +61,7 @@ export class KeptValues {
     return this.#bytes + this.#expiredBytes;
   }
 
-  /** See CommandApplier. */
+  /** Returns a function that resets the sums in memory after a rollback to this point. */
   mark(): () => void {
     const sums = [this.#versions, this.#bytes, this.#expiredBytes] as const;
     return () => {
@@ -97,8 +101,8 @@ export class KeptValues {
   }
 
   /**
-   * Removes the data and the files of these versions, which then can't be undone. They don't expire: their hosts, ranges and
-   * rules still tell whether the undo of an earlier version is safe.
+   * Removes the data and the files of these versions, which then can't be undone. They don't expire: their hosts,
+   * ranges and rules still tell whether the undo of an earlier version is safe.
    */
   erase(versions: readonly Version[]): void {
     const db = this.#db;

@@ -24,8 +24,8 @@ export interface SettingsReader {
   settings(prefix: string): readonly Setting[];
 }
 
-/** What an entry is applied with. `time` is in milliseconds since 1970. */
-interface Moment {
+/** The time of the write, in milliseconds since 1970, and the voters at its entry. */
+interface KeyContext {
   readonly time: number;
   readonly voters: ReadonlySet<number>;
 }
@@ -39,12 +39,12 @@ export function readKeySet(stored: SettingsReader): KeySet {
   };
 }
 
-/** The settings to write for a command. */
-export function settingsAfter(before: KeySet, command: IssuerCommand, moment: Moment): Setting[] {
+/** Returns the settings to write for a command on the issuer. They also remove the keys that have expired. */
+export function settingsAfter(before: KeySet, command: IssuerCommand, context: KeyContext): Setting[] {
   const issuer = command.type === 'setIssuer' ? command.issuer : before.issuer;
-  const redated = command.type === 'redateKeys' ? redatedKeys(before.keys, moment.time) : null;
-  const present = (redated ?? before.keys).filter((key) => keyExpiry(key) > moment.time);
-  const keys = issuer === null ? [] : keysAfter({ issuer, keys: present }, command, moment);
+  const redated = command.type === 'redateKeys' ? redatedKeys(before.keys, context.time) : null;
+  const present = (redated ?? before.keys).filter((key) => keyExpiry(key) > context.time);
+  const keys = issuer === null ? [] : keysAfter({ issuer, keys: present }, command, context);
   // The last value of a name counts.
   const settings = new Map([
     ...withdrawals(before.keys),
@@ -61,7 +61,7 @@ export function withdrawals(keys: readonly SigningKey[]): Setting[] {
 function keysAfter(
   { issuer, keys }: KeySet & { readonly issuer: Issuer },
   command: IssuerCommand,
-  { time, voters }: Moment,
+  { time, voters }: KeyContext,
 ): readonly SigningKey[] {
   switch (command.type) {
     case 'setIssuer':
@@ -99,16 +99,19 @@ function keysAfter(
   }
 }
 
-/** A key that still signs must outlive tokens of a longer lifetime, and follows a shorter rotation. */
+/**
+ * Adapts a key to new settings of the issuer. A key that still signs must outlive longer tokens, and obey a shorter
+ * rotation.
+ */
 function underIssuer(key: SigningKey, issuer: Issuer, time: number): SigningKey {
   if (key.signsUntil <= time) return key;
   if (!issuer.algorithms.includes(key.algorithm)) return endingBy(key, time);
   const lifetimeSeconds = Math.max(key.lifetimeSeconds, issuer.lifetimeSeconds);
-  // A key is published at most half a period before it begins, so unchanged settings end none early.
+  // A key is published at most half a period before it begins, so unchanged settings end no key early.
   return endingBy({ ...key, lifetimeSeconds }, time + issuer.rotationSeconds * 1500);
 }
 
-/** A key that is ended early never gets its former dates back. */
+/** Makes a key stop signing at `time` at the latest. A key that is ended early never gets its former dates back. */
 function endingBy(key: SigningKey, time: number): SigningKey {
   if (key.signsUntil <= time) return key;
   const { former: _, ...ended } = key;

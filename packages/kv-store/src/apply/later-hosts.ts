@@ -6,8 +6,11 @@ import { ClientRows } from './client-rows.ts';
 import { type AccessPrior, EarlierAccess } from './earlier-access.ts';
 import { RegistryView } from './registry-view.ts';
 
-/** Finds what the rows of mappings and rules don't show to an undo: addresses to come, and new tenants. */
-export class LaterHosts {
+/**
+ * Finds hosts to which an undo would expose data, in ways that the rows of mappings and rules don't show. Since the
+ * undone version, a host may have got a new life or tenant, a new network, or another grant for its next address.
+ */
+export class HostExposure {
   readonly #rows: ClientRows;
   readonly #registry: RegistryView;
   readonly #changed: Database.Statement<[version: number], [name: string, host: string]>;
@@ -21,7 +24,8 @@ export class LaterHosts {
         "SELECT name, value FROM registry WHERE kind = 'host' AND version > ? ORDER BY name",
       )
       .raw();
-    // The oldest of the later old values. Only the history has those of versions that removed nothing.
+    // The values right after the version: the old values of each name's first later change.
+    // Only the history has those of versions that removed nothing.
     const kinds = "('host', 'mapping', 'rules')";
     this.#priors = db
       .prepare<{ version: number }, AccessPrior>(
@@ -35,7 +39,7 @@ export class LaterHosts {
       .raw();
   }
 
-  /** A host that has a grant which `shows` the restored data, in a network or for a tenant that lacked it at the version. */
+  /** Returns the first such host; null if there is none. `shows` tests whether a grant shows the restored data. */
   findReader(version: Version, shows: (grant: Grant) => boolean): string | null {
     const present = new EarlierAccess(this.#rows, this.#registry);
     let earlier: EarlierAccess | undefined;

@@ -2,23 +2,27 @@ import type { Membership } from '@metad/raft-core';
 import type { Setting } from '../commands/state-content.ts';
 import type { SettingsReader } from './key-set.ts';
 
-/** Followed by a node id. */
+// A learner that joins by an invitation uses the invitation up once, and gets a rejoin record. With that record it can
+// join again without another use. The records and the counts of uses are settings, but they make no version. So a group
+// of learners that scales up and down can't push an operator's changes out of the history.
+
+/** The setting of a rejoin record is this prefix and the node id. */
 export const PASS_SETTING = 'learner-pass/';
-/** Followed by the id of an invitation: how many learners have joined by it. */
+/** This prefix and the id of an invitation name the setting that counts how many learners have joined by it. */
 export const USES_SETTING = 'invitation-uses/';
 
-/** The number of former members whose passes are kept. Part of the format. */
-export const MAX_FORMER_PASSES = 1000;
+/** The number of former members whose rejoin records are kept. Part of the format. */
+export const MAX_FORMER_RECORDS = 1000;
 
-/** Says that a key has joined by an invitation, and that no operator has removed it since. */
-export interface LearnerPass {
+/** Records that the learner with this key has joined by an invitation, and that no operator has removed it since. */
+export interface RejoinRecord {
   readonly key: string;
   readonly invitation: string;
   /** The log index at which the learner first joined, or last left. */
   readonly index: number;
 }
 
-export function readPass(stored: Pick<SettingsReader, 'setting'>, node: number): LearnerPass | null {
+export function readPass(stored: Pick<SettingsReader, 'setting'>, node: number): RejoinRecord | null {
   return JSON.parse(stored.setting(`${PASS_SETTING}${node}`) ?? 'null');
 }
 
@@ -32,34 +36,39 @@ interface MembershipStep {
   readonly index: number;
 }
 
-/** The settings that change with a membership. It adds or removes at most one invited learner. */
-export function passesAfter(stored: SettingsReader, { before, after, index }: MembershipStep): Setting[] {
-  const saved = (node: number, pass: Omit<LearnerPass, 'index'>): Setting => [
+/**
+ * The rejoin records and counts that a membership entry changes. An entry adds or removes at most one invited learner.
+ */
+export function rejoinSettingsAfter(
+  stored: SettingsReader,
+  { before, after, index }: MembershipStep,
+): Setting[] {
+  const saved = (node: number, record: Omit<RejoinRecord, 'index'>): Setting => [
     `${PASS_SETTING}${node}`,
-    JSON.stringify({ key: pass.key, invitation: pass.invitation, index }),
+    JSON.stringify({ key: record.key, invitation: record.invitation, index }),
   ];
   for (const [node, { instance: key = '', invitation }] of after.nodes) {
     if (invitation === undefined || before.nodes.has(node)) continue;
-    const pass = readPass(stored, node);
-    if (pass?.key === key && pass.invitation === invitation) return [];
+    const record = readPass(stored, node);
+    if (record?.key === key && record.invitation === invitation) return [];
     const uses: Setting = [`${USES_SETTING}${invitation}`, String(readUses(stored, invitation) + 1)];
     return [saved(node, { key, invitation }), uses];
   }
   for (const [node, { invitation }] of before.nodes) {
-    const pass = invitation === undefined || after.nodes.has(node) ? null : readPass(stored, node);
-    if (pass !== null) return [saved(node, pass), ...oldestPasses(stored, before)];
+    const record = invitation === undefined || after.nodes.has(node) ? null : readPass(stored, node);
+    if (record !== null) return [saved(node, record), ...removalsOfOldest(stored, before)];
   }
   return [];
 }
 
-/** Removes the passes of the learners that left first, to make room for one more. */
-function oldestPasses(stored: SettingsReader, { nodes }: Membership): Setting[] {
+/** The settings that remove the records of the learners that left first, so that one more record fits the limit. */
+function removalsOfOldest(stored: SettingsReader, { nodes }: Membership): Setting[] {
   const members = new Set([...nodes.keys()].map((node) => `${PASS_SETTING}${node}`));
   return stored
     .settings(PASS_SETTING)
     .filter(([name]) => !members.has(name))
-    .map(([name, text]) => ({ name, index: (JSON.parse(text) as LearnerPass).index }))
+    .map(([name, text]) => ({ name, index: (JSON.parse(text) as RejoinRecord).index }))
     .sort((a, b) => b.index - a.index)
-    .slice(MAX_FORMER_PASSES - 1)
+    .slice(MAX_FORMER_RECORDS - 1)
     .map(({ name }) => [name, '']);
 }

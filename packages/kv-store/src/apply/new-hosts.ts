@@ -4,15 +4,24 @@ import { unruledGrant } from '../commands/host-model.ts';
 import type { Grant, PutHost } from '../commands/registry.ts';
 import type { HostEdits } from './host-edits.ts';
 import { HostPlan } from './host-plan.ts';
-import { sorted, withParts } from './leases.ts';
+import { sortedGrant, withParts } from './leases.ts';
 import type { RecordEdits } from './record-edits.ts';
 import { mapsSeed } from './registry-view.ts';
 import type { SettingsTable } from './settings-table.ts';
 
-// A registration is a write that adds hosts, and changes no other mapping, rule or record. Its operations say all that it
-// does to access, so nothing needs to be read back. Any other write takes the full way, with the same outcome.
+/*
+ * A registration is a write that only adds new hosts, with any data. It is planned like any other write, so it has the
+ * same refusals. Then its plan saves work:
+ *
+ * - Its addresses were free, so no owner has to follow a mapping (`HostEdits.finishNew`).
+ * - Its changes of access come from its operations, not from the history (`VersionEffects.accessChangesBy`).
+ * - If its data fill the empty branches of its hosts, its preview comes from the plan too (`planPreview`).
+ *
+ * The rows must equal those of the general code, which older releases run for the same entry. That includes the order
+ * of the records in the history. The tests of this file compare both, and so does a test of metad-api.
+ */
 
-/** `firstGrantOf` sorts the keys of a mapping in one step. */
+/** Maximum number of keys in the mapping of a registration, because `firstGrantOf` sorts them without a pause. */
 const MAX_KEYS = 100;
 
 /** The plan of a registration. */
@@ -56,7 +65,9 @@ function areNew(hosts: readonly PutHost[], records: RecordEdits): boolean {
   return hosts.every(({ name }) => !records.wasStored('host', name));
 }
 
-/** The hosts of a write that is a registration if none of them exists; null for other writes. */
+/**
+ * Returns the hosts that a write puts, if the write is a registration as long as none of them exists. Otherwise null.
+ */
 export function hostsToRegister(operations: Operations): readonly PutHost[] | null {
   const hosts = new Map<string, PutHost>();
   for (const operation of operations) {
@@ -69,14 +80,17 @@ export function hostsToRegister(operations: Operations): readonly PutHost[] | nu
   return hosts.size === 0 ? null : [...hosts.values()];
 }
 
-/** Not if it takes addresses, if their empty grant needs a mark, or if the data may decide its instance id. */
+/**
+ * Whether the command alone determines the new host. It does not if it takes addresses over, if its empty grant needs a
+ * row in the index `empty`, or if the data may decide its instance id.
+ */
 function isSelfContained({ creates, takesOver, mapping, rules }: PutHost): boolean {
   if (!creates || takesOver || (mapping?.length === 0 && rules == null)) return false;
   return mapping === undefined || (mapping.length <= MAX_KEYS && !mapsSeed(mapping));
 }
 
-/** The grant of each address of a new host, as its rows would give it. */
+/** The grant of each address of a new host, as it would be read from the rows. */
 export function firstGrantOf(host: PutHost): Grant {
   const { mapping, rules } = withParts(unruledGrant(host.name), host);
-  return mapping.length <= 1 ? { mapping, rules } : sorted({ mapping: [...new Map(mapping)], rules });
+  return mapping.length <= 1 ? { mapping, rules } : sortedGrant({ mapping: [...new Map(mapping)], rules });
 }

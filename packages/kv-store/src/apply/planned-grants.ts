@@ -3,7 +3,7 @@ import { isAtOrBelow, ROOT } from '../commands/path.ts';
 import { clientAt, type Grant, networkAt, networkNameOf } from '../commands/registry.ts';
 import { type ClientRows, clearedBy } from './client-rows.ts';
 
-interface Planned {
+interface PlannedGrant {
   readonly mapping: Map<string, string>;
   rules: Grant['rules'];
 }
@@ -12,9 +12,9 @@ interface Planned {
 export class PlannedGrants {
   readonly commands: ContentCommand[] = [];
   readonly #rows: ClientRows;
-  readonly #clients = new Map<string, Planned>();
+  readonly #clients = new Map<string, PlannedGrant>();
   readonly #clearedNetworks = new Set<string>();
-  /** Commands are followed only when a later one asks for their result. */
+  /** The number of `commands` that `#clients` reflects. The others are evaluated only when `get` needs their result. */
   #followed = 0;
 
   constructor(rows: ClientRows) {
@@ -28,7 +28,7 @@ export class PlannedGrants {
     return { mapping: [...mapping], rules };
   }
 
-  /** Replaces the parts that are given. */
+  /** Adds the commands that replace a client's mapping, its rules, or both. An undefined part stays. */
   set(
     client: string,
     { mapping, rules }: { readonly [part in keyof Grant]?: Grant[part] | undefined },
@@ -67,7 +67,7 @@ export class PlannedGrants {
     for (const [client, { mapping }] of this.#clients) if (networkNameOf(client) === network) mapping.clear();
   }
 
-  #of(client: string): Planned {
+  #of(client: string): PlannedGrant {
     let planned = this.#clients.get(client);
     if (planned === undefined) {
       const { mapping, rules } = this.#rows.grant(client);
@@ -78,6 +78,7 @@ export class PlannedGrants {
   }
 }
 
+/** The part of a mapping's path after the client. */
 function keyAt(path: string): string {
   return path.slice(clientAt(path).length + 1) || ROOT;
 }

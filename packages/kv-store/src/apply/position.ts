@@ -38,37 +38,47 @@ export interface Effect {
   readonly result: WriteResult;
   readonly changes: readonly Change[];
   /** New values for the position; the others stay the same. */
-  readonly moves: Partial<Omit<Position, 'applied' | 'membership' | 'digest'>>;
+  readonly updates: Partial<Omit<Position, 'applied' | 'membership' | 'digest'>>;
 }
 
-/** The stamp of a new leader, or of a write that was proposed again, may be this old. Part of the format. */
+/**
+ * A stamp may be this far behind the state's time although no clock was corrected: after a new leader or a retry.
+ * Part of the format.
+ */
 const MAX_STAMP_LAG_MS = 10_000;
 
-/** The time at which a write with this stamp is applied. It goes back only after a clock was corrected. 0 = no stamp. */
+/**
+ * The time at which a write with this stamp (0 = none) is applied. The time goes back only if the stamp is far behind,
+ * as after a clock was corrected. Either of the two times may be the wrong one. So code that reacts to the step
+ * destroys no more than it must: see `redatedKeys` and RequestTable.
+ */
 export function timeOfWrite(stamp: number, { time, featureLevel }: Position): number {
   const isCorrected = featureLevel >= CORRECTED_TIME_LEVEL && stamp > 0 && stamp < time - MAX_STAMP_LAG_MS;
   return isCorrected ? stamp : Math.max(stamp, time);
 }
 
 /** The position after `entry`. */
-export function advance(before: Position, entry: Entry, moves: Effect['moves']): Position {
+export function advance(before: Position, entry: Entry, updates: Effect['updates']): Position {
   const { term, leader, index, payload } = entry;
   const applied = { term, leader, index };
   const header = encodeHeader(applied, PAYLOAD_TYPE[payload.type]);
   return {
     applied,
-    version: moves.version ?? before.version,
-    featureLevel: moves.featureLevel ?? before.featureLevel,
-    time: moves.time ?? before.time,
-    versionFloor: moves.versionFloor ?? before.versionFloor,
-    historyStart: moves.historyStart ?? before.historyStart,
+    version: updates.version ?? before.version,
+    featureLevel: updates.featureLevel ?? before.featureLevel,
+    time: updates.time ?? before.time,
+    versionFloor: updates.versionFloor ?? before.versionFloor,
+    historyStart: updates.historyStart ?? before.historyStart,
     membership:
       payload.type === 'membership' ? { logId: applied, membership: payload.membership } : before.membership,
     digest: sha256(Buffer.concat([before.digest, header, encodePayload(payload)])),
   };
 }
 
-/** As a text, the result needs no memory outside the heap, whose allocation costs as much as the hash. */
+/**
+ * Gets the hash as a string: a Buffer from `hash` needs memory outside the heap, whose allocation costs as much as
+ * hashing.
+ */
 function sha256(bytes: Uint8Array): Buffer {
   return Buffer.from(hash('sha256', bytes, 'binary'), 'latin1');
 }
@@ -94,7 +104,7 @@ export const READ_POSITION = `SELECT applied_term, applied_leader, applied_index
   membership_term, membership_leader, membership_index, membership, feature_level,
   time, version_floor, history_start FROM state`;
 
-/** For a state of any format: columns that older formats lack have their first value. */
+/** Reads the position of a state of any format. Columns that older formats lack get their initial value. */
 export const READ_ANY_POSITION = `SELECT applied_term, applied_leader, applied_index, version, digest,
   membership_term, membership_leader, membership_index, membership, 1, 0, 0, 0 FROM state`;
 
@@ -102,7 +112,9 @@ export const SAVE_POSITION = `UPDATE state SET applied_term = ?, applied_leader 
   digest = ?, membership_term = ?, membership_leader = ?, membership_index = ?, membership = ?,
   feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
 
-/** Saves a position whose membership is the stored one. With many learners, that is most of the row. */
+/**
+ * Saves a position without its membership, if that is unchanged. With many learners, the membership is most of the row.
+ */
 export const SAVE_PROGRESS = `UPDATE state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
   digest = ?, feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
 
@@ -152,7 +164,7 @@ export function decodePosition(row: PositionRow): Position {
   };
 }
 
-/** For a node whose cluster has a newer feature level than the node knows. */
+/** The advice for a node whose cluster has a newer feature level than the node knows. */
 export const UPGRADE_ADVICE =
   'start this node with the release that the other nodes run; a feature level can never be lowered';
 

@@ -14,7 +14,7 @@ import { RegistryView } from './registry-view.ts';
 export const MAX_LOOK_BACK_VERSIONS = 10_000;
 
 /** An `unchangedSince` that needs a search in the history. */
-interface Pending {
+interface PendingCondition {
   /** Index in the write's preconditions. */
   readonly index: number;
   readonly tree: ConditionKind;
@@ -45,39 +45,39 @@ export class Preconditions {
   /** The index of the first precondition that fails; null if all hold. */
   firstFailing(preconditions: readonly Precondition[], position: Position): number | null {
     this.#networks = null;
-    const pending: Pending[] = [];
+    const pending: PendingCondition[] = [];
     for (const [index, condition] of preconditions.entries()) {
-      const verdict = this.#judge(condition, position);
-      if (verdict === 'fails') return this.#firstChanged(pending) ?? index;
-      if (verdict === 'askHistory' && condition.type === 'unchangedSince')
+      const result = this.#check(condition, position);
+      if (result === 'fails') return this.#firstChanged(pending) ?? index;
+      if (result === 'askHistory' && condition.type === 'unchangedSince')
         pending.push({ ...condition, index });
     }
     return this.#firstChanged(pending);
   }
 
-  #judge(condition: Precondition, position: Position): 'holds' | 'fails' | 'askHistory' {
+  #check(condition: Precondition, position: Position): 'holds' | 'fails' | 'askHistory' {
     const { tree, path } = condition;
     if (tree === 'hostData')
       return condition.type === 'unchangedSince' && condition.version <= position.version
         ? lookBack(condition.version, position)
         : 'fails';
-    if (tree !== 'data' && tree !== 'mapping') return this.#judgeNamed(tree, condition, position);
+    if (tree !== 'data' && tree !== 'mapping') return this.#checkNamed(tree, condition, position);
     switch (condition.type) {
       case 'absent':
-        return verdictOf(!this.#hasValue(tree, path));
+        return resultOf(!this.#hasValue(tree, path));
       case 'present':
-        return verdictOf(this.#exists(tree, path));
+        return resultOf(this.#exists(tree, path));
       case 'equals':
-        return verdictOf(this.#trees[tree].equals.get(condition.value, path) === 1);
+        return resultOf(this.#trees[tree].equals.get(condition.value, path) === 1);
       case 'unchangedSince':
-        return this.#judgeUnchanged(tree, condition, position);
+        return this.#checkUnchanged(tree, condition, position);
       default:
         return unreachable(condition);
     }
   }
 
-  /** Rules and records have one row each. */
-  #judgeNamed(
+  /** Checks a precondition on rules or on a record. These have one row each. */
+  #checkNamed(
     kind: Exclude<ConditionKind, TreeName | 'hostData'>,
     condition: Precondition,
     position: Position,
@@ -85,19 +85,21 @@ export class Preconditions {
     const name = condition.path.slice(1);
     const changed = kind === 'rules' ? this.#rulesVersion.get(name) : this.#registry.row(kind, name)?.touched;
     if (condition.type !== 'unchangedSince')
-      return verdictOf((changed === undefined) === (condition.type === 'absent'));
+      return resultOf((changed === undefined) === (condition.type === 'absent'));
     if (condition.version > position.version) return 'fails';
-    if (changed !== undefined)
-      return verdictOf(Math.max(changed, position.versionFloor) <= condition.version);
+    if (changed !== undefined) return resultOf(Math.max(changed, position.versionFloor) <= condition.version);
     return kind === 'rules' ? lookBack(condition.version, position) : 'fails';
   }
 
-  /** The row of a leaf has the version of its last change. For a branch, the history must be searched. */
-  #judgeUnchanged(tree: TreeName, { path, version }: Omit<Pending, 'index'>, position: Position) {
+  /**
+   * Checks `unchangedSince` in a tree. The row of a leaf has the version of its last change. A branch needs the
+   * history.
+   */
+  #checkUnchanged(tree: TreeName, { path, version }: Omit<PendingCondition, 'index'>, position: Position) {
     // No client can have seen this version. If it held, later changes up to that version would count as seen.
     if (version > position.version) return 'fails';
     const row = this.#trees[tree].row.get(path);
-    if (row?.hidden === 0) return verdictOf(Math.max(row.version, position.versionFloor) <= version);
+    if (row?.hidden === 0) return resultOf(Math.max(row.version, position.versionFloor) <= version);
     if (row === undefined && !this.#exists(tree, path)) return 'fails';
     return lookBack(version, position);
   }
@@ -118,13 +120,15 @@ export class Preconditions {
     return row.get(path) !== undefined || anyBetween.get(from, to) !== undefined;
   }
 
-  /** Goes through the changes once: looks for conditions at or above each changed path. */
-  #firstChanged(pending: readonly Pending[]): number | null {
+  /**
+   * Returns the index of the first pending condition that a later change breaks, or null. Reads the history only once.
+   */
+  #firstChanged(pending: readonly PendingCondition[]): number | null {
     if (pending.length === 0) return null;
     const byPath = groupByPath(pending);
     const since = Math.min(...pending.map(({ version }) => version));
     let first = Number.POSITIVE_INFINITY;
-    const fail = (conditions: readonly Pending[], changed: number) => {
+    const fail = (conditions: readonly PendingCondition[], changed: number) => {
       for (const { index, version } of conditions) if (version < changed) first = Math.min(first, index);
     };
     for (const [changed, changes] of this.#changesAfter.iterate(since)) {
@@ -146,14 +150,18 @@ export class Preconditions {
   }
 }
 
+/**
+ * Decides `unchangedSince` as far as the versions alone can. It fails if the history is too short, or the search too
+ * long.
+ */
 function lookBack(version: Version, position: Position): 'holds' | 'fails' | 'askHistory' {
   if (version === position.version) return 'holds';
   const isKept = version >= position.historyStart && position.version - version <= MAX_LOOK_BACK_VERSIONS;
   return isKept ? 'askHistory' : 'fails';
 }
 
-function groupByPath(pending: readonly Pending[]): Map<string, Pending[]> {
-  const groups = new Map<string, Pending[]>();
+function groupByPath(pending: readonly PendingCondition[]): Map<string, PendingCondition[]> {
+  const groups = new Map<string, PendingCondition[]>();
   for (const condition of pending) {
     const { tree, path } = condition;
     const key = tree === 'hostData' ? `data:${dataPathOf(path.slice(1))}` : `${tree}:${path}`;
@@ -164,7 +172,7 @@ function groupByPath(pending: readonly Pending[]): Map<string, Pending[]> {
   return groups;
 }
 
-function verdictOf(holds: boolean): 'holds' | 'fails' {
+function resultOf(holds: boolean): 'holds' | 'fails' {
   return holds ? 'holds' : 'fails';
 }
 

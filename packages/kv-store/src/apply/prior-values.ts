@@ -5,9 +5,13 @@ import type { KeptWriter } from './kept-values.ts';
 /** Size of a value in the JSON text, without its name and the old value. */
 const overhead = 16;
 
-/** The write is from a cluster at the first feature level: its values are only in the history, as in release 0.1.0. */
+/**
+ * Stands for the KeptWriter if the write is from a cluster at the first feature level. Only the history gets its
+ * values.
+ */
 export const HISTORY_ONLY = 'historyOnly';
 
+/** Tells the tables which version a change makes, and where its old values go. */
 export interface Recording {
   /** The version of changed rows; 0 for a command outside a write. */
   readonly version: Version;
@@ -55,7 +59,7 @@ export class PriorValues {
     return this.#removesAny && !this.#holdsValues && (this.#keptWriter === null || this.#keptWriter.isOver);
   }
 
-  /** Call it once for each name. */
+  /** Adds the old value of a changed name. Call it once for each name. */
   note(value: PriorValue): void {
     const [kind, name, before, removed] = value;
     if (removed === 1) this.#removesAny = true;
@@ -70,7 +74,8 @@ export class PriorValues {
   }
 
   /**
-   * For a change with too many names. The caller must keep the old values with the returned object, unless it is null.
+   * Notes a removal of too many names to list. The caller must keep the old values with the returned writer, unless it
+   * is null.
    */
   noteMany(): KeptWriter | null {
     if (this.#holdsValues) this.#dropValues();
@@ -79,7 +84,7 @@ export class PriorValues {
     return this.#keptWriter;
   }
 
-  /** For an undo that moves rows back without naming them: nothing of this write is kept. */
+  /** Keeps nothing of this write. An undo calls it when it moves rows back without naming them. */
   keepNothing(): void {
     this.#keptWriter?.cancel();
     this.#keptWriter = null;

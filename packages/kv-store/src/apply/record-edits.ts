@@ -5,22 +5,25 @@ import { type IndexKind, RegistryView, type RowKind } from './registry-view.ts';
 import { ReportTable } from './report-table.ts';
 import { RowInserter } from './row-inserter.ts';
 
-/** Null: there is no row. */
+/** The change of one row, from `stored` to `value`. Null means that there is no row. */
 interface Edit {
   readonly kind: RowKind;
   readonly name: string;
   readonly stored: string | null;
   value: string | null;
-  /** What an undo restores; undefined if the change has no history. */
+  /** The value that an undo restores; undefined if the change has no history. */
   prior?: string | null;
 }
 
 /** Collects the changes that one write makes to the table `registry`, so that the write can still be refused. */
 export class RecordEdits {
-  /** Does not show the collected changes. */
+  /** Reads the rows as they were before this write. Does not show the collected changes. */
   readonly stored: RegistryView;
   readonly reports: ReportTable;
-  /** In the order of their first use, which is that of the history. */
+  /**
+   * In the order of their first use, even a read. The history lists the records in this order, so it must be equal on
+   * all nodes.
+   */
   #edits: Edit[] = [];
   /** By kind, then by name: a key made of both would have to be copied and hashed for each look-up. */
   readonly #byName = new Map<RowKind, Map<string, Edit>>();
@@ -56,14 +59,17 @@ export class RecordEdits {
     this.#editOf(kind, name).value = value;
   }
 
-  /** Changes a row, and gives the history its value at the first such call. */
+  /** Changes a row with history. The history gets the value that the row had at the first such call. */
   record(kind: RecordKind, name: string, value: string | null): void {
     const edit = this.#editOf(kind, name);
     if (edit.prior === undefined) edit.prior = edit.value;
     edit.value = value;
   }
 
-  /** Adds or removes a row without a value. An added row may be missing until `flush`, so don't remove it before. */
+  /**
+   * Adds or removes an index row, which has no value. An added row may be missing until `flush`: don't remove it
+   * earlier.
+   */
   mark(kind: IndexKind, name: string, isPresent: boolean): void {
     if (isPresent) this.#added.add(kind, name, 0, 0, '');
     else this.#remove.run(kind, name);
@@ -75,8 +81,8 @@ export class RecordEdits {
   }
 
   /**
-   * Writes the rows. `hosts` are those of which any part has changed. The history gets their records even if these are
-   * the same, so that an undo knows which life, with which addresses, the version was about.
+   * Writes the rows. `hosts` are those of which any part has changed. The history gets their records even if the
+   * records are unchanged, so that an undo knows which life, with which addresses, the version was about.
    */
   flush({ version, prior }: Recording, hosts: ReadonlySet<string>): void {
     for (const { kind, name, stored, value, prior: before } of this.#edits) {

@@ -17,12 +17,18 @@ interface KeptRecord {
   readonly before: string | null;
 }
 
-interface Life {
+interface HostLife {
   readonly name: string;
   readonly id: string;
 }
 
-/** The part of an undo that concerns records and the owners of addresses. Must run inside `Undo.withKept`. */
+/**
+ * The part of an undo that concerns records and the owners of addresses. Must run inside `Undo.withKept`.
+ *
+ * An undo never takes an address from a host that got it later. From `LEASES_LEVEL` on, it does reverse a takeover by
+ * its own version, while the new owner is unchanged. It never gives a mapping or rules back to an address that its host
+ * has lost. A host that it brings back has its old ids but new address leases, so its old tokens stay invalid.
+ */
 export class RegistryUndo {
   readonly #stored: RegistryView;
   readonly #rows: ClientRows;
@@ -34,8 +40,11 @@ export class RegistryUndo {
     this.#statements = prepareStatements(db);
   }
 
-  /** No flag overrides a HostConflict. */
-  judge(
+  /**
+   * Returns the reason why the records forbid the undo; null if they allow it. No flag of the undo overrides a
+   * HostConflict.
+   */
+  check(
     { version, overwrites }: UndoCommand,
     { isByAdmin }: Pick<WriteCommand, 'isByAdmin'>,
     featureLevel: number,
@@ -46,7 +55,7 @@ export class RegistryUndo {
     if (guarded !== undefined) return needsAdmin(guarded);
     const isReturnable = featureLevel >= LEASES_LEVEL ? this.#returnable(hosts, version) : () => false;
     for (const kept of hosts) {
-      const conflict = this.#judgeHost(kept, version, isReturnable);
+      const conflict = this.#checkHost(kept, version, isReturnable);
       if (conflict !== null) return conflict;
     }
     const conflict = this.#findNewOwner(version, new Set(hosts.map(({ name }) => name)));
@@ -69,7 +78,7 @@ export class RegistryUndo {
       lost.push(...(present?.addresses.filter((one) => !restored?.addresses.includes(one)) ?? []));
       if (present !== null && present.id !== restored?.id) hosts.save(name, null);
       for (const address of restored?.addresses ?? []) hosts.takeFromMapped(address, name);
-      // It stays registered, as it may have a session mode or files that must not outlive it.
+      // The host stays registered, as it may have a session mode or files that must not outlive it.
       hosts.save(name, restored && { ...restored, isRegistered: true });
       if (restored !== null) continue;
       hosts.records.record('session', name, null);
@@ -83,7 +92,10 @@ export class RegistryUndo {
     return lost.flatMap((client) => this.#clearLater(client, version));
   }
 
-  /** Removes what a client got after the version. The rest is restored like any mapping and rules. */
+  /**
+   * The commands that remove the keys and rules that a client got after the version. Its other rows are restored as
+   * usual.
+   */
   #clearLater(client: string, version: Version): ContentCommand[] {
     const { laterKeys, laterRules } = this.#statements;
     const paths = laterKeys.all({ version, from: `/${client}/`, to: `/${client}0` });
@@ -104,7 +116,10 @@ export class RegistryUndo {
     return [...hosts.map(({ name }) => name), ...owners].find((name) => this.#stored.row('identity', name));
   }
 
-  /** Tests whether an address is as the version left it. Then the undo can take it from the owner that the version gave it. */
+  /**
+   * Returns a test for whether an address is unchanged since the version. Only then may the undo take it from its new
+   * owner.
+   */
   #returnable(hosts: readonly KeptRecord[], version: Version): (address: string) => boolean {
     const own = new Set(hosts.map(({ name }) => name));
     return (client) => {
@@ -115,7 +130,7 @@ export class RegistryUndo {
     };
   }
 
-  #judgeHost(
+  #checkHost(
     kept: KeptRecord,
     version: Version,
     isReturnable: (address: string) => boolean,
@@ -140,9 +155,11 @@ export class RegistryUndo {
     return hasMovedOn ? { cause: 'movedOn', host: name, address: '' } : null;
   }
 
-  /** An address whose mapping or rules the version changed, and that has left its host or got another one since. */
+  /**
+   * Finds an address whose mapping or rules the version changed, and that has since left its host or got another host.
+   */
   #findNewOwner(version: Version, ownHosts: ReadonlySet<string>): HostConflict | null {
-    let earlier: ReadonlyMap<string, Life> | undefined;
+    let earlier: ReadonlyMap<string, HostLife> | undefined;
     for (const address of this.#statements.clients.all({ version })) {
       const binding = this.#stored.binding(address);
       if (binding !== undefined && (binding.since <= version || ownHosts.has(binding.host))) continue;
@@ -156,16 +173,16 @@ export class RegistryUndo {
       if (owner !== undefined && this.#stored.host(binding.host)?.id === owner.id) continue;
       const taken = { cause: 'taken', host: binding.host, address } as const;
       if (this.#stored.host(binding.host)?.isRegistered) return taken;
-      // Among mappings, only the removal of a machine makes the next one a new owner.
+      // A host that is not registered counts as a new owner only if the version removed the key `node` of another host.
       const removed = hostNamedBy(this.#statements.removedTarget.get(version, `/${address}/node`) ?? '');
       if (removed !== null && removed !== binding.host) return taken;
     }
     return null;
   }
 
-  /** By address, the hosts right after the version. Has only those whose records have changed since. */
-  #ownersAt(version: Version): Map<string, Life> {
-    const owners = new Map<string, Life>();
+  /** The owner of each address right after the version. Has only the hosts whose records have changed since. */
+  #ownersAt(version: Version): Map<string, HostLife> {
+    const owners = new Map<string, HostLife>();
     for (const [name, text] of this.#statements.hostsAt.iterate({ version })) {
       const host = hostIn(text);
       if (host === null || host.born > version) continue;
@@ -177,7 +194,7 @@ export class RegistryUndo {
   #hasChanged({ kind, name, removed, before }: KeptRecord, version: Version): boolean {
     const row = this.#stored.row(kind, name);
     if (row === undefined) return removed === 0;
-    // Undoing its creation removes a host with all that it got later.
+    // Undoing the creation of a host removes everything that it got later, so a later change of any part counts.
     return (before === null ? row.touched : row.version) > version;
   }
 }
@@ -198,7 +215,8 @@ function prepareStatements(db: Database.Database) {
         `SELECT ${clientSql('name')} ${kept} 'mapping' UNION SELECT name ${kept} 'rules' ORDER BY 1`,
       )
       .pluck(),
-    // The oldest of the later old values. Only the history has those of versions that removed nothing.
+    // The records right after the version: the old values of each host's first later change.
+    // Only the history has those of versions that removed nothing.
     hostsAt: db
       .prepare<{ version: number }, [name: string, before: string | null]>(
         `SELECT name, before, min(version) FROM (

@@ -13,9 +13,14 @@ import {
 import type { Version } from '../commands/version.ts';
 
 /**
- * Records that follow from the others, and have no history. `address`: the Binding of a client. `id`, `instance` and
- * `member`: the hosts by `indexName`. `unnamed`: the clients that have a mapping or rules, and no host. `empty`: the reverse.
- * `identity`: the hosts that have one.
+ * The kinds of index rows in the table `registry`. They follow from the records, mappings and rules, and have no
+ * history.
+ *
+ * - `address`: the Binding of a client.
+ * - `id`, `instance`, `member`: the hosts by id, by instance id and by network; see `indexName`.
+ * - `unnamed`: the clients that have a mapping or rules, but no host.
+ * - `empty`: the clients that have a host, but neither a mapping nor rules.
+ * - `identity`: the hosts that have an identity.
  */
 export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'unnamed' | 'empty' | 'identity';
 export type RowKind = RecordKind | IndexKind | 'report';
@@ -24,7 +29,10 @@ export interface RecordRow {
   readonly value: string;
   /** The version that set the value. */
   readonly version: Version;
-  /** For a host, also the last change of its files, its session mode, and the mapping or rules of an address. */
+  /**
+   * The version of the last change. For a host this includes its files, its session mode, and the grants of its
+   * addresses.
+   */
   readonly touched: Version;
 }
 
@@ -36,7 +44,8 @@ export interface RecordPage {
   readonly limit: number;
 }
 
-export interface Span {
+/** The number of names in a page, and the last of them. */
+export interface PageSpan {
   readonly count: number;
   readonly last: string | null;
 }
@@ -58,19 +67,21 @@ export class RegistryView {
     return this.#statements.row.get(kind, name);
   }
 
-  /** In byte order. */
+  /** A page of the names of one kind, in byte order. */
   names(kind: RowKind, { prefix = '', after, limit }: RecordPage): string[] {
     const from = after === undefined ? prefix : `${after}\0`;
     return this.#statements.names.all(kind, prefix, from, `${prefix}\u{10ffff}`, limit);
   }
 
   /** Counts the names of a page without reading them. `last` is null if there are none. */
-  span(kind: RowKind, { prefix = '', after, limit }: RecordPage): Span {
+  span(kind: RowKind, { prefix = '', after, limit }: RecordPage): PageSpan {
     const from = after === undefined ? prefix : `${after}\0`;
-    return this.#statements.span.get(kind, prefix, from, `${prefix}\u{10ffff}`, limit) as Span;
+    return this.#statements.span.get(kind, prefix, from, `${prefix}\u{10ffff}`, limit) as PageSpan;
   }
 
-  /** The hosts of a page, up to `last`, that have a lower-case text in their name or in an address. */
+  /**
+   * The hosts of a page, up to `last`, that contain `text` in their name or in an address. `text` must be lower case.
+   */
   hostsWith(text: string, page: Omit<RecordPage, 'limit'> & { readonly last: string }): string[] {
     const { prefix = '', after, last } = page;
     const from = after === undefined ? prefix : `${after}\0`;
@@ -78,8 +89,9 @@ export class RegistryView {
   }
 
   /**
-   * The hosts after `after`, up to `last`. It leaves out most of those that lack the tenant, or that have a lower-case text neither in
-   * their name nor in their record.
+   * The hosts after `after`, up to `last`. `tenant` and the lower-case `text` are rough filters, so the caller must
+   * check again: a host passes if its record contains the tenant anywhere, and its name or its record contains the
+   * text.
    */
   hostRecords(
     { after, last }: { readonly after: string; readonly last: string },
@@ -117,7 +129,7 @@ export class RegistryView {
     return this.#parsed('range', name);
   }
 
-  /** The mode that a host has for all its addresses. */
+  /** The session mode that a host has for all its addresses. */
   session(host: string): SessionMode | undefined {
     const value = this.row('session', host)?.value;
     return SESSION_MODES.find((mode) => mode === value);
@@ -135,7 +147,10 @@ export class RegistryView {
     return row && Buffer.from(row.value, 'base64');
   }
 
-  /** The report of a host's present life. A write of data can change the instance id, and leave an older one in the table. */
+  /**
+   * The report of a host, if it has the host's present ids. A write of data can change the instance id and leave an old
+   * report.
+   */
   report(name: string): Report | undefined {
     const report = this.#parsed<Report>('report', name);
     const host = report && this.host(name);
@@ -149,7 +164,10 @@ export class RegistryView {
     return (host.followsSeed ? this.seededInstanceId(host.addresses) : undefined) ?? host.instanceId;
   }
 
-  /** The instance id in the branch that the first of these clients with such a branch maps as `cloud-init`. */
+  /**
+   * The first instance id in the seeds of these clients. A seed is the branch of the data that the key `cloud-init`
+   * leads to.
+   */
   seededInstanceId(clients: readonly string[]): string | undefined {
     const { seedKey, leaf } = this.#statements;
     for (const client of clients) {
@@ -186,17 +204,18 @@ function prepareStatements(db: Database.Database) {
     value: db
       .prepare<[kind: string, name: string], string>('SELECT value FROM registry WHERE kind = ? AND name = ?')
       .pluck(),
-    // Without the plus and the cast, SQLite looks at these parameters, and so compiles the statement again for each run.
+    // Without the plus and the cast, SQLite looks at these parameters, and so compiles the statement again for each
+    // run.
     names: db
       .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(
         'SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
       )
       .pluck(),
-    span: db.prepare<[kind: string, prefix: string, from: string, to: string, limit: number], Span>(
+    span: db.prepare<[kind: string, prefix: string, from: string, to: string, limit: number], PageSpan>(
       `SELECT count(*) AS count, max(name) AS last FROM
          (SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER))`,
     ),
-    // Addresses are stored in lower case. The look at the whole record spares most rows the parsing.
+    // Addresses are stored in lower case. Searching the whole record first avoids parsing most rows.
     hostsWith: db
       .prepare<{ text: string; prefix: string; from: string; last: string }, string>(
         `SELECT name FROM registry AS host WHERE kind = 'host' AND name >= max(:prefix, :from) AND name <= :last

@@ -2,7 +2,10 @@ import type Database from 'better-sqlite3';
 import type { Report, ReportCommand } from '../commands/registry.ts';
 import { RegistryView } from './registry-view.ts';
 
-/** The writing side of the guests' reports, which have no version and no history. Must run inside a transaction. */
+/**
+ * The writing side of the guests' reports: one row of the registry for each host. A report makes no version. So guests
+ * can't push an operator's changes out of the history, and they invalidate no cache. Must run inside a transaction.
+ */
 export class ReportTable {
   readonly #stored: RegistryView;
   readonly #set: Database.Statement<[host: string, value: string]>;
@@ -21,9 +24,9 @@ export class ReportTable {
       this.#remove.run(command.name);
       return;
     }
-    const { address, tenure, instanceId, part, value } = command;
+    const { address, tenure: leaseId, instanceId, part, value } = command;
     const binding = this.#stored.binding(address);
-    if (binding?.tenure !== tenure) return;
+    if (binding?.tenure !== leaseId) return;
     const host = this.#stored.host(binding.host);
     if (host === undefined || this.#stored.instanceIdOf(host) !== instanceId) return;
     const before = this.#stored.report(binding.host);

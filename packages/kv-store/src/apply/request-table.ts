@@ -7,7 +7,7 @@ import { type Version, version } from '../commands/version.ts';
 
 /** How long idempotency keys are kept. All nodes must have the same limits, or their rows would differ. */
 export interface RequestLimits {
-  /** Age by the leaders' stamps. */
+  /** The age is measured by the times that the leaders stamp into writes. */
   readonly maxAgeMs: number;
   readonly maxRequests: number;
 }
@@ -17,7 +17,9 @@ export const REQUEST_LIMITS: RequestLimits = { maxAgeMs: 24 * 60 * 60 * 1000, ma
 /** Old requests are removed each time this many new ones were added. */
 const trimInterval = 64;
 
-/** The rows of this many requests stay although they have expired: the time may be ahead, and be corrected. */
+/**
+ * The newest rows, this many, are not trimmed by age: the state's time may be wrongly ahead, and be corrected later.
+ */
 const spareRequests = 10_000;
 
 /** Size of a row without its key, which is in an index as well. */
@@ -52,7 +54,7 @@ export class RequestTable {
     return this.#bytes;
   }
 
-  /** Finds an earlier request with the key of this write. `isSame`: it asked for the same. Null if there is none. */
+  /** Finds an earlier request with the key of this write. `isSame`: it had the same content. Null if there is none. */
   find(write: WriteCommand, time: number): { readonly isSame: boolean; readonly version: Version } | null {
     const row = this.#rowOf(write.idempotencyKey, time);
     return row && { isSame: row.digest.equals(digestOf(write)), version: version(row.version) };
@@ -77,7 +79,10 @@ export class RequestTable {
     if (this.#last % trimInterval === 0) this.#trim(result.time, featureLevel);
   }
 
-  /** Removes the digests of the requests that ended at these versions. A retry of one is then refused, not applied again. */
+  /**
+   * Removes the digests of the requests that ended at these versions. A retry of one is then refused, not applied
+   * again.
+   */
   forgetContent(versions: readonly Version[]): void {
     this.#statements.forget.run(JSON.stringify(versions));
   }
@@ -86,7 +91,7 @@ export class RequestTable {
     const row = this.#statements.find.get(idempotencyKey);
     const oldest = time - this.#limits.maxAgeMs;
     if (row === undefined || row.time < oldest) return null;
-    // A request from the future has a wrong time, but it is older than all later ones.
+    // A request from the future has a wrong time. It keeps that time, but expires as soon as any later request does.
     return row.time > time && this.#statements.laterBefore.get(row.number, oldest) !== undefined ? null : row;
   }
 
@@ -104,7 +109,10 @@ function bytesOf(keyBytes: number): number {
   return rowBytes + 2 * keyBytes;
 }
 
-/** Equal for writes that ask for the same, whoever sends them and when. */
+/**
+ * A hash of the preconditions and operations, whoever sends them and when. Leaves out `initSettings`, which a retry may
+ * change.
+ */
 function digestOf(write: WriteCommand): Buffer {
   const operations = isUndo(write.operations)
     ? write.operations

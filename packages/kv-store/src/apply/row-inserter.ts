@@ -1,24 +1,29 @@
 import type Database from 'better-sqlite3';
 
-/** More rows in one statement save nothing more. */
+/** Rows in one statement. More would save no further time. */
 const MAX_ROWS = 16;
 
-/** Adds several rows with each statement, which takes half the time of one by one. Must run inside a transaction. */
+/**
+ * Inserts several rows with each statement, which takes half the time of single inserts. Must run inside a transaction.
+ */
 export class RowInserter<Row extends readonly (string | number)[]> {
   readonly #db: Database.Database;
   readonly #insert: string;
-  /** By the number of rows. */
+  /** The prepared statements, by their number of rows. */
   readonly #statements = new Map<number, Database.Statement<(string | number)[]>>();
   #values: (string | number)[] = [];
   #rows = 0;
 
-  /** `insert` ends before `VALUES`. It needs `OR FAIL` or `OR IGNORE`, or SQLite would keep a journal for each statement. */
+  /**
+   * The SQL `insert` ends before `VALUES`. It needs `OR FAIL` or `OR IGNORE`, or SQLite would keep a journal for each
+   * statement.
+   */
   constructor(db: Database.Database, insert: string) {
     this.#db = db;
     this.#insert = insert;
   }
 
-  /** The row may be missing until `flush`. */
+  /** Queues a row. It may be missing in the table until `flush`. */
   add(...row: Row): void {
     this.#values.push(...row);
     if (++this.#rows === MAX_ROWS) this.flush();

@@ -20,7 +20,7 @@ export class RuleTable {
     this.#touchAll = db.prepare('UPDATE rules SET version = ?');
   }
 
-  /** Applies commands in order, as one change. Returns the hosts whose rules changed; null if there are none. */
+  /** Applies commands in order, as one change. Returns the clients whose rules changed; null if there are none. */
   apply(commands: readonly RuleCommand[], { version, prior }: Recording): readonly string[] | null {
     const changed: string[] = [];
     for (const [host, rules] of lastOfEach(commands)) {
@@ -35,13 +35,13 @@ export class RuleTable {
     return changed.length === 0 ? null : changed;
   }
 
-  /** All rules count as set by this version. */
+  /** Marks all rules as set by this version. */
   touchAll(version: Version): void {
     this.#touchAll.run(version);
   }
 }
 
-/** The new rules of each host; null if they are deleted. */
+/** The new rules of each client; null if they are deleted. */
 function lastOfEach(commands: readonly RuleCommand[]): Map<string, readonly AccessRule[] | null> {
   const last = new Map<string, readonly AccessRule[] | null>();
   for (const command of commands) {

@@ -23,7 +23,7 @@ export class SettingsTable {
     this.#remove = db.prepare('DELETE FROM settings WHERE name = ?');
   }
 
-  /** Empty if it is not set. */
+  /** The value of a setting; empty if it is not set. */
   get(name: string): string {
     return this.#get.get(name) ?? '';
   }

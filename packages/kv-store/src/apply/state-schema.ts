@@ -2,12 +2,13 @@ import type { TreeName } from '../commands/state-content.ts';
 import type { ConnectionOptions, FileFormat } from '../files/database.ts';
 import { REBUILD_ADVICE } from '../files/store-error.ts';
 
-// A table that can have large values needs row ids: see table-layout.ts. They differ between nodes, so never read one, and
-// never depend on the order of a table scan.
+// A table that can have large values needs row ids: see table-layout.ts. Row ids differ between nodes, so never read
+// one, and never depend on the order of a table scan. table-layout.test.ts compares the plans, results and rows of both
+// layouts.
 
 /**
- * The table of one tree: a row for each path with a value, indexed by the bytes of the UTF-8 path. Keep the order of the
- * columns: all releases move rows between such tables with `SELECT *`.
+ * The table of one tree: a row for each path with a value, indexed by the bytes of the UTF-8 path. Keep the order of
+ * the columns: all releases move rows between such tables with `SELECT *`.
  */
 export function treeTable(tree: TreeName, name: string = tree): string {
   return `
@@ -86,8 +87,8 @@ const REGISTRY_TABLE = `
 `;
 
 /**
- * The replicated state. All nodes that have applied the same entries have the same rows. At the first feature level, this also
- * holds for nodes of release 0.1.0, which have none of the additions.
+ * The replicated state. All nodes that have applied the same entries have the same rows. At the first feature level,
+ * this also holds for nodes of release 0.1.0, which have none of the additions.
  */
 export const STATE_FORMAT: FileFormat = {
   title: "a metad node's state",
@@ -148,12 +149,12 @@ export const MANIFEST_TABLE = 'manifest';
 export const DROP_MANIFEST = `DROP TABLE IF EXISTS ${MANIFEST_TABLE}`;
 
 /**
- * A write reads the rows that it replaces. This holds the pages of nearly a million leaves. SQLite allocates the memory
- * as the tree grows.
+ * The page cache of the writer, which reads the rows that it replaces. It holds the pages of nearly a million leaves.
+ * SQLite allocates the memory as the tree grows.
  */
 const WRITER_CACHE_KIB = 256 * 1024;
 
-/** Each write empties the caches of all readers, so a larger one would hardly help. */
+/** The page cache of a reader. Each write empties the caches of all readers, so a larger one would hardly help. */
 const READER_CACHE_KIB = 32 * 1024;
 
 export const STATE_CONNECTION: ConnectionOptions = {
@@ -178,6 +179,10 @@ export const STATE_WORKER_CONNECTION: ConnectionOptions = {
   pragmas: ['synchronous = NORMAL', 'wal_autocheckpoint = 0', `cache_size = -${READER_CACHE_KIB}`],
 };
 
+/**
+ * Readers don't use mmap. It would save a tenth of their time, but turn a disk error into a signal that ends the
+ * process.
+ */
 export const STATE_READER_CONNECTION: ConnectionOptions = {
   busyTimeoutMs: 5000,
   pragmas: ['query_only = ON', `cache_size = -${READER_CACHE_KIB}`],

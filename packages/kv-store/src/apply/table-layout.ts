@@ -2,8 +2,14 @@ import type Database from 'better-sqlite3';
 
 /*
  * Releases up to 0.3.0 keep values in tables WITHOUT ROWID. There the whole row is the key of the B-tree, so a search
- * loads each large value that it passes. With row ids, the keys have an index of their own. Every release can use both
- * layouts, also mixed in one file.
+ * loads each large value that it passes. In the new layout a table has row ids, and its keys are in an index. That
+ * stores each key twice, and costs a second look-up for each row that is read. A side table for large values is no
+ * alternative: 0.3.0 would ignore it and serve wrong values, and the digests would not show that.
+ *
+ * The layout is no part of the format. Every release can use both layouts, also mixed in one file, and a large deletion
+ * by an old release makes `data` in the old layout again. So a node converts its state whenever it finds an old table:
+ * after an upgrade, a snapshot or a restore. It does so with a StateCopy. All other copies keep the layout, so they
+ * need no more disk space than their state.
  */
 
 /** A row of `sqlite_schema`. */
@@ -12,7 +18,10 @@ export interface TableDefinition {
   readonly sql: string;
 }
 
-/** A mapping's value is a few paths, and each first read scans the mappings. So they stay WITHOUT ROWID, which is faster. */
+/**
+ * A mapping's value is a few paths, and each first read scans the mappings. So they stay WITHOUT ROWID, which is
+ * faster.
+ */
 const MAPPING_TABLE = /^(mapping|kept_mapping_\d+)$/;
 
 /** The statement that creates a table with the same columns and key, in the new layout. */

@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import { combineCommands, type Outcome, type TreeCommand } from '../commands/combine-commands.ts';
+import { combineCommands, type NetChange, type TreeCommand } from '../commands/combine-commands.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { Leaf, TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
@@ -8,7 +8,7 @@ import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.t
 import type { PriorValues, Recording } from './prior-values.ts';
 import { RowInserter } from './row-inserter.ts';
 
-/** The change of one row. Has no old value, as there may be too many for the memory: see PriorValues. */
+/** The change of one row. Has no old value, as all old values together may not fit in memory: see PriorValues. */
 interface Edit {
   /** The old `hidden` of the row; undefined if there was no row. */
   readonly before: number | undefined;
@@ -22,9 +22,10 @@ type Edits = Map<string, Edit>;
 type HiddenChanges = readonly (readonly [path: string, hidden: 0 | 1])[];
 
 /**
- * The writing side of one tree. A path can have a value and other paths below it; then its value is hidden. The cost of
- * a command depends on the rows that it names or removes and on the depth of their paths, not on the size of the tree.
- * Must run inside a transaction.
+ * The writing side of one tree. Each path with a value has a row, in byte order. A path can have a value and other
+ * paths below it; then its value is hidden. The column `hidden` says so, and a listing is therefore one range scan. The
+ * cost of a command depends on the rows that it names or removes and on the depth of their paths, not on the size of
+ * the tree. Must run inside a transaction.
  */
 export class Tree {
   readonly #name: TreeName;
@@ -61,20 +62,20 @@ export class Tree {
    * nothing has changed.
    */
   apply(commands: readonly TreeCommand[], recording: Recording): TreeChange | null {
-    const outcome = combineCommands(commands);
+    const netChange = combineCommands(commands);
     const { version, prior } = recording;
-    const branches = this.#newBranches(outcome);
-    if (branches !== null) return this.#addBranches(branches, outcome.leaves, recording);
-    const isLarge = (prior === null || prior.takesMany) && this.#removesMany(outcome);
-    if (isLarge) return this.#applyLarge(outcome, recording);
-    const edits = this.#plan(outcome, prior);
+    const branches = this.#newBranches(netChange);
+    if (branches !== null) return this.#addBranches(branches, netChange.leaves, recording);
+    const isLarge = (prior === null || prior.takesMany) && this.#removesMany(netChange);
+    if (isLarge) return this.#applyLarge(netChange, recording);
+    const edits = this.#plan(netChange, prior);
     if (edits.size === 0) return null;
-    const clearsOnly = outcome.leaves.length === 0 && outcome.removed.length === 0;
-    const removesAny = outcome.cleared.length > 0 || outcome.removed.length > 0;
+    const clearsOnly = netChange.leaves.length === 0 && netChange.removed.length === 0;
+    const removesAny = netChange.cleared.length > 0 || netChange.removed.length > 0;
     if (prior !== null && removesAny) this.#noteRemoved(edits, prior);
-    if (clearsOnly) for (const path of outcome.cleared) this.#removeWithBelow(path);
+    if (clearsOnly) for (const path of netChange.cleared) this.#removeWithBelow(path);
     else this.#write(edits, version);
-    const stale = clearsOnly ? this.#nearestAbove(outcome.cleared) : this.#findStale(edits);
+    const stale = clearsOnly ? this.#nearestAbove(netChange.cleared) : this.#findStale(edits);
     return this.#refreshEdited(edits, stale, version);
   }
 
@@ -131,9 +132,9 @@ export class Tree {
     return this.#statements.isFree.get(path, from, to) === 1;
   }
 
-  /** The branches that an outcome fills, if it does nothing else and they have no rows yet; else null. */
-  #newBranches({ cleared, removed, leaves }: Outcome): string[] | null {
-    // For one merged value, the look at its branch would save nothing.
+  /** The branches that a change fills, if it does nothing else and they have no rows yet; else null. */
+  #newBranches({ cleared, removed, leaves }: NetChange): string[] | null {
+    // For one merged value, checking its branch would save nothing.
     if (removed.length > 0 || leaves.length < (cleared.length === 0 ? 2 : 1)) return null;
     if (!cleared.every((path) => this.#isFree(path))) return null;
     const branches = new Set(cleared);
@@ -150,7 +151,10 @@ export class Tree {
     return [...branches];
   }
 
-  /** Needs no look-up for each row, as there are none but the new ones. This is in the path of every registration. */
+  /**
+   * Inserts the leaves of empty branches, without a look-up for each row. Every registration of a host with data runs
+   * this.
+   */
   #addBranches(branches: string[], leaves: readonly Leaf[], { version, prior }: Recording): ChangedLeaves {
     const parents = new Set<string>();
     let last: string | null = null;
@@ -174,7 +178,7 @@ export class Tree {
   }
 
   /** Whether many more rows are removed than set. The number of set rows is limited by the size of the command. */
-  #removesMany({ cleared, leaves }: Outcome): boolean {
+  #removesMany({ cleared, leaves }: NetChange): boolean {
     let left = this.#limits.rows + leaves.length;
     return cleared.some((path) => {
       left -= this.#large.measure(path, left + 1).rows;
@@ -182,8 +186,11 @@ export class Tree {
     });
   }
 
-  /** Handles only the rows that the commands name one by one. */
-  #applyLarge({ cleared, removed, leaves }: Outcome, { version, prior }: Recording): TreeChange {
+  /**
+   * Applies a very large removal. Only the rows that the commands name are handled one by one; LargeEdits removes the
+   * others.
+   */
+  #applyLarge({ cleared, removed, leaves }: NetChange, { version, prior }: Recording): TreeChange {
     const named = new Set([...cleared, ...removed, ...leaves.map(([path]) => path)]);
     const edits = this.#plan({ cleared: [], removed: [...cleared, ...removed], leaves }, prior);
     if (prior !== null) this.#noteRemoved(edits, prior);
@@ -199,7 +206,7 @@ export class Tree {
   }
 
   /** The rows that really change. Writes nothing. */
-  #plan({ cleared, removed, leaves }: Outcome, prior: PriorValues | null): Edits {
+  #plan({ cleared, removed, leaves }: NetChange, prior: PriorValues | null): Edits {
     const edits: Edits = new Map();
     for (const path of cleared) this.#planClear(edits, path);
     for (const path of removed) this.#planRemoval(edits, path);

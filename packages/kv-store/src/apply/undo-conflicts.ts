@@ -14,12 +14,15 @@ import { type Grant, type HostConflict, targetsOf } from '../commands/registry.t
 import type { AccessRule, TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 import { asideTables } from './aside-tables.ts';
-import { LaterHosts } from './later-hosts.ts';
+import { HostExposure } from './later-hosts.ts';
 import type { Position } from './position.ts';
 import type { RegistryUndo } from './registry-undo.ts';
 import { decodeRules } from './rule-table.ts';
 
-/** There is no obstacle. Has the path in each tree that includes all changes of the version; null if there are none. */
+/**
+ * The result if nothing forbids an undo. Has, for each tree, the deepest path above all changes of the version, or
+ * null.
+ */
 export interface UndoAreas {
   readonly type: 'clear';
   readonly data: string | null;
@@ -27,25 +30,26 @@ export interface UndoAreas {
 }
 
 /**
- * Finds obstacles to an undo. Looks at the present rows in the smallest area that has all restored values, and not at
- * each restored value, as there may be a million. Must run inside `Undo.withKept`.
+ * Finds the reasons to refuse an undo: later writes changed the same paths, or newer rules or mappings could show the
+ * restored data. The client can override both. Reads the present rows in the smallest branch (the area) that has all
+ * restored values, and not each restored value, as there may be a million. Must run inside `Undo.withKept`.
  */
 export class UndoConflicts {
   readonly #db: Database.Database;
   readonly #statements: ReturnType<typeof prepareStatements>;
 
   readonly #registry: RegistryUndo;
-  readonly #later: LaterHosts;
+  readonly #exposure: HostExposure;
 
   constructor(db: Database.Database, registry: RegistryUndo) {
     this.#registry = registry;
-    this.#later = new LaterHosts(db);
+    this.#exposure = new HostExposure(db);
     this.#db = db;
     this.#statements = prepareStatements(db);
   }
 
-  /** Returns the first obstacle that the command does not override. */
-  judge(
+  /** Returns the first reason to refuse that the command does not override, or else the areas to restore. */
+  check(
     undo: UndoCommand,
     { versionFloor, featureLevel }: Pick<Position, 'versionFloor' | 'featureLevel'>,
     write: Pick<WriteCommand, 'isByAdmin'>,
@@ -58,7 +62,7 @@ export class UndoConflicts {
     this.#db.exec(`CREATE TEMP VIEW kept AS
       SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
     try {
-      const refusal = this.#registry.judge(undo, write, featureLevel);
+      const refusal = this.#registry.check(undo, write, featureLevel);
       if (refusal !== null) return refusal;
       const undone = { version, floor: versionFloor };
       const changed = overwrites ? null : this.#findLaterChange(undone);
@@ -113,8 +117,8 @@ export class UndoConflicts {
   }
 
   /**
-   * A later row at, above or below a restored path, as one of the two would hide the other; or a path that the version
-   * set and that was removed later.
+   * Finds a path that changed after the version. That is a later row at a restored path, or above or below it, as one
+   * of the two would hide the other. Or it is a path that the version set and that was removed later.
    */
   #findLaterRow({ version, floor }: Undone, tree: TreeName): string | null {
     const area = this.#areaOf(version, tree);
@@ -148,6 +152,7 @@ export class UndoConflicts {
     return this.#statements.hasValueBetween.get(version, tree, from, to) !== undefined;
   }
 
+  /** Finds a range, client or host that got access to the restored data after the version. */
   #findExposed(version: Version, featureLevel: number): string | null {
     const { rulesSince, rulesOf, freedSince, targets, rangesSince } = this.#statements;
     const restores = (path: string) =>
@@ -161,14 +166,14 @@ export class UndoConflicts {
     for (const [host, rules] of rulesSince.iterate(version)) {
       if (decodeRules(rules).some(allows)) return host;
     }
-    // A host without rules may read the targets of its mapping.
+    // A client without rules may read the targets of its mapping.
     const freed = new Set(freedSince.all({ version }));
     for (const [path, target, setBy] of targets.iterate()) {
       const [host = ''] = segmentsOf(path);
       const isNew = setBy > version || freed.has(host);
       if (isNew && rulesOf.get(host) === undefined && shows(target)) return host;
     }
-    return featureLevel >= LEASES_LEVEL ? this.#later.findReader(version, grants) : null;
+    return featureLevel >= LEASES_LEVEL ? this.#exposure.findReader(version, grants) : null;
   }
 }
 
@@ -230,8 +235,8 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),
-    // Hosts that may have lost their rules later. Only the history has versions of which nothing is kept: those of the
-    // first feature level, and those of a full state.
+    // Clients that may have lost their rules later. Only the history has versions of which nothing is kept: those of
+    // the first feature level, and those written while the state was at its quota.
     freedSince: db
       .prepare<{ version: number }, string>(
         `SELECT name FROM undo JOIN kept ON kept.version = undo.version AND kind = 'rules' AND removed = 1

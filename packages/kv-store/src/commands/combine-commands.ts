@@ -5,8 +5,8 @@ import type { Leaf, TreeName } from './state-content.ts';
 
 export type TreeCommand = Extract<ContentCommand, { readonly tree: TreeName }>;
 
-/** The result of commands on a tree, as three steps in this order. */
-export interface Outcome {
+/** The net result of commands on a tree, as three steps in this order. */
+export interface NetChange {
   /** Remove everything at or below these paths. */
   readonly cleared: readonly string[];
   /** Remove the values of these paths, and nothing below them. */
@@ -16,25 +16,25 @@ export interface Outcome {
 }
 
 /**
- * Combines commands that are applied in this order. If a later command reverses an earlier one, the outcome has only
- * the net result. So comparing it with the rows shows what really changes.
+ * Combines commands that are applied in this order. If a later command reverses an earlier one, only the net
+ * result remains. So comparing that result with the rows shows what really changes.
  */
-export function combineCommands(commands: readonly TreeCommand[]): Outcome {
+export function combineCommands(commands: readonly TreeCommand[]): NetChange {
   const [only] = commands;
-  if (commands.length === 1 && only !== undefined) return outcomeOf(only);
+  if (commands.length === 1 && only !== undefined) return netChangeOf(only);
   if (commands.every((command) => command.type === 'merge'))
     return { cleared: [], removed: [], leaves: eachOnce(commands.flatMap(({ leaves }) => leaves)) };
   const cleared = new Map<string, number>();
   const removed = new Set<string>();
   const leaves = new Map<string, { readonly value: string; readonly setBy: number }>();
   for (const [index, command] of commands.entries()) {
-    const outcome = outcomeOf(command);
-    for (const path of outcome.cleared) cleared.set(path, index);
-    for (const path of outcome.removed) {
+    const netChange = netChangeOf(command);
+    for (const path of netChange.cleared) cleared.set(path, index);
+    for (const path of netChange.removed) {
       removed.add(path);
       leaves.delete(path);
     }
-    for (const [path, value] of outcome.leaves) leaves.set(path, { value, setBy: index });
+    for (const [path, value] of netChange.leaves) leaves.set(path, { value, setBy: index });
   }
   /** Whether a command after `after` clears the path or one above it. */
   const isCleared = (path: string | null, after: number) => {
@@ -50,7 +50,7 @@ export function combineCommands(commands: readonly TreeCommand[]): Outcome {
   };
 }
 
-function outcomeOf(command: TreeCommand): Outcome {
+function netChangeOf(command: TreeCommand): NetChange {
   switch (command.type) {
     case 'merge':
       return { cleared: [], removed: [], leaves: eachOnce(command.leaves) };
@@ -65,7 +65,10 @@ function outcomeOf(command: TreeCommand): Outcome {
   }
 }
 
-/** Up to here, comparing all pairs is cheaper than a Map, for which V8 interns each path in the old generation. */
+/**
+ * Up to this many leaves, comparing all pairs is cheaper than a Map, for which V8 interns each path in the old
+ * generation.
+ */
 const MAX_COMPARED = 16;
 
 /** Keeps the last value of each path. */

@@ -36,14 +36,18 @@ import { levelOfFormat, levelOfOperations, levelOfWrite } from './write-level.ts
 export { CommandFormatError };
 
 /*
- * The bytes of a command: a format byte, the leader's stamp if it is a write, then lists of strings and small integers
- * as MessagePack. Equal commands have equal bytes.
+ * The bytes of a command: a format byte, the leader's stamp (time and undo budget) if it is a write, then lists of
+ * strings and small integers as MessagePack. Equal commands have equal bytes. command-table.ts has the codes and the
+ * formats.
  */
 
-/** The first byte of a write at the first feature level. Its stamp has no `undoBytes`. All later formats share one layout. */
+/**
+ * The first byte of a write at the first feature level. Its stamp has no `undoBytes`. All later formats share one
+ * layout.
+ */
 const FIRST_LEVEL_FORMAT = WRITE_FORMATS[FIRST_FEATURE_LEVEL];
 
-/** The first byte of all other commands: `setFeatureLevel`, and those of releases before 0.1.0. */
+/** The first byte of a command outside a write: `setFeatureLevel`, and those of releases before 0.1.0. */
 export const BARE_FORMAT = 1;
 
 /** How deep lists may be nested. */
@@ -77,6 +81,7 @@ export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>
 
 function encodeWrite(command: WriteCommand): Uint8Array {
   const fields = writeFields(command);
+  // A command that no node can read must not get into the log.
   readWrite(command, fields);
   const format = WRITE_FORMATS[levelOfWrite(command)];
   const bytes = packPlain(fields, fieldsOffset(format));
@@ -86,8 +91,8 @@ function encodeWrite(command: WriteCommand): Uint8Array {
 }
 
 /**
- * Returns an encoded command as members can read it while the cluster has this feature level. Returns null if the command
- * needs a higher level.
+ * Returns the bytes that the leader may propose while the cluster has this feature level, or null if the command needs
+ * a higher level. Senders always encode the newest form. At the first level, a write is converted to that level's form.
  */
 export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | null {
   const needed = levelOfFormat(bytes[0]) ?? FIRST_FEATURE_LEVEL;
@@ -238,7 +243,10 @@ function writeFields(write: WriteCommand): Plain[] {
   return [write.author, write.idempotencyKey, ...contentOf(write), ...(write.isByAdmin ? [BY_ADMIN] : [])];
 }
 
-/** Follows the operations. Only the formats from `HOSTS_LEVEL` on can have it. */
+/**
+ * The field that marks a write as `isByAdmin`. It follows the operations. Only the formats from `HOSTS_LEVEL` on can
+ * have it.
+ */
 const BY_ADMIN = 1;
 
 /** The preconditions and operations of a write. Equal requests have equal content, whoever sends them and when. */

@@ -2,10 +2,13 @@ import type { HostConflict, RecordKind, RegistryCommand } from './registry.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
 
-/** What a write can change: values of a tree, access rules, or records. */
+/** The kinds of rows that a write can change: values of a tree, access rules, or records of the registry. */
 export type ChangeKind = TreeName | 'rules' | RecordKind;
 
-/** What a precondition can be about. Outside the trees its path is `/NAME`. `hostData` is the branch `/nodes/NAME`. */
+/**
+ * The kinds of things that a precondition can check. For rules, hosts, ranges and networks its path is `/NAME`. For
+ * `hostData` the path `/NAME` stands for the branch `/nodes/NAME` of the data.
+ */
 export type ConditionKind = TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData';
 
 /**
@@ -26,15 +29,18 @@ export type ContentCommand =
   | { readonly type: 'delete'; readonly tree: TreeName; readonly paths: readonly string[] }
   /** Removes the value of one path and keeps everything below it (KV `Del`). */
   | { readonly type: 'deleteValue'; readonly tree: TreeName; readonly path: string }
-  /** Replaces the rule lists of these hosts. */
+  /**
+   * Replaces the rule lists of these clients. As in the Metad API, `host` here is a client's address, not a host
+   * record.
+   */
   | {
       readonly type: 'setRules';
       readonly rules: readonly (readonly [host: string, rules: readonly AccessRule[]])[];
     }
   | { readonly type: 'deleteRules'; readonly hosts: readonly string[] }
   /**
-   * Changes settings that all nodes share, such as credentials. An empty value removes a setting. The history records only who
-   * did this and when, and an undo does not restore them.
+   * Changes settings that all nodes share, such as credentials. An empty value removes a setting. The history records
+   * only who did this and when, and an undo does not restore them.
    */
   | { readonly type: 'setSettings'; readonly settings: readonly Setting[] }
   | RegistryCommand;
@@ -43,9 +49,9 @@ export type ContentCommand =
 export interface UndoCommand {
   readonly type: 'undo';
   readonly version: Version;
-  /** Also undo where later writes changed the same paths. */
+  /** Undo even if later writes changed the same paths. */
   readonly overwrites: boolean;
-  /** Also undo if later rules or mappings could show the restored data to clients. */
+  /** Undo even if later rules or mappings could show the restored data to clients. */
   readonly exposes: boolean;
 }
 
@@ -80,11 +86,11 @@ export interface WriteCommand {
   readonly idempotencyKey: string;
   /**
    * Maximum size of all replaced values that the state keeps for undo, in bytes; 0 = keep nothing of this write.
-   * Unlimited until the leader stamps it, together with the time. null at the first feature level: replaced values are only in
-   * the history, as in release 0.1.0.
+   * Unlimited until the leader stamps it, together with the time. null at the first feature level: replaced values are
+   * only in the history, as in release 0.1.0.
    */
   readonly undoBytes: number | null;
-  /** Allows changes of hosts that have an identity. Needs feature level 3. A retry may differ in this. */
+  /** Allows changes of hosts that have an identity. Needs feature level 3. A retry may set it differently. */
   readonly isByAdmin?: true;
   readonly preconditions: readonly Precondition[];
   /** Applied in this order. */
@@ -97,14 +103,16 @@ export function isUndo(operations: Operations): operations is readonly [UndoComm
   return operations[0]?.type === 'undo';
 }
 
-/** Allows the features of a level. A leader proposes it only if all members know the level. */
+/** Raises the feature level. A leader proposes it only if all members know the level. */
 export interface FeatureLevelCommand {
   readonly type: 'setFeatureLevel';
   /** No effect if this is not above the present level. */
   readonly level: number;
 }
 
-/** A command in the log. Only logs of releases before 0.1.0 have a ContentCommand outside a write; it leaves no history. */
+/**
+ * A command in the log. Only logs of releases before 0.1.0 have a ContentCommand outside a write; it leaves no history.
+ */
 export type Command = WriteCommand | ContentCommand | FeatureLevelCommand;
 
 /** Maximum length of `WriteCommand.author`, in bytes of UTF-8. */
@@ -139,22 +147,25 @@ export type WriteResult =
       /** The removed values are not kept, so this write can't be undone. */
       readonly isFinal?: true;
     }
-  /** The same request was applied before; `version` is the result of that time. */
+  /** The same request was applied before; `version` is the version that it returned then. */
   | { readonly type: 'repeated'; readonly version: Version }
   /** Not applied; `precondition` is the index of the first one that failed. */
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different request had the same idempotency key. */
   | { readonly type: 'keyReused'; readonly version: Version }
-  /** Not applied. */
+  /** Not applied: the present hosts forbid the write. */
   | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
   /** Not undone. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle };
 
-/** The reason why a version can't be undone, or only with `overwrites` or `exposes`. */
+/**
+ * The reason why an undo is refused. The flags `overwrites` and `exposes` of the undo override the reasons of those
+ * names.
+ */
 export type Obstacle =
   /** The version does not exist, or the values that it replaced are not kept. */
   | { readonly type: 'notKept' }
-  /** This path, or the rules of this host, changed again later. */
+  /** This path, this record, or the rules of this client changed again after the version. */
   | { readonly type: 'overwrites'; readonly kind: ChangeKind; readonly name: string }
-  /** This host later got rules or a mapping that could show it the restored data. */
+  /** This client, range or host later got rules or a mapping that could show it the restored data. */
   | { readonly type: 'exposes'; readonly host: string };

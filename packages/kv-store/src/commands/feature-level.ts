@@ -1,27 +1,38 @@
+/*
+ * Nodes of several releases share one log during an upgrade. The feature level in the state says what all members
+ * understand. It is the same on every node at the same entry, and never decreases. Each constant below names the first
+ * level with a feature, so several have the same number.
+ *
+ * Old logs are replayed, and must give the same rows for ever. So an old command gets a new effect only from a new
+ * level on, or in a new format. state-machine.first-level.test.ts checks this for level 1.
+ */
+
 /** The level of an empty state, and of release 0.1.0. All releases give its commands the same meaning. */
 export const FIRST_FEATURE_LEVEL = 1;
 
 /**
- * Adds undo, settings such as credentials, and `WriteCommand.undoBytes`. The first entries of every new cluster raise it to this
- * level, as only releases that know it can found a cluster together.
+ * Adds undo, settings such as credentials, and `WriteCommand.undoBytes`. The first entries of every new cluster raise
+ * it to this level, as only releases that know it can found a cluster together.
  */
 export const UNDO_LEVEL = 2;
 
 /**
- * Each credential has its own idempotency keys. All nodes must derive the
- * same key for a request, or a retry through another node would be applied twice.
+ * Each credential has its own idempotency keys. All nodes switch at once: they must derive the same key for a request,
+ * or a retry through another node would be applied twice.
  */
 export const OWN_KEYS_LEVEL = 3;
 
-/** A backup from this level on is restored with its session modes. Older ones are restored as their release promised. */
+/**
+ * A backup from this level on is restored with its session modes. Older ones are restored as their release promised.
+ */
 export const KEPT_SESSIONS_LEVEL = 3;
 
-/** Adds hosts, networks, ranges, layers, and preconditions on rules. */
+/** Adds hosts, networks, ranges, layers, reports, identities, erasing, and preconditions on rules. */
 export const HOSTS_LEVEL = 3;
 
 /**
- * A host remembers what its released addresses could see, and a new address gets no more. An undo gives back an address that
- * its version took over, and also minds hosts without an address.
+ * A host remembers the grants of its released addresses, and a new address sees no more than those did. An undo gives
+ * back an address that its version took over. It also checks what a host without an address would see at its next one.
  */
 export const LEASES_LEVEL = 4;
 
@@ -34,19 +45,22 @@ export const CORRECTED_TIME_LEVEL = 4;
 /** A host's `meta-data` may have forms of YAML that only cloud-init's parser allows. */
 export const LOOSE_YAML_LEVEL = 4;
 
-/** A command may have a tag. */
+/** A command may have a tag: see tag.ts. */
 export const TAGS_LEVEL = 4;
 
 /** A membership may have invited learners. */
 export const INVITATIONS_LEVEL = 4;
 
-/** A node that knows this level answers surveys of its request log. */
+/** A node that knows this level answers peer queries about its request log. */
 export const SURVEYS_LEVEL = 4;
 
 /** The state records the last backup. */
 export const BACKUPS_LEVEL = 5;
 
-/** The highest level that this release knows. See DESIGN.md on how to raise it. Tests replace this module. */
+/**
+ * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
+ * command also needs a row in command-table.ts. Tests replace this value.
+ */
 export const MAX_FEATURE_LEVEL = 5;
 
 /** The highest level that a command can encode. */

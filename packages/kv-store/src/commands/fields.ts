@@ -1,4 +1,5 @@
-// The parts of which the bytes of commands are made.
+// Reads and writes the fields that several commands share. Each `read…` function checks a decoded MessagePack value,
+// and throws a CommandFormatError if it is invalid.
 
 import type { Plain } from './message-pack.ts';
 import { isCanonicalPath, ROOT } from './path.ts';

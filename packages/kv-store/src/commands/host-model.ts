@@ -1,5 +1,6 @@
-// What a host is called, what it sees at first, and what a new address gets. The state machine, the manage API, metadctl and
-// the console all take these rules from here, so this module must also run in a browser.
+// The rules for host names, for the first grant of a host, and for the grant of a new address. A grant is a mapping
+// with its rules. The state machine, the manage API, metadctl and the console all use this module, so it must also run
+// in a browser.
 
 import { canonicalPath, parentOf, segmentsOf } from './path.ts';
 import {
@@ -15,7 +16,7 @@ import type { AccessRule, Leaf } from './state-content.ts';
 
 export { dataPathOf, type Grant, hasLayers, MAX_HOST_ADDRESSES, networkNameOf, targetsOf };
 
-/** A name must not be an IP address either. */
+/** The form of a host's name. A name must also not be an IP address, which this pattern does not check. */
 export const HOST_NAME = /^(?=.*\w)[\w.-]{1,253}$/;
 
 export const BOOT_FILES = [
@@ -28,7 +29,7 @@ export const BOOT_FILES = [
 
 export const NO_GRANT: Grant = { mapping: [], rules: null };
 
-/** The host that a target of the key `node` names; null if it names none. */
+/** Returns NAME for the mapping target `/nodes/NAME`; null for any other target. */
 export function hostNamedBy(target: string): string | null {
   return /^\/nodes\/(?!\.\.?$)([^/]+)$/.exec(target)?.[1] ?? null;
 }
@@ -38,12 +39,17 @@ export function hostClaimedBy({ mapping }: Pick<Grant, 'mapping'>): string | nul
   return hostNamedBy(mapping.find(([key]) => key === '/node')?.[1] ?? '');
 }
 
-/** A new host of the API and of `metadctl apply`. It has no rules, so each later key of its mapping shows. */
+/**
+ * The first grant of a host from the API or `metadctl apply`. It has no rules, so each key that is added later is
+ * readable.
+ */
 export function unruledGrant(name: string): Grant {
   return { mapping: [['/node', dataPathOf(name)]], rules: null };
 }
 
-/** A new host of `metadctl host add` and of the console. A later key shows only with a rule, which these tools add. */
+/**
+ * The first grant of a host from `metadctl host add` or the console. A later key needs a rule, which these tools add.
+ */
 export function ruledGrant(name: string): Grant {
   return { ...unruledGrant(name), rules: [{ path: dataPathOf(name), mode: 1 }] };
 }
@@ -51,14 +57,14 @@ export function ruledGrant(name: string): Grant {
 /** All grants of a host. There is at least one. */
 export interface HostGrants {
   readonly addresses: readonly (readonly [address: string, grant: Grant])[];
-  /** See HostRecord for these two. */
+  /** `parked` and `next` are those of HostRecord. */
   readonly parked: Grant | null;
   readonly next: readonly NetworkGrant[];
 }
 
 /**
- * The grant of a new address. It shows no more than any present or released address in its network. In a network without
- * those, it shows no more than any address.
+ * Returns the grant for a new address of a host. It shows no more than any present or released address of the host in
+ * that network. If the host has none there, it shows no more than any of the host's grants.
  */
 export function nextGrant({ addresses, parked, next }: HostGrants, network: string): Grant {
   const all = [...addresses.map(([address, grant]) => [networkNameOf(address), grant] as const), ...next];
@@ -68,8 +74,9 @@ export function nextGrant({ addresses, parked, next }: HostGrants, network: stri
 }
 
 /**
- * A grant that shows nothing that one of these hides: it has their common keys, their common allowing rules, and all
- * forbidding ones. The strength of a rule depends only on its path. So an allowing rule that wins here wins in each of them.
+ * Returns a grant that hides everything that any of the grants hides. It has their common keys, their common allowing
+ * rules, and all forbidding rules. The precedence of a rule depends only on its path. So an allowing rule that wins in
+ * the result also wins in each of the grants.
  */
 export function narrowest(grants: readonly Grant[]): Grant {
   const [first = NO_GRANT, ...others] = grants;
@@ -86,7 +93,7 @@ export function narrowest(grants: readonly Grant[]): Grant {
   return { mapping, rules };
 }
 
-/** Ignores the order of keys and rules, which has no effect. */
+/** Compares two grants. Ignores the order of keys and rules, which has no effect. */
 export function isSameGrant(one: Grant, other: Grant): boolean {
   return (
     (one.rules === null) === (other.rules === null) &&
@@ -104,14 +111,17 @@ export function mappedPaths(mapping: readonly Leaf[]): string[] {
   return [...shownKeys({ mapping }).values()].flatMap(targetsOf).map(canonicalPath);
 }
 
-/** A key is hidden while there are keys below it. */
+/** The keys of a mapping that are not hidden, with their values. A key is hidden while there are keys below it. */
 function shownKeys({ mapping }: Pick<Grant, 'mapping'>): Map<string, string> {
   const keys = new Map(mapping);
   for (const [key] of mapping) for (let up = parentOf(key); up !== null; up = parentOf(up)) keys.delete(up);
   return keys;
 }
 
-/** Of two rules for a path, the last one counts. A target with a name `*` has no rule that allows it alone. */
+/**
+ * The access mode by path. Of two rules for a path, the last one counts. A grant without rules allows the targets of
+ * its mapping. A target with a segment `*` is left out, because as a rule it would be a wildcard and allow more.
+ */
 function modesOf({ mapping, rules }: Grant): Map<string, AccessRule['mode']> {
   if (rules !== null) return new Map(rules.map(({ path, mode }) => [path, mode]));
   const targets = mappedPaths(mapping).filter((path) => !segmentsOf(path).includes('*'));

@@ -4,7 +4,9 @@ import { CommandFormatError, readList, readText } from './fields.ts';
 import { type Issuer, type IssuerCommand, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer.ts';
 import type { Plain } from './message-pack.ts';
 
-/** Numbers are decimal digits, as MessagePack has several forms for integers above 127. */
+/**
+ * Encodes a command on the issuer. Numbers are decimal digits, as MessagePack has several forms for integers above 127.
+ */
 export function issuerFields(command: IssuerCommand): Plain[] {
   const { code } = COMMANDS[command.type];
   switch (command.type) {
@@ -26,7 +28,7 @@ export function issuerFields(command: IssuerCommand): Plain[] {
   }
 }
 
-/** Returns null for the code of another command. Throws a CommandFormatError. */
+/** Decodes a command on the issuer. Returns null for the code of another command. Throws a CommandFormatError. */
 export function readIssuerFields(code: unknown, next: () => unknown): IssuerCommand | null {
   switch (code) {
     case COMMANDS.setIssuer.code:

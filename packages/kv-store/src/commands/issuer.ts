@@ -1,17 +1,18 @@
 import type { Setting } from './state-content.ts';
 
-// The issuer of identity tokens, and the public keys of the voters. Both are settings, so no undo brings a key back.
+// The issuer of identity tokens (JWTs), and the public keys with which the voters sign them. Both are stored as
+// settings. So each change makes a version, but no undo brings a key back. key-set.ts applies the commands.
 
 export const SIGNING_ALGORITHMS = ['RS256', 'ES256'] as const;
 export type SigningAlgorithm = (typeof SIGNING_ALGORITHMS)[number];
 
-/** Its value is an `Issuer` as JSON. Without it, identity is off. */
+/** The setting that has the `Issuer` as JSON. Without it, the cluster issues no identity tokens. */
 export const ISSUER_SETTING = 'identity/issuer';
 /** The setting of a `SigningKey` is this prefix and the key's id. */
 export const SIGNING_KEY_SETTING = 'identity/key/';
 
 // These limits are part of the format.
-/** The keys of one node in the key set, including those that no longer sign. */
+/** Maximum number of keys of one node in the key set, including those that no longer sign. */
 export const MAX_NODE_KEYS = 64;
 /** A key stays this long after its last token has expired, for verifiers whose clocks are behind. */
 export const KEY_GRACE_MS = 60_000;
@@ -20,7 +21,7 @@ export interface Issuer {
   readonly url: string;
   /** The first one is the default. */
   readonly algorithms: readonly SigningAlgorithm[];
-  /** Of a token. */
+  /** How long a token is valid. */
   readonly lifetimeSeconds: number;
   /** How long a key signs. */
   readonly rotationSeconds: number;
@@ -37,7 +38,7 @@ export interface SigningKey {
   readonly signsUntil: number;
   /** The longest lifetime of a token that it may have signed. */
   readonly lifetimeSeconds: number;
-  /** Its dates before `redateKeys` moved them back. */
+  /** The key's dates before `redateKeys` moved them back. */
   readonly former?: Pick<SigningKey, 'published' | 'signsUntil'>;
 }
 
@@ -45,8 +46,9 @@ export type IssuerCommand =
   /** Null turns identity off, and withdraws all keys. */
   | { readonly type: 'setIssuer'; readonly issuer: Issuer | null }
   /**
-   * The new key signs after the key `follows`, or at once if that is empty. The node's other keys of this algorithm stop
-   * signing, unless they end before that. No effect unless the node is a voter and the issuer has the algorithm.
+   * Publishes a key. It signs after the key with the id `follows`, or at once if `follows` is empty. The node's other
+   * keys of this algorithm stop signing now, unless they end before the new key starts. No effect unless the node is a
+   * voter and the issuer has the algorithm.
    */
   | ({ readonly type: 'addKey'; readonly follows: string } & Pick<
       SigningKey,
@@ -59,12 +61,15 @@ export type IssuerCommand =
   /** Removes a key from the key set. An empty id stands for all keys. */
   | { readonly type: 'withdrawKey'; readonly id: string };
 
-/** When a key leaves the key set. */
+/**
+ * The time at which a key leaves the key set. It follows from the key's record alone, so it holds even if its node is
+ * dead.
+ */
 export function keyExpiry({ signsUntil, lifetimeSeconds }: SigningKey): number {
   return signsUntil + lifetimeSeconds * 1000 + KEY_GRACE_MS;
 }
 
-/** A restored cluster keeps its issuer. Its voters make new keys. */
+/** The identity settings that a restore keeps: the issuer, but no key. The voters of the new cluster make new keys. */
 export function restoredIssuerSettings(before: readonly Setting[]): Setting[] {
   return before.filter(([name]) => name === ISSUER_SETTING);
 }

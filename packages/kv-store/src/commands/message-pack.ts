@@ -1,10 +1,11 @@
-// The main entry would also load a native decoder in each thread.
+// The main entry of msgpackr would also load a native decoder in each thread.
 import { Packr, RESERVE_START_SPACE, RESET_BUFFER_MODE } from 'msgpackr/pack';
 import { WireError, WireReader } from './wire-reader.ts';
 
 /** The part of MessagePack that commands use: nested lists of strings and of integers from 0 to 127. */
 export type Plain = string | number | readonly Plain[];
 
+// command-codec.bytes.test.ts fails if a new msgpackr writes other bytes than the released one.
 // With records, the integers from 64 to 127 would take two bytes.
 const packr = new Packr({ useRecords: false });
 

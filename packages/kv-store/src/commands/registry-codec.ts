@@ -23,7 +23,7 @@ import {
   type SessionMode,
 } from './registry.ts';
 
-/** Stands for null. A part that may be undefined is a list of no or one item. */
+/** Encodes null. A field that may be undefined is wrapped in a list, which is then empty. */
 const NONE = 0;
 
 export function registryFields(command: RegistryCommand): Plain[] {
@@ -105,7 +105,7 @@ function ruleFields(rules: Grant['rules']): Plain {
   return rules === null ? NONE : flatPairs(rules, ({ path, mode }) => [path, mode]);
 }
 
-/** Returns null for the code of another command. Throws a CommandFormatError. */
+/** Decodes a RegistryCommand. Returns null for the code of another command. Throws a CommandFormatError. */
 export function readRegistryCommand(fields: readonly unknown[]): RegistryCommand | null {
   let count = 1;
   const command = readFields(fields[0], () => fields[count++]);
@@ -193,7 +193,7 @@ function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined 
   return items.length === 0 ? undefined : read(items[0]);
 }
 
-/** Names become segments of paths. */
+/** Reads a name. Names become segments of paths, so `.`, `..`, slashes and the empty name are refused. */
 function readName(value: unknown): string {
   const name = readText(value);
   if (/^\.{0,2}$|\//.test(name)) throw new CommandFormatError(`not a name: ${JSON.stringify(name)}`);
@@ -221,7 +221,7 @@ function readSession(value: unknown): SessionMode | null {
   return mode;
 }
 
-/** One flat list: the number of audiences, the audiences, and the names and values of the claims. */
+/** One flat list: the number of audiences, the audiences, and the names and values of the JWT claims. */
 function readHostIdentity(value: unknown): HostIdentity | null {
   if (value === NONE) return null;
   const [first, ...texts] = readList(value).map(readText);

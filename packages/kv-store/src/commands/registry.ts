@@ -2,9 +2,18 @@ import type { IssuerCommand } from './issuer.ts';
 import type { AccessRule, Leaf, Setting } from './state-content.ts';
 import type { Version } from './version.ts';
 
+/*
+ * The records of the table `registry` (hosts, ranges and networks), and the commands that change them.
+ *
+ * Mappings and rules belong to clients: `10.0.0.5`, or `10.0.0.5@red` outside the default network. A host is a record
+ * that owns clients. While it has an address, it has no mapping or rules besides theirs. So `/v1/hosts` and the Metad
+ * API can't disagree, and a read needs no join.
+ */
+
 /**
- * The records that have a history. Their names are: the host's for `host` and `session`, `HOST/FILE` for `file`,
- * `10.0.8.0/24` or `10.0.8.0/24@red` for `range`, and the network's.
+ * The kinds of records that have history and undo. They survive a restore. The name of a record is the host's name for
+ * `host` and `session`, `HOST/FILE` for `file`, `10.0.8.0/24` or `10.0.8.0/24@red` for `range`, and the network's name
+ * for `network`.
  */
 export const RECORD_KINDS = ['host', 'file', 'session', 'range', 'network'] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
@@ -23,51 +32,54 @@ export const DEFAULT_NETWORK = 'default';
 
 // These limits are part of the format.
 export const MAX_HOST_ADDRESSES = 256;
-/** The mapping keys and rules that one write may give to the addresses of its hosts. */
+/** Maximum number of mapping keys and rules that one write may give to the addresses of its hosts. */
 export const MAX_HOST_ROWS = 200_000;
-/** The length of their texts. */
+/** Maximum total length of those keys, their values and the paths of those rules. */
 export const MAX_HOST_CHARACTERS = 64 * 1024 * 1024;
 
-/** What a client may see. */
+/** A mapping with its rules. Together they decide what a client may read. */
 export interface Grant {
   /** The paths are relative to `/self`. See `targetsOf` for the values. */
   readonly mapping: readonly Leaf[];
-  /** Null: it may read the targets of the mapping. */
+  /** Null: the client may read the targets of the mapping. */
   readonly rules: readonly AccessRule[] | null;
 }
 
 export type NetworkGrant = readonly [network: string, grant: Grant];
 
-/** What the identity tokens of a host may say. */
+/** The audiences and the JWT claims that the identity tokens of a host may have. */
 export interface HostIdentity {
   readonly audiences: readonly string[];
   readonly claims: readonly (readonly [name: string, value: string])[];
 }
 
 export interface HostRecord {
-  /** Of this life. No other host ever gets it. */
+  /** The id of this life: the host from its creation to its removal. No other host ever gets it. */
   readonly id: string;
   /** The version that began this life, or the undo that brought it back. */
   readonly born: Version;
   /** False: the host exists only because mappings have the key `node` with the target `/nodes/NAME`. */
   readonly isRegistered: boolean;
   readonly instanceId: string;
-  /** Whether an instance id in a mapped `cloud-init` branch replaces this one. Ends when the host is given one, or files. */
+  /**
+   * Whether the instance id in the host's seed replaces `instanceId`. The seed is the branch of the data that the
+   * mapping key `cloud-init` leads to. Becomes false when the host is given an instance id, boot files or an identity.
+   */
   readonly followsSeed: boolean;
   /** The OpenStack project; empty for none. */
   readonly tenant: string;
   /** Canonical clients: `10.0.0.5` or `10.0.0.5@red`. */
   readonly addresses: readonly string[];
-  /** Those of the addresses, and those in which the host expects one. */
+  /** The networks of the addresses, and the networks in which the host expects an address. */
   readonly networks: readonly string[];
-  /** For the next address, while the host has none. */
+  /** The grant for the next address, while the host has no address. Otherwise null. */
   readonly parked: Grant | null;
   /**
-   * What the released addresses of a network could see, until the host gets another one there. Sorted, and only for its
-   * `networks`. Absent if empty, and below `LEASES_LEVEL`.
+   * The grant of the released addresses of each network, until the host gets another address there. So a release loses
+   * no restriction. Sorted, and only for the host's `networks`. Absent if empty, and below `LEASES_LEVEL`.
    */
   readonly next?: readonly NetworkGrant[] | undefined;
-  /** With this, only a write that `isByAdmin` may change the host. */
+  /** If the host has an identity, only a write that `isByAdmin` may change the host. */
   readonly identity?: HostIdentity | undefined;
 }
 
@@ -76,9 +88,15 @@ export interface Binding {
   readonly host: string;
   /** The version that gave the address to this host. */
   readonly since: Version;
-  /** New each time that the address is bound. Waits and streams end with it. */
+  /**
+   * The id of the address lease, which lasts while one host has the address. Each binding gets a new id, and the waits
+   * and streams of the old lease end. The name `tenure` is stored.
+   */
   readonly tenure: string;
-  /** Whether session tokens cover the tenure. False if a mapping bound the address: its tokens are those of release 0.2.0. */
+  /**
+   * Whether session tokens are valid only for this lease. False if a mapping bound the address: its tokens work as in
+   * 0.2.0.
+   */
   readonly bindsTokens: boolean;
 }
 
@@ -102,10 +120,14 @@ export interface PutHost {
   readonly identity?: HostIdentity | null | undefined;
 }
 
-/** `boot` is cloud-init's `phone_home`; `password` is the encrypted one of Windows. */
+/**
+ * The parts of a guest's report. `boot` is cloud-init's `phone_home`; `password` is the encrypted password of a Windows
+ * guest.
+ */
 export const REPORT_PARTS = ['boot', 'password'] as const;
 export type ReportPart = (typeof REPORT_PARTS)[number];
 
+/** One part of a report. */
 export interface Reported {
   /** In milliseconds since 1970. */
   readonly time: number;
@@ -115,15 +137,19 @@ export interface Reported {
   readonly value: string;
 }
 
-/** What a guest has reported. It counts only while its host has these two ids. */
+/** Everything that a host's guest has reported. It is valid only while the host has this id and this instance id. */
 export type Report = Pick<HostRecord, 'id' | 'instanceId'> & { readonly [part in ReportPart]?: Reported };
 
-/** These make no version. */
+/** The commands on reports. They make no version. */
 export type ReportCommand =
-  /** No effect if the part exists, if the address has another tenure, or if its host has another instance id. */
+  /**
+   * No effect if the part was already reported, if the address has another lease, or if its host has another instance
+   * id.
+   */
   | {
       readonly type: 'addReport';
       readonly address: string;
+      /** The id of the address lease under which the guest sent the report. */
       readonly tenure: string;
       readonly instanceId: string;
       readonly part: ReportPart;
@@ -137,16 +163,16 @@ export interface EraseCommand {
   readonly path: string;
 }
 
-/** The version of the last erase. */
+/** The setting with the version of the last erase. */
 export const ERASED_SETTING = 'erase/version';
 
-/** Replaces `BACKUP_SETTING`, and makes no version. The state does not interpret the value. */
+/** Records the last backup: replaces `BACKUP_SETTING`, and makes no version. The state does not interpret the value. */
 export interface RecordBackupCommand {
   readonly type: 'recordBackup';
   readonly value: string;
 }
 
-/** JSON: the `time` of the last `recordBackup`, and its `value`. */
+/** The setting that has, as JSON, the `time` of the last `recordBackup`, and its `value`. */
 export const BACKUP_SETTING = 'backup/last';
 
 export type RegistryCommand =
@@ -172,7 +198,10 @@ export type RegistryCommand =
   | { readonly type: 'setRange'; readonly name: string; readonly grant: Grant | null }
   /** The state does not interpret the value. An empty one removes the record. */
   | { readonly type: 'setNetwork'; readonly name: string; readonly value: string }
-  /** Sets all settings, unless one of them exists. They may be random: a retry may have other ones, or none. */
+  /**
+   * Sets all these settings, unless one of them exists. The values may be random, so a retry may have others, or omit
+   * this.
+   */
   | { readonly type: 'initSettings'; readonly settings: readonly Setting[] };
 
 export function isRecordKind(kind: string): kind is RecordKind {
@@ -184,7 +213,7 @@ export function dataPathOf(host: string): string {
   return `/nodes/${host}`;
 }
 
-/** The first name of a path of the mapping tree; empty for the root. */
+/** The client that a path of the mapping tree belongs to, which is its first segment; empty for the root. */
 export function clientAt(path: string): string {
   const end = path.indexOf('/', 1);
   return path.slice(1, end < 0 ? undefined : end);
@@ -217,7 +246,10 @@ export function networkNameOf(client: string): string {
   return at < 0 ? DEFAULT_NETWORK : client.slice(at + 1);
 }
 
-/** The path by which `delete` and `replace` name all mappings of a network. */
+/**
+ * The path by which `delete` and `replace` name all mappings of a network: the root for the default network, else
+ * `/@NAME`.
+ */
 export function networkPath(network: string): string {
   return network === DEFAULT_NETWORK ? '/' : `/@${network}`;
 }
@@ -233,7 +265,7 @@ export function hasLayers(value: string): boolean {
   return value.startsWith('["/');
 }
 
-/** The paths in a value of the mapping tree, as they were written. Later ones win. */
+/** The paths in a value of the mapping tree, as they were written. Where layers overlap, the later one wins. */
 export function targetsOf(value: string): readonly string[] {
   return hasLayers(value) ? JSON.parse(value) : [value];
 }

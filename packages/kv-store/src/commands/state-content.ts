@@ -1,4 +1,5 @@
-// The plain content of the state: the leaves of its two trees, access rules, and settings. All families of commands carry these.
+// The plain content of the state: the leaves of its two trees, access rules, and settings. All families of commands
+// carry these.
 
 /** A replicated tree of string values: the metadata itself, or the mappings (`/ADDRESS/NAME… → path`). */
 export type TreeName = 'data' | 'mapping';
@@ -6,7 +7,7 @@ export type TreeName = 'data' | 'mapping';
 /** An absolute canonical path and its value. */
 export type Leaf = readonly [path: string, value: string];
 
-/** The state does not interpret the names and the values of settings. */
+/** A setting that all nodes share, such as a credential. `setSettings` does not interpret the name or the value. */
 export type Setting = readonly [name: string, value: string];
 
 /** 0 forbids, 1 allows reading. */

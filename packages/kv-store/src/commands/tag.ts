@@ -1,6 +1,6 @@
 /*
- * A node that forwards a write recognizes its log entry by a tag. The tag stands before the bytes of the command, and has no
- * effect on the state. It needs `TAGS_LEVEL`.
+ * A node that forwards a write recognizes its log entry by a tag. The tag stands before the bytes of the command, and
+ * has no effect on the state. It needs `TAGS_LEVEL`.
  */
 
 export interface Tag {
@@ -33,7 +33,7 @@ export function tagOf(bytes: Uint8Array): Tag | null {
   return { origin: view.getFloat64(ORIGIN_OFFSET), serial: view.getFloat64(SERIAL_OFFSET) };
 }
 
-/** Expects a command with a tag. */
+/** Returns the command after the tag. Expects bytes with a tag. */
 export function untagged(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(COMMAND_OFFSET);
 }

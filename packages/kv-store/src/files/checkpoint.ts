@@ -2,58 +2,60 @@ import type Database from 'better-sqlite3';
 import { setPragmas } from './pragmas.ts';
 
 /**
- * The row that `wal_checkpoint` returns: whether another connection blocked it, all pages of the log, and moved pages.
+ * The row that `wal_checkpoint` returns: whether another connection blocked it, the pages in the WAL, and how many of
+ * them are already copied.
  */
-export type WalRow = readonly [busy: number, pages: number, moved: number];
+export type WalRow = readonly [busy: number, pages: number, copied: number];
 
 /**
- * Moves a database's write-ahead log into its main file, and syncs both. SQLite's own automatic checkpoints ignore disk
- * errors; these throw them.
+ * Runs the checkpoints of a database. A checkpoint copies the pages of the write-ahead log (WAL) into the main file,
+ * and syncs both. SQLite's automatic checkpoints ignore disk errors; these throw them.
  */
 export class Checkpoints {
-  readonly #look: Database.Statement<[], WalRow>;
-  readonly #move: Database.Statement<[], WalRow>;
+  readonly #status: Database.Statement<[], WalRow>;
+  readonly #passive: Database.Statement<[], WalRow>;
   readonly #truncate: Database.Statement<[], WalRow>;
-  /** Length of the log at the last attempt. Readers may have kept some of these pages from being moved. */
+  /** Length of the WAL at the last checkpoint. Readers may have kept some of these pages from being copied. */
   #attemptedPages = 0;
 
   constructor(db: Database.Database) {
-    // On macOS, fsync leaves data in the drive's cache, and the log is overwritten after a checkpoint. Other systems ignore this.
+    // On macOS, fsync leaves data in the drive's cache, and the WAL is overwritten after a checkpoint. Other systems
+    // ignore this.
     setPragmas(db, 'checkpoint_fullfsync = ON');
-    this.#look = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw();
-    // PASSIVE does not wait: pages that readers still need stay in the log.
-    this.#move = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(PASSIVE)').raw();
+    this.#status = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw();
+    // PASSIVE does not wait: pages that readers still need stay in the WAL.
+    this.#passive = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(PASSIVE)').raw();
     this.#truncate = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(TRUNCATE)').raw();
   }
 
-  /** The number of pages that can be moved, without those that readers blocked at the last attempt. */
+  /** The number of pages that wait for a checkpoint, without those that readers blocked at the last one. */
   get waitingPages(): number {
-    const [, pages, moved] = this.#look.get() ?? [0, 0, 0];
-    // After all pages were moved, the next write starts the log again from its beginning.
+    const [, pages, copied] = this.#status.get() ?? [0, 0, 0];
+    // After all pages were copied, the next write restarts the WAL from its beginning.
     if (pages < this.#attemptedPages) this.#attemptedPages = 0;
-    return pages - Math.max(moved, this.#attemptedPages);
+    return pages - Math.max(copied, this.#attemptedPages);
   }
 
-  /** The length of the log, with pages that were moved. It starts again only when a write finds all pages moved. */
+  /** The length of the WAL, including copied pages. The WAL restarts only when a write finds all pages copied. */
   get pages(): number {
-    return this.#look.get()?.[1] ?? 0;
+    return this.#status.get()?.[1] ?? 0;
   }
 
-  /** Moves the log if at least `pages` are waiting. */
+  /** Runs a checkpoint if at least `pages` are waiting. */
   runBeyond(pages: number): void {
     if (this.waitingPages >= pages) this.run();
   }
 
-  /** Moves the log. Returns false if a reader or the writer kept some pages from being moved. */
+  /** Runs a checkpoint. Returns false if a reader or the writer kept some pages from being copied. */
   run(): boolean {
-    const [, pages, moved] = this.#move.get() ?? [0, 0, 0];
+    const [, pages, copied] = this.#passive.get() ?? [0, 0, 0];
     this.#attemptedPages = pages;
-    return moved === pages;
+    return copied === pages;
   }
 
   /**
-   * Moves the log and truncates its file. Waits for readers up to the busy timeout of its connection, and the writer
-   * waits meanwhile. Returns false if a reader was in the way.
+   * Runs a checkpoint and truncates the WAL file. Waits for readers up to the busy timeout of its connection, and the
+   * writer waits meanwhile. Returns false if a reader was in the way.
    */
   truncate(): boolean {
     const [busy = 1] = this.#truncate.get() ?? [];
@@ -65,7 +67,7 @@ export class Checkpoints {
     this.#attemptedPages = this.pages;
   }
 
-  /** Repeats `run` while the writer adds pages. Returns whether all pages were moved in the end. */
+  /** Repeats `run` while the writer adds pages. Returns whether all pages were copied in the end. */
   runToEnd(maxRounds: number): boolean {
     for (let round = 1; round <= maxRounds; round++) if (this.run()) return true;
     return false;

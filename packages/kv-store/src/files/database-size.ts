@@ -5,7 +5,7 @@ import type Database from 'better-sqlite3';
 export interface FileRoom {
   /** Free pages inside the file. SQLite reuses them before it makes the file longer. */
   readonly reusableBytes: number;
-  /** How much longer the file becomes when its write-ahead log is moved into it. */
+  /** How much longer the file becomes at the next checkpoint of its write-ahead log. */
   readonly owedBytes: number;
 }
 

@@ -6,7 +6,7 @@ import { namingFile, REBUILD_ADVICE, StoreError } from './store-error.ts';
 
 /** A kind of database file. */
 export interface FileFormat {
-  /** For error messages, with its article. */
+  /** The name of this kind of file in error messages, with its article. */
   readonly title: string;
   /** SQLite's `application_id`: identifies the kind of file. */
   readonly applicationId: number;
@@ -19,8 +19,8 @@ export interface FileFormat {
   /** SQL that turns each older format into the next one, by the number of the older one. */
   readonly upgrades: { readonly [version: number]: string };
   /**
-   * Later additions that older releases ignore, so they can still use the file, and `version` stays the same: the SQL that
-   * makes each one, by the name of a table in it.
+   * Later additions that older releases ignore, so `version` stays the same. An operator can then go back, and nodes of
+   * both releases can send each other snapshots. Has the SQL of each addition, by the name of a table that it creates.
    */
   readonly additions: { readonly [table: string]: string };
 }
@@ -140,6 +140,6 @@ function expectOk(
   check: string,
   { file, advice }: { readonly file: string; readonly advice: string },
 ): void {
-  const verdict = db.pragma(check, { simple: true });
-  if (verdict !== 'ok') throw new StoreError('damaged', `${file} is damaged: ${verdict}; ${advice}`);
+  const finding = db.pragma(check, { simple: true });
+  if (finding !== 'ok') throw new StoreError('damaged', `${file} is damaged: ${finding}; ${advice}`);
 }

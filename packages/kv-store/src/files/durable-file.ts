@@ -100,7 +100,7 @@ export function createDirectory(directory: string, title = 'the data directory')
   }
 }
 
-/** Outermost first. */
+/** The directory and its parents, as far as they don't exist. The outermost comes first. */
 function missingLevels(directory: string): string[] {
   const missing: string[] = [];
   // Node's `recursive` option loops for ever in /proc, which answers ENOENT although the parent exists.

@@ -49,7 +49,7 @@ function withFile(file: string, error: unknown, advice: string): unknown {
   }
   if (isSystemError(error)) {
     const message = withAdvice(`${file}: ${error.message}`, diskAdvice(error.code));
-    return new StoreError(isWithoutRoom(error.code) ? 'full' : 'io', message, { cause: error });
+    return new StoreError(isOutOfSpace(error.code) ? 'full' : 'io', message, { cause: error });
   }
   return error;
 }
@@ -87,11 +87,11 @@ export function decoding<T>(file: string, decode: () => T): T {
 function codeOf(sqliteCode: string): StoreErrorCode {
   if (sqliteCode.startsWith('SQLITE_BUSY') || sqliteCode.startsWith('SQLITE_LOCKED')) return 'locked';
   if (sqliteCode.startsWith('SQLITE_CORRUPT') || sqliteCode === 'SQLITE_NOTADB') return 'damaged';
-  return isWithoutRoom(sqliteCode) ? 'full' : 'io';
+  return isOutOfSpace(sqliteCode) ? 'full' : 'io';
 }
 
-/** `code` is SQLite's or the system's. SHMSIZE: SQLite could not extend the index of a write-ahead log. */
-function isWithoutRoom(code = ''): boolean {
+/** Takes an error code of SQLite or of the system. SHMSIZE: SQLite could not extend the index of a write-ahead log. */
+function isOutOfSpace(code = ''): boolean {
   return ['SQLITE_FULL', 'SQLITE_IOERR_SHMSIZE', 'ENOSPC', 'EDQUOT'].includes(code);
 }
 
@@ -107,9 +107,9 @@ function describe(file: string, error: InstanceType<typeof Database.SqliteError>
   }
 }
 
-/** `code` is SQLite's or the system's. */
+/** The advice for an error code of SQLite or of the system; null if there is none. */
 function diskAdvice(code = ''): string | null {
-  if (isWithoutRoom(code)) return MAKE_ROOM;
+  if (isOutOfSpace(code)) return FREE_SPACE;
   if (code.startsWith('SQLITE_CANTOPEN') || code.startsWith('SQLITE_READONLY')) return CHECK_ACCESS;
   return code === 'EIO' || code.startsWith('SQLITE_IOERR') ? CHECK_DISK : null;
 }
@@ -118,11 +118,11 @@ function withAdvice(what: string, advice: string | null): string {
   return advice === null ? what : `${what}; ${advice}`;
 }
 
-const MAKE_ROOM = 'make room on this disk';
+const FREE_SPACE = 'make room on this disk';
 const CHECK_ACCESS = 'check that this user may write to that directory';
 const CHECK_DISK = 'check this disk: the system log has the details';
 
-/** For a data directory that can't be trusted any more. */
+/** The advice for a data directory that can't be trusted any more. */
 export const REBUILD_ADVICE =
   'remove this node from the cluster, and once that is done add it again with a new data directory; ' +
   'if no other node has the data, restore a backup into a new cluster';

@@ -31,7 +31,9 @@ export function rewriteWal(file: string, db: Database.Database): void {
   });
 }
 
-/** The rest of the file is older than the last restart of the log, or reserved. */
+/**
+ * The length of the used part of a write-ahead log. The rest of the file is older than its last restart, or reserved.
+ */
 function usedWalBytes(db: Database.Database): number {
   const [row] = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(NOOP)').raw().all();
   const pages = row?.[1] ?? 0;
@@ -62,9 +64,9 @@ export function reserveFile(file: string, bytes: number): boolean {
     try {
       const { size } = fstatSync(handle);
       if (size >= bytes) return true;
-      const hasRoom = appendZeros(handle, size, bytes);
-      if (!hasRoom) ftruncateSync(handle, size);
-      return hasRoom;
+      const hasSpace = appendZeros(handle, size, bytes);
+      if (!hasSpace) ftruncateSync(handle, size);
+      return hasSpace;
     } finally {
       closeSync(handle);
     }
@@ -82,9 +84,9 @@ function appendZeros(handle: number, from: number, to: number): boolean {
   }
 }
 
-/** Enough for a write-ahead log of 32 × 4096 pages, which is longer than it ever gets. */
+/** The size of an index for a write-ahead log of 32 × 4096 pages, which is longer than it ever gets. */
 const INDEX_BYTES = 32 * 32 * 1024;
-/** SQLite has written the header, and readers change it at any time. */
+/** The header of the index is never overwritten: SQLite has already written it, and readers change it at any time. */
 const INDEX_HEADER_BYTES = 1024;
 
 /**

@@ -23,7 +23,7 @@ export class WalSync {
     return this.#running > 0;
   }
 
-  /** Blocks the thread. After an error nobody knows what is on the disk, even if a later sync succeeds. */
+  /** Syncs, and blocks the thread. After an error nobody knows what is on the disk, even if a later sync succeeds. */
   now(): void {
     const handle = this.#open();
     namingFile(this.#file, () => fdatasyncSync(handle));
@@ -44,7 +44,7 @@ export class WalSync {
     return namingFileAsync(this.#file, () => ended);
   }
 
-  /** Syncs that are running still end. */
+  /** Closes the file as soon as the running syncs have ended. */
   close(): void {
     this.#closed = true;
     this.#closeIfIdle();

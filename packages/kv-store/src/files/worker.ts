@@ -8,7 +8,7 @@ import { StoreError, type StoreErrorCode } from './store-error.ts';
  */
 export function startWorker(caller: string, name: string, options: WorkerOptions): Worker {
   const file = new URL(`${name}${extname(caller)}`, caller);
-  // Without the flags of the process: those of a test runner would load the test runner.
+  // The worker does not inherit the flags of the process, as a test runner's flags would load the test runner in it.
   return new Worker(file, { execArgv: [], ...options });
 }
 
@@ -17,7 +17,7 @@ export type JobResult<T> =
   | { readonly type: 'done'; readonly value: T }
   | { readonly type: 'failed'; readonly code: StoreErrorCode; readonly message: string };
 
-/** For the worker: runs a job. An error that is not a StoreError ends the thread. */
+/** Runs a job inside a worker, and returns the message to post. An error that is not a StoreError ends the thread. */
 export function runJob<T>(job: () => T): JobResult<T> {
   try {
     return { type: 'done', value: job() };
@@ -55,8 +55,8 @@ export async function runInWorker<T>(
 }
 
 /**
- * For a promise that is awaited later, perhaps only after it has rejected. Without this, Node would report an unhandled
- * rejection and end the process. The caller that awaits the promise still gets the error.
+ * Marks a promise that is awaited later, perhaps only after it has rejected. Without this, Node would report an
+ * unhandled rejection and end the process. The caller that awaits the promise still gets the error.
  */
 export function markHandled<T>(promise: Promise<T>): Promise<T> {
   void Promise.allSettled([promise]);

@@ -47,7 +47,7 @@ const EMPTY = new Uint8Array(0);
 /** The number of each payload type on disk and in the digest. */
 export const PAYLOAD_TYPE = { blank: 0, command: 1, membership: 2 } as const;
 
-/** Equal memberships give equal JSON texts. */
+/** Prepares a membership for JSON. Equal memberships give equal JSON texts. */
 export function encodeMembership(membership: Membership): PlainMembership {
   const nodes: Record<string, NodeRecord> = {};
   // Integer keys of an object are always in ascending order.

@@ -58,7 +58,9 @@ export class LogRows {
     return { term, leader, index };
   }
 
-  /** See LogReader. The whole range must be in the log. */
+  /**
+   * Reads the entries from `from` up to before `to`, within `maxBytes` but at least one. The whole range must exist.
+   */
   entries(range: { readonly from: LogIndex; readonly to: LogIndex; readonly maxBytes: number }): Entry[] {
     const { from, to, maxBytes } = range;
     const entries: Entry[] = [];

@@ -13,8 +13,9 @@ const STATE_FILE_TABLE = `
 `;
 
 /**
- * The last known state of other nodes' disks: a disk that returns with less than this was set back in time. And the cluster that
- * this node has agreed to found (JSON), so that it continues with the same proposal after a stop; NULL: none.
+ * Two additions. `peer_disk` has the last known state of other nodes' disks: a disk that returns with less was rolled
+ * back. `identity.proposal` has the cluster that this node has agreed to found (JSON; NULL: none), so that the node
+ * continues with the same proposal after a restart.
  */
 const PEER_DISK_TABLE = `
   ALTER TABLE identity ADD COLUMN proposal TEXT;
@@ -80,12 +81,13 @@ export const LOG_FORMAT: FileFormat = {
 };
 
 /**
- * The write that makes the write-ahead log longer than this also moves it. That takes some tens of milliseconds, less
- * than a heartbeat interval. Entries are moved in order, so a longer log makes this rarer, and not much longer.
+ * The append that makes the write-ahead log longer than this also runs a checkpoint. That takes some tens of
+ * milliseconds, less than a heartbeat interval. The pages of entries are consecutive, so a higher limit makes
+ * checkpoints rarer, but not much slower.
  */
 export const MAX_LOG_WAL_PAGES = 4_000;
 
-/** The maximum size of the write-ahead log: a page and its header each, and the write that crosses the limit. */
+/** The maximum size of the write-ahead log: each page with its header, plus the write that crosses the limit. */
 export const RESERVED_WAL_BYTES = MAX_LOG_WAL_PAGES * (4096 + 24) + 1024 * 1024;
 
 /**
@@ -104,7 +106,7 @@ export const LOG_CONNECTION: ConnectionOptions = {
     // WalSync syncs the write-ahead log, off the thread. SQLite syncs both files around checkpoints. Explicit, as
     // SQLite's default depends on its build.
     'synchronous = NORMAL',
-    // See Checkpoints.
+    // SQLite's automatic checkpoints ignore disk errors, so the class Checkpoints runs them.
     'wal_autocheckpoint = 0',
     'journal_size_limit = 33554432',
   ],

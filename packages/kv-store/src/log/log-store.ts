@@ -55,9 +55,9 @@ export interface LogSize {
 }
 
 /**
- * log.db. After `sync`, all batches that were appended before it began survive a power failure. A batch is written
- * completely or not at all, and never without the batches before it. The first error is final: every later call throws
- * it again.
+ * The Raft log of a node, with its term, vote and identity, in log.db. After `sync`, all batches that were appended
+ * before it began survive a power failure. A batch is written completely or not at all, and never without the batches
+ * before it. The first error is final, except a full disk: every later call throws it again.
  */
 export class LogStore implements LogReader {
   readonly #db: Database.Database;
@@ -242,7 +242,8 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * Names another file as the state, durably. It must have all compacted entries on disk. Returns false if the disk is full.
+   * Names another file as the state, durably. That file must have all compacted entries. Returns false if the disk is
+   * full.
    * @internal
    */
   switchState(generation: number): boolean {
@@ -264,8 +265,8 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * Rewrites the file without compacted entries and free pages, and then raises `clearedVersion`. Blocks the thread, so compact
-   * and purge first. No sync may be running. Returns false if the disk is full.
+   * Rewrites the file without compacted entries and free pages, and then raises `clearedVersion`. Blocks the thread, so
+   * compact and purge first. No sync may be running. Returns false if the disk is full.
    * @internal
    */
   rewrite(cleared: Version): boolean {
@@ -289,12 +290,13 @@ export class LogStore implements LogReader {
     });
   }
 
+  /** How far log.db can grow before it needs more disk space. */
   get room(): FileRoom {
     return this.#error.run(() => this.#size.room);
   }
 
   /**
-   * Moves the write-ahead log into the file if it has at least this many pages. Call it in a quiet moment, so that no
+   * Runs a checkpoint if at least this many pages wait in the write-ahead log. Call it in a quiet moment, so that no
    * write has to do it. Does nothing while a sync is running, as this thread would have to wait for it, or if the disk
    * is full.
    */
@@ -303,7 +305,7 @@ export class LogStore implements LogReader {
     unlessFull(() => this.#error.attempt(() => this.#checkpoints.runBeyond(pages)), undefined);
   }
 
-  /** Moves the write-ahead log, however short it is. Throws `full` if the file cannot grow. */
+  /** Runs a checkpoint of SQLite's write-ahead log, unless a sync is running. Throws `full` if the file cannot grow. */
   moveLog(): void {
     if (!this.#wal.isRunning) this.#error.attempt(() => this.#checkpoints.run());
   }
@@ -334,12 +336,12 @@ export class LogStore implements LogReader {
     return this.#error.run(() => this.#rows.memberships(after));
   }
 
-  /** Null until it was saved. */
+  /** The node that this data directory belongs to; null until an identity was saved. */
   identity(): NodeIdentity | null {
     return this.#error.run(() => this.#rows.identity());
   }
 
-  /** Writes and syncs it. */
+  /** Writes the identity and syncs it. */
   saveIdentity(identity: NodeIdentity): void {
     this.#commitSynced({ entries: [], hardState: null, sync: true }, { identity });
   }
@@ -374,7 +376,10 @@ export class LogStore implements LogReader {
     this.syncNow();
   }
 
-  /** A new commit index alone can wait: saving it each time would write one more page with each batch. */
+  /**
+   * Whether the hard state must be written now. A new commit index alone can wait: it would cost one more page for each
+   * batch.
+   */
   #mustSave({ term, votedFor, committed }: HardState): boolean {
     const saved = this.#savedHardState;
     return (

@@ -83,7 +83,10 @@ export function writeBatch(
   if (identity !== undefined) statements.saveIdentity.run(...encodeIdentity(identity));
 }
 
-/** Entries that the snapshot includes are left to `purgeFirst`, as removing all of them could take long. */
+/**
+ * Restarts the log after a snapshot. The entries that it includes are left to `purgeFirst`, as removing all could take
+ * long.
+ */
 function writeSwitch(statements: LogStatements, { last, stateGeneration }: SnapshotSwitch): void {
   statements.truncate.run(last.index + 1);
   statements.saveCompacted.run(last.term, last.leader, last.index);
@@ -127,7 +130,10 @@ export function readClearedVersion(db: Database.Database): Version {
   return version(db.prepare<[], number>('SELECT version FROM cleared').pluck().get() ?? 0);
 }
 
-/** Leaves no byte of a removed row in log.db or its write-ahead log, and then notes that. Must run outside a transaction. */
+/**
+ * Leaves no byte of a removed row in log.db or its write-ahead log, and then stores `cleared`. Must run outside a
+ * transaction.
+ */
 export function vacuumLog(db: Database.Database, checkpoints: Checkpoints, cleared: Version): void {
   // A full disk may have stopped the purge.
   db.exec('DELETE FROM entry WHERE idx <= (SELECT compacted_index FROM hard_state)');

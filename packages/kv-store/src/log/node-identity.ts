@@ -46,7 +46,7 @@ export function decodeIdentity([node, instance, cluster, proposal]: IdentityRow)
   return proposal === null ? identity : { ...identity, proposal: decodeProposal(proposal) };
 }
 
-/** JSON, on disk and between the nodes that found a cluster. */
+/** Encodes a proposal as JSON, for the disk and for the nodes that found a cluster. */
 export function encodeProposal({ cluster, membership }: FoundingProposal): string {
   return JSON.stringify({ cluster, membership: encodeMembership(membership) });
 }

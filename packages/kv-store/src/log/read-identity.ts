@@ -7,13 +7,14 @@ import { LOG_FORMAT } from './log-schema.ts';
 import { decodeIdentity, type NodeIdentity } from './node-identity.ts';
 
 /**
- * Reads which node a data directory belongs to, without any change there, even while the node runs. Returns null if no node
- * has saved its identity there. Throws a StoreError.
+ * Reads which node a data directory belongs to, without any change there, even while the node runs. Returns null if no
+ * node has saved its identity there. Throws a StoreError.
  */
 export function readIdentity(dataDir: string): NodeIdentity | null {
   const file = join(dataDir, 'log.db');
   if (!existsSync(file)) return null;
-  // SQLite creates files beside a database even if it only reads. A node that starts meanwhile could lose them.
+  // Reads a copy, because SQLite creates side files even if it only reads. A node that starts meanwhile could lose
+  // those files.
   const folder = mkdtempSync(join(tmpdir(), 'metad-identity-'));
   const copy = join(folder, 'log.db');
   try {

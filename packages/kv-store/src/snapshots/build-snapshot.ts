@@ -14,12 +14,12 @@ import {
 } from './snapshot-manifest.ts';
 
 export interface SnapshotPlan extends SnapshotOrigin {
-  /** The writer can continue to write to it. */
+  /** The state to copy. The node can continue to write to it. */
   readonly stateFile: string;
   /** The new snapshot. An existing file is replaced. */
   readonly to: string;
   /**
-   * Whether tables of the old layout get the new one. That can take twice the room.
+   * Whether tables of the old layout get the new one (see table-layout.ts). That can take twice the disk space.
    * @internal
    */
   readonly converts?: boolean;
@@ -42,7 +42,9 @@ export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undef
   return verifySnapshot(to);
 }
 
-/** The copy is synced each time it has grown by this. One sync at the end would delay the syncs of the log for long. */
+/**
+ * The copy is synced each time it has grown by this. One large sync at the end would delay the syncs of the Raft log.
+ */
 const maxUnsyncedBytes = 4 * 1024 * 1024;
 
 /** Number of rows that are copied at once. */
@@ -87,7 +89,7 @@ function tablesToCopy(db: Database.Database) {
     .all(MANIFEST_TABLE);
 }
 
-/** Every table has a primary key. */
+/** Copies a table in chunks, in the order of its primary key. Every table has one. */
 function copyTable(db: Database.Database, table: string, afterChunk: () => void): void {
   const key = db
     .prepare<[string], string>('SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk')

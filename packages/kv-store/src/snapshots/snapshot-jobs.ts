@@ -7,7 +7,7 @@ import { type SnapshotManifest, verifySnapshot } from './snapshot-manifest.ts';
 /** Work that would block the consensus thread for too long. */
 export type SnapshotJob =
   | { readonly type: 'build'; readonly plan: SnapshotPlan }
-  /** For a file that was synced. */
+  /** Verifies a file that is already synced. */
   | { readonly type: 'verify'; readonly file: string }
   | { readonly type: 'syncAndVerify'; readonly file: string };
 
@@ -37,11 +37,11 @@ export function runSnapshotWorker(job: SnapshotJob, signal: AbortSignal): Promis
 /** Minimum time that a thread works between two rests. */
 const WORK_MS = 5;
 
-/** Limits the rest after the disk was slow once. */
+/** Maximum length of a rest, so that one slow disk access does not cause a long one. */
 const MAX_REST_MS = 100;
 
 /**
- * Returns a function that a thread with background work calls often. It blocks the thread for as long as that has
+ * Returns a function that a thread with background work calls often. It blocks the thread for as long as the thread has
  * worked since the last call, so that requests have the processor and the disk to themselves half of the time.
  */
 export function restHalfTheTime(): () => void {

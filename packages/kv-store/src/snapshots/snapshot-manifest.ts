@@ -10,7 +10,8 @@ import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { decoding, isSystemError, namingFile, StoreError } from '../files/store-error.ts';
 
 /**
- * Increase it when the manifest or the scope of its checksum changes. The state's tables have a number of their own.
+ * The format of the manifest. Increase it when the manifest or the scope of its checksum changes. The state's tables
+ * have a number of their own.
  */
 export const SNAPSHOT_FORMAT = 1;
 
@@ -20,7 +21,10 @@ const SNAPSHOT_FILE: FileFormat = {
   advice: 'take another snapshot or backup',
 };
 
-/** The description of a snapshot. */
+/**
+ * Describes a snapshot. A snapshot is a SQLite file with the tables of the state and this manifest. A backup is the
+ * same file.
+ */
 export interface SnapshotManifest {
   readonly format: number;
   /** Feature level of the state. A node that does not know it can't use the snapshot. */
@@ -29,7 +33,7 @@ export interface SnapshotManifest {
   readonly cluster: string | null;
   readonly meta: SnapshotMeta;
   readonly version: Version;
-  /** See StateMachine. */
+  /** SHA-256 in hex. Equal on all nodes that have applied the same entries. */
   readonly digest: string;
   /** Size of the file. */
   readonly bytes: number;
@@ -86,7 +90,7 @@ export function verifySnapshot(file: string): SnapshotManifest {
   });
 }
 
-/** `verifySnapshot` for a file of an operator. Also lets SQLite check every page. Blocks the thread. */
+/** Like `verifySnapshot`, for a file that an operator names. Also lets SQLite check every page. Blocks the thread. */
 export function verifyBackup(file: string): SnapshotManifest {
   const reason = unreadableReason(file);
   if (reason !== null) throw new StoreError('io', `cannot read ${file}: ${reason}`);
@@ -179,10 +183,10 @@ function checksumOf(file: string, offset: number): Buffer {
   }
 }
 
-function withDatabase<T>(file: string, look: (db: Database.Database) => T): T {
+function withDatabase<T>(file: string, query: (db: Database.Database) => T): T {
   const db = openForReading(file, SNAPSHOT_FILE, { busyTimeoutMs: 0, pragmas: [] });
   try {
-    return namingFile(file, () => look(db), SNAPSHOT_FILE.advice);
+    return namingFile(file, () => query(db), SNAPSHOT_FILE.advice);
   } finally {
     db.close();
   }

@@ -13,7 +13,7 @@ import { MAX_CHUNK_BYTES } from './snapshot-reader.ts';
 export interface SnapshotOffer {
   readonly meta: SnapshotMeta;
   readonly bytes: number;
-  /** See SnapshotManifest. */
+  /** SHA-256 of the file, as in its SnapshotManifest. */
   readonly checksum: string;
 }
 
@@ -110,7 +110,7 @@ export class SnapshotReceiver {
     await namingFileAsync(this.file, () => this.#syncing);
     if (this.#offset < this.offer.bytes) return { type: 'incomplete', offset: this.#offset };
     try {
-      return this.#judge(await runSnapshotWorker(this.#verification(), this.#options.signal));
+      return this.#checkAgainstOffer(await runSnapshotWorker(this.#verification(), this.#options.signal));
     } catch (error) {
       return this.#refuseIfBad(error);
     }
@@ -119,7 +119,7 @@ export class SnapshotReceiver {
   finishSync(): ReceiveOutcome {
     if (this.#offset < this.offer.bytes) return { type: 'incomplete', offset: this.#offset };
     try {
-      return this.#judge(runSnapshotJob(this.#verification()));
+      return this.#checkAgainstOffer(runSnapshotJob(this.#verification()));
     } catch (error) {
       return this.#refuseIfBad(error);
     }
@@ -166,7 +166,8 @@ export class SnapshotReceiver {
     return { type: 'syncAndVerify', file: this.file };
   }
 
-  #judge(manifest: SnapshotManifest): ReceiveOutcome {
+  /** Completes the transfer if the verified file is the offered snapshot, and refuses it otherwise. */
+  #checkAgainstOffer(manifest: SnapshotManifest): ReceiveOutcome {
     const { meta, bytes, checksum } = this.offer;
     const same = manifest.checksum === checksum && manifest.bytes === bytes;
     if (!same || !isDeepStrictEqual(manifest.meta, meta)) {

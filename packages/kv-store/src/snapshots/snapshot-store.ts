@@ -36,7 +36,7 @@ export class SnapshotStore {
   readonly #onStep: (step: SnapshotStep) => void;
   #snapshots: SnapshotFile[];
   /** The number of readers of each file. */
-  readonly #leases = new Map<string, number>();
+  readonly #readers = new Map<string, number>();
   /** The manifests of files that were verified since the start. */
   readonly #verified = new Map<string, SnapshotManifest>();
   readonly #closing = new AbortController();
@@ -99,7 +99,7 @@ export class SnapshotStore {
   async openNewest(): Promise<SnapshotReader | null> {
     const { newest } = this;
     if (newest === null) return null;
-    const release = this.#lease(newest.file);
+    const release = this.#addReader(newest.file);
     try {
       const known = this.#verified.get(newest.file);
       const manifest =
@@ -120,7 +120,7 @@ export class SnapshotStore {
       const manifest =
         this.#verified.get(newest.file) ?? runSnapshotJob({ type: 'verify', file: newest.file });
       this.#verified.set(newest.file, manifest);
-      return new SnapshotReader(newest.file, manifest, this.#lease(newest.file));
+      return new SnapshotReader(newest.file, manifest, this.#addReader(newest.file));
     } catch (error) {
       this.#dropIfDamaged(newest, error);
       return null;
@@ -128,7 +128,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Call it after a receiver has refused a snapshot of this node: the file is verified again before it is sent again.
+   * Forgets which snapshots were verified, so that each is verified again before it is sent. Call it after another node
+   * has refused a snapshot of this node.
    */
   doubt(): void {
     this.#verified.clear();
@@ -213,8 +214,8 @@ export class SnapshotStore {
     const { last } = manifest.meta;
     const built = join(this.#directory, BUILDING);
     const file = join(this.#directory, nameOfLogId(last));
-    if ((this.#leases.get(file) ?? 0) > 0) {
-      // The same state, but perhaps in other bytes. The readers need the old ones.
+    if ((this.#readers.get(file) ?? 0) > 0) {
+      // A snapshot of the same entry is being sent. The new file may have other bytes, so the old file stays.
       return this.#verified.get(file) ?? manifest;
     }
     namingFile(file, () => renameSync(built, file));
@@ -227,12 +228,13 @@ export class SnapshotStore {
     return manifest;
   }
 
-  #lease(file: string): () => void {
-    this.#leases.set(file, (this.#leases.get(file) ?? 0) + 1);
+  /** Keeps a file from being removed until the returned function is called. */
+  #addReader(file: string): () => void {
+    this.#readers.set(file, (this.#readers.get(file) ?? 0) + 1);
     return () => {
-      const left = (this.#leases.get(file) ?? 0) - 1;
-      if (left > 0) this.#leases.set(file, left);
-      else this.#leases.delete(file);
+      const left = (this.#readers.get(file) ?? 0) - 1;
+      if (left > 0) this.#readers.set(file, left);
+      else this.#readers.delete(file);
       this.removeOld();
     };
   }
@@ -241,7 +243,7 @@ export class SnapshotStore {
   removeOld(): void {
     const { newest } = this;
     this.#snapshots = this.#snapshots.filter((snapshot) => {
-      if (snapshot === newest || (this.#leases.get(snapshot.file) ?? 0) > 0) return true;
+      if (snapshot === newest || (this.#readers.get(snapshot.file) ?? 0) > 0) return true;
       this.#remove(snapshot.file);
       return false;
     });
@@ -249,19 +251,20 @@ export class SnapshotStore {
 
   /** Removes all snapshots without readers, even the newest one, to free disk space. */
   removeUnread(): void {
-    const isRead = ({ file }: SnapshotFile) => (this.#leases.get(file) ?? 0) > 0;
+    const isRead = ({ file }: SnapshotFile) => (this.#readers.get(file) ?? 0) > 0;
     const unread = this.#snapshots.filter((snapshot) => !isRead(snapshot));
     this.#snapshots = this.#snapshots.filter(isRead);
     for (const { file } of unread) this.#remove(file);
   }
 
   /**
-   * Removes the snapshots without the entry `index`. Returns false while one is still sent, or any is built or received.
+   * Removes the snapshots that end before the entry `index`. Returns false while such a snapshot is still being sent,
+   * or while any snapshot is being built or received.
    * @internal
    */
   removeBefore(index: number): boolean {
     const old = this.#snapshots.filter(({ last }) => last.index < index);
-    const unread = old.filter(({ file }) => !this.#leases.has(file));
+    const unread = old.filter(({ file }) => !this.#readers.has(file));
     this.#snapshots = this.#snapshots.filter((snapshot) => !unread.includes(snapshot));
     for (const { file } of unread) this.#remove(file);
     const isReceiving = this.#receiver?.hasEnded === false || this.#received.length > 0;
@@ -275,7 +278,7 @@ export class SnapshotStore {
   }
 
   #remove(file: string): void {
-    this.#leases.delete(file);
+    this.#readers.delete(file);
     this.#verified.delete(file);
     removeDatabase(file);
   }

@@ -6,7 +6,9 @@ import { namingFile } from '../files/store-error.ts';
 import { runJob } from '../files/worker.ts';
 import type { CheckpointTask } from './state-checkpoints.ts';
 
-/** The writer adds pages meanwhile, so a few may always be left. */
+// The thread that runs the checkpoints of state.db for StateCheckpoints.
+
+/** Maximum number of checkpoints for one task. The writer adds pages meanwhile, so a few may always be left. */
 const MAX_ROUNDS = 3;
 
 /** Opens a connection of its own to the state. */
@@ -23,8 +25,8 @@ function open(file: string): Checkpoints {
 /** Returns whether the task was completed: neither a reader nor the writer was in the way. */
 function run(task: CheckpointTask): boolean {
   return namingFile(file, () => {
-    const isMoved = checkpoints.runToEnd(MAX_ROUNDS);
-    return task === 'truncate' && isMoved ? checkpoints.truncate() : isMoved;
+    const isComplete = checkpoints.runToEnd(MAX_ROUNDS);
+    return task === 'truncate' && isComplete ? checkpoints.truncate() : isComplete;
   });
 }
 

@@ -15,42 +15,49 @@ export interface ApplyInput {
   readonly limits: StateLimits;
 }
 
-/** Lends state.db to one worker thread at a time, for a job that would block this thread. Write nothing to it meanwhile. */
-export class FileLoans {
+/**
+ * Runs a large entry or a large preview in a worker thread, one at a time, so that the consensus thread can go on
+ * sending heartbeats. The worker writes to state.db on its own connection. The caller must write nothing to that file
+ * meanwhile.
+ */
+export class LargeJobs {
   readonly #file: string;
   readonly #limits: StateLimits;
   readonly #closing = new AbortController();
   /** Set while a worker is writing to the file. `ended` never rejects. */
-  #loan: { readonly isPreview: boolean; readonly ended: Promise<unknown> } | null = null;
+  #running: { readonly isPreview: boolean; readonly ended: Promise<unknown> } | null = null;
 
   constructor(file: string, limits: StateLimits) {
     this.#file = file;
     this.#limits = limits;
   }
 
-  get isLent(): boolean {
-    return this.#loan !== null;
+  get isRunning(): boolean {
+    return this.#running !== null;
   }
 
   get isPreviewing(): boolean {
-    return this.#loan?.isPreview === true;
+    return this.#running?.isPreview === true;
   }
 
-  /** Resolves after the present loan. Another waiter may have begun the next one by then. */
+  /** Resolves after the running job. Another waiter may have begun the next one by then. */
   ended(): Promise<unknown> {
-    return this.#loan?.ended ?? Promise.resolve();
+    return this.#running?.ended ?? Promise.resolve();
   }
 
-  /** Runs a job in a new worker. The file must not be lent. Rejects with the job's StoreError, or if `close` comes first. */
-  lend<Result>(given: Job): Promise<Result> {
+  /**
+   * Runs a job in a new worker. No other job may be running. Rejects with the job's StoreError, or if `close` comes
+   * first.
+   */
+  run<Result>(given: Job): Promise<Result> {
     const job = 'entry' in given ? { entry: withOwnBytes(given.entry) } : given;
     const input: ApplyInput = { file: this.#file, job, limits: this.#limits };
     const worker = { caller: import.meta.url, name: 'apply-worker', input };
     const result = runInWorker<Result>(worker, this.#closing.signal).finally(() => {
-      this.#loan = null;
+      this.#running = null;
     });
-    // A further turn, so that the lender has taken the result before the next one begins.
-    this.#loan = { isPreview: 'write' in job, ended: Promise.allSettled([result]).then(() => nextTurn()) };
+    // Waits one more turn of the event loop, so that the caller has handled the result before the next job begins.
+    this.#running = { isPreview: 'write' in job, ended: Promise.allSettled([result]).then(() => nextTurn()) };
     return result;
   }
 

@@ -6,8 +6,8 @@ import { type Version, version } from '../commands/version.ts';
 export type ClientKind = 'address' | 'unnamed';
 
 /**
- * The paths that decide what a client may read: its rules, or without rules the values of its mapping. Null if they are too many
- * for a page.
+ * The paths that decide what a client may read: its rules, or without rules the values of its mapping. `items` is null
+ * if they are larger than `MAX_LISTED_BYTES`.
  */
 export type GrantPaths = readonly [
   client: string,
@@ -24,13 +24,14 @@ export class GrantTexts {
     this.#statements = prepareStatements(db);
   }
 
-  /** The first `limit` clients after `after`, in byte order. */
+  /** The paths of the first `limit` clients after `after`, in byte order. */
   page(kind: ClientKind, { after, limit }: { readonly after: string; readonly limit: number }): GrantPaths[] {
     return JSON.parse(`[${this.#statements.page.get(kind, after, limit) ?? ''}]`);
   }
 
   /**
-   * Of the next `limit` hosts after `after`, those that have no address, or have released one. `last` is null after the last host.
+   * Of the next `limit` hosts after `after`, those that have no address, or have released one. `last` is null after the
+   * last host.
    */
   unbound(page: { readonly after: string; readonly limit: number }): {
     readonly names: string[];
@@ -57,7 +58,8 @@ function mappingOf(client: string): string {
 
 function prepareStatements(db: Database.Database) {
   return {
-    // One text is cheaper than a row for each client. The aggregate takes the rows in the order of a subquery with a limit.
+    // One JSON text for the page is cheaper than a row for each client.
+    // The aggregate takes the rows in the order of a subquery with a limit.
     page: db
       .prepare<[kind: string, after: string, limit: number], string | null>(
         `SELECT group_concat(concat('[', json_quote(name), ',', coalesce(
@@ -72,7 +74,8 @@ function prepareStatements(db: Database.Database) {
         "SELECT name FROM registry WHERE kind = 'host' AND name > ? ORDER BY name LIMIT 1 OFFSET CAST(? AS INTEGER)",
       )
       .pluck(),
-    // Only a grant that waits for an address has this member. Inside a string, the quotes would be escaped.
+    // In a host's record, only `parked` and `next` have the member `mapping`. Inside a string, the quotes would be
+    // escaped.
     unbound: db
       .prepare<[after: string, last: string], string>(
         `SELECT name FROM registry WHERE kind = 'host' AND name > ? AND name <= ?

@@ -65,7 +65,7 @@ export class KeptBranches {
     return RECORD_KINDS.flatMap((kind) => ofKind.all(version, kind));
   }
 
-  /** One for each table that has names of the version. */
+  /** Returns a Seek for each table that has old values of the version: `kept`, and its aside tables. */
   #seeks(version: Version, kind: ChangeKind): Seek[] {
     const aside = asideTables(this.#db, version)
       .filter(({ tree }) => tree === kind)
@@ -78,7 +78,10 @@ export class KeptBranches {
   }
 }
 
-/** Skips from branch to branch. The first and the last name are not enough: `/a-b` lies between `/a` and `/a/b`. */
+/**
+ * Whether all kept names are inside the branches. Skips from branch to branch. Checking the first and the last name is
+ * not enough: in byte order `/a-b` lies between `/a` and `/a/b`.
+ */
 function isWithin(seek: Seek, branches: readonly string[]): boolean {
   for (let from = ''; ; ) {
     const name = seek(from);

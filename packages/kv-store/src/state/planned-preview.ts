@@ -9,8 +9,8 @@ import type { Preview, PreviewedChange } from './preview.ts';
 import { hostAbove, type VersionEffects } from './version-effects.ts';
 
 /**
- * What a registration would do, from its plan alone. Null if only the rows can tell: it changes a setting, or data outside the
- * empty branches of its hosts, or is too large to be undone.
+ * Previews a registration from its plan alone, without writing a row. Returns null if the write must be applied to find
+ * out: it changes a setting, or data outside the empty branches of its hosts, or it is too large to be undone.
  */
 export function planPreview(
   { hosts, commands, records }: Registration,
@@ -22,7 +22,7 @@ export function planPreview(
   );
   const access = hosts.map((put) => effects.accessOfNew(put, JSON.parse(planned.get(put.name) ?? '')));
   const empty = new Set(access.filter(({ hasOlderData }) => !hasOlderData).map(({ name }) => name));
-  const found: Lists = { rules: [], records: [], mapping: [], file: [], data: [] };
+  const found: ChangesByKind = { rules: [], records: [], mapping: [], file: [], data: [] };
   for (const command of commands) {
     if (command.type === 'setSettings' && command.settings.length > 0) return null;
     if (command.type === 'setRules')
@@ -31,7 +31,7 @@ export function planPreview(
     if (!('leaves' in command)) continue;
     const { tree, leaves } = command;
     if (tree === 'data') {
-      // Once for each host, so that no command overwrites or removes the values of another.
+      // Allows one data command for each host, so that no command overwrites or removes the values of another.
       const host = hostAbove(command.type === 'replace' ? command.path : (leaves[0]?.[0] ?? ''));
       const branch = dataPathOf(host);
       if (!empty.delete(host) || !leaves.every(([path]) => isAtOrBelow(path, branch))) return null;
@@ -45,7 +45,7 @@ export function planPreview(
   return holdsNewNames(undoBytes ?? 0, names) ? { changes, access } : null;
 }
 
-type Lists = Record<'rules' | 'records' | 'mapping' | 'file' | 'data', PreviewedChange[]>;
+type ChangesByKind = Record<'rules' | 'records' | 'mapping' | 'file' | 'data', PreviewedChange[]>;
 
 function added(kind: ChangeKind, path: string, after: string | null): PreviewedChange {
   return { kind, path, before: null, after };

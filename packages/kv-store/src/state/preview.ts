@@ -5,19 +5,24 @@ import type { AccessChange } from './version-effects.ts';
 
 /** What a write would do to the present state. */
 export interface Preview {
-  /** Of the state before the write. */
+  /** The version of the state before the write. */
   readonly version: Version;
   readonly result: WriteResult;
   readonly changes: readonly PreviewedChange[];
   /** Whether there are more changes than these. */
   readonly isTruncated: boolean;
   readonly access: readonly AccessChange[];
-  /** All settings of sessions afterwards, if any of them changes. An address takes its mode along, and no history shows that. */
+  /**
+   * All settings of sessions afterwards, if any of them changes. Host commands change them, and the history omits that.
+   */
   readonly sessionSettings?: readonly Setting[];
 }
 
 export interface PreviewOptions {
-  /** Allows no `changes` for a write that only adds hosts and their data. It changes just what its operations say. */
+  /**
+   * Lets `changes` be empty for a write that only adds hosts and their data, as its operations already list all
+   * changes.
+   */
   readonly isBrief?: boolean;
 }
 

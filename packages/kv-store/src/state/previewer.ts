@@ -13,7 +13,9 @@ const MAX_CHANGES = 10_000;
 /** The list ends with the change that makes it longer than this. */
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 
-/** Applies writes on the writer's connection, reads what they did, and rolls them back. A registration is only planned. */
+/**
+ * Applies writes on the writer's connection, reads what they did, and rolls them back. A registration is only planned.
+ */
 export class Previewer {
   readonly #db: Database.Database;
   readonly #view: StateView;
@@ -71,12 +73,12 @@ export class Previewer {
       characters += (before?.length ?? 0) + (after?.length ?? 0);
       if (characters > MAX_CHARACTERS) return { changes, isTruncated: true };
     }
-    const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasTables(version));
+    const isWhole = listed !== undefined || (priors.length > 0 && !effects.hasAsideTables(version));
     return { changes, isTruncated: !isWhole || priors.length > MAX_CHANGES };
   }
 }
 
-/** Cuts a list where `#changesOf` would. */
+/** Truncates a list of changes at the same limits as `#changesOf`. */
 function firstOf(all: readonly PreviewedChange[]): Pick<Preview, 'changes' | 'isTruncated'> {
   let characters = 0;
   const last = all.findIndex(({ after }) => {
@@ -87,7 +89,10 @@ function firstOf(all: readonly PreviewedChange[]): Pick<Preview, 'changes' | 'is
   return { changes, isTruncated: last >= 0 || changes.length < all.length };
 }
 
-/** If the list is cut, it has the changes of access, which a sender can foresee least. */
+/**
+ * The sort order of changes. Changes of access come first, so a truncated list has them: a sender can foresee them
+ * least.
+ */
 function rankOf(kind: ChangeKind): number {
   return ['mapping', 'file', 'data'].indexOf(kind);
 }

@@ -8,26 +8,32 @@ import { reserveFile } from '../files/wal-files.ts';
 import { type JobResult, startWorker } from '../files/worker.ts';
 
 /**
- * The write-ahead log is moved when it has grown by this many pages. They belong all over the file, so moving more
- * takes longer. But a page that was written several times is moved only once, so a longer log means less work in all.
+ * A checkpoint is due when this many pages wait in the write-ahead log. They are scattered over state.db, so more
+ * pages take longer. But a page that was written several times is copied only once, so rarer checkpoints mean less
+ * work in all.
  */
 export const MAX_STATE_WAL_PAGES = 4_000;
 
-/** Maximum length while a thread moves the log: 63 MiB. */
-const MAX_THREAD_WAL_PAGES = 16_000;
+/** The length (63 MiB) from which the writer restarts the WAL, if the thread has just copied all its pages. */
+const RESTART_WAL_PAGES = 16_000;
+/** The length from which the writer tries to restart the WAL even if it must copy many pages itself. */
+const FORCED_RESTART_WAL_PAGES = 4 * RESTART_WAL_PAGES;
 
-/**
- * Size of the write-ahead log on a disk with little space. It must be enough for deletions. It is moved when half full.
- */
+/** The size of the WAL file on a disk with little free space. It must be enough for deletions. */
 const SHORT_WAL_BYTES = 2 * 1024 * 1024;
+/** On such a disk, a checkpoint is due when the file is half full. */
 const SHORT_WAL_PAGES = 250;
 
-/** A task for the thread: move the log, or move all of it and truncate its file. */
-export type CheckpointTask = 'move' | 'truncate';
+/** A task for the thread: run a checkpoint, or run a complete one and then truncate the WAL file. */
+export type CheckpointTask = 'checkpoint' | 'truncate';
 
 /**
- * Moves the write-ahead log of state.db into the file. With a thread, the writer does not wait for the syncs of a
- * checkpoint, which take long on a slow disk. Without it, the batch that makes the log too long moves it.
+ * Decides when state.db gets a checkpoint, and which thread runs it. A checkpoint copies the pages of SQLite's
+ * write-ahead log (WAL) into the main file, and syncs both files. The WAL has nothing to do with the Raft log.
+ *
+ * The syncs take long on a slow disk. So after `startThread` a worker thread runs the checkpoints, and the writer,
+ * which is the thread that applies entries, does not wait. Before that, the writer runs a checkpoint after the batch
+ * that makes it due.
  */
 export class StateCheckpoints {
   readonly #file: string;
@@ -37,6 +43,7 @@ export class StateCheckpoints {
   #hasThread = false;
   /** Started with the first checkpoint. */
   #worker: Worker | null = null;
+  /** Whether the thread is working on a task. */
   #isBusy = false;
 
   /** `db` is the writer's connection. */
@@ -47,31 +54,31 @@ export class StateCheckpoints {
     this.#checkpoints = new Checkpoints(db);
   }
 
-  /** From now on a thread moves the log. Its errors are thrown by the next call that uses the file. */
+  /** From now on a thread runs the checkpoints. Its errors are thrown by the next call that uses the file. */
   startThread(): void {
     this.#hasThread = true;
   }
 
-  /** Call it after each batch. Does nothing if the disk is full: the pages stay in the write-ahead log. */
+  /** Starts a checkpoint if one is due. Call it after each batch. If the disk is full, the pages stay in the WAL. */
   runIfLong(): void {
     unlessFull(() => this.#error.attempt(() => this.#runIfLong()), undefined);
   }
 
-  /** Moves the log now, however short it is. Throws `full` if the file cannot grow. */
+  /** Runs a checkpoint on this thread, even if none is due. Throws `full` if state.db cannot grow. */
   run(): void {
     this.#error.attempt(() => this.#checkpoints.run());
   }
 
   /**
-   * Keeps the log short, and its file long enough for the next writes. Needs the thread. Call it now and then while the
-   * disk has little space.
+   * Keeps the WAL file at `SHORT_WAL_BYTES`: a longer file wastes disk space, and a shorter one may be unable to grow
+   * for the next writes. Needs the thread. Call it now and then while the disk has little free space.
    */
   shorten(): void {
     if (!this.#hasThread || this.#isBusy) return;
     const wal = `${this.#file}-wal`;
     const bytes = statSync(wal, { throwIfNoEntry: false })?.size ?? SHORT_WAL_BYTES;
     if (bytes > SHORT_WAL_BYTES) this.#runInThread('truncate');
-    else if (this.#checkpoints.waitingPages >= SHORT_WAL_PAGES) this.#runInThread('move');
+    else if (this.#checkpoints.waitingPages >= SHORT_WAL_PAGES) this.#runInThread('checkpoint');
     else if (bytes < SHORT_WAL_BYTES) reserveFile(wal, SHORT_WAL_BYTES);
   }
 
@@ -82,7 +89,7 @@ export class StateCheckpoints {
   #runIfLong(): void {
     if (!this.#hasThread) this.#checkpoints.runBeyond(MAX_STATE_WAL_PAGES);
     else if (!this.#isBusy && this.#checkpoints.waitingPages >= MAX_STATE_WAL_PAGES)
-      this.#runInThread('move');
+      this.#runInThread('checkpoint');
   }
 
   #runInThread(task: CheckpointTask): void {
@@ -110,15 +117,16 @@ export class StateCheckpoints {
   }
 
   /**
-   * `isComplete`: the thread has moved all pages that were written. While writes go on, only the writer can move the
-   * last pages, so that the log starts again. That is quick if the thread has just moved all others. Otherwise the
-   * writer waits for the next time, until the log gets much too long.
+   * Keeps the WAL from growing without end. SQLite restarts the WAL from its beginning only when a write finds all
+   * pages copied. While writes go on, the thread may never achieve that, so the writer must copy the last pages itself.
+   * That is quick if the thread has just copied all others (`isComplete`). Otherwise the writer waits for the thread's
+   * next checkpoint, unless the WAL is much too long.
    */
   #afterThread(isComplete: boolean): void {
     this.#isBusy = false;
     if (!this.#db.open) return;
     this.#checkpoints.noteAttempt();
-    const limit = isComplete ? MAX_THREAD_WAL_PAGES : 4 * MAX_THREAD_WAL_PAGES;
+    const limit = isComplete ? RESTART_WAL_PAGES : FORCED_RESTART_WAL_PAGES;
     if (this.#checkpoints.pages < limit) return;
     try {
       unlessFull(() => this.run(), undefined);

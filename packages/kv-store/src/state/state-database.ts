@@ -10,25 +10,25 @@ import { type StateReader, StateView } from './state-view.ts';
 /** A consistent view that stays open over several turns of the event loop. */
 export interface StateCursor {
   readonly view: StateView;
-  /** Runs `look`. A disk error names the file, as in other reads. */
-  read<T>(look: (view: StateView) => T): T;
+  /** Runs `query`. A disk error names the file, as in other reads. */
+  read<T>(query: (view: StateView) => T): T;
   /** Can be called more than once. */
   close(): void;
 }
 
 export interface StateSource extends StateReader {
-  /** See StateDatabase. */
+  /** Opens a read transaction on a connection of its own. It makes the write-ahead log grow, so close it soon. */
   openCursor(): StateCursor;
 }
 
 interface ReaderOptions {
   /** Limits the cached pages. Default: 32 MiB. */
   readonly cacheBytes?: number;
-  /** A turn of `readInTurn` lasts this long. Default: until the end of the event loop's turn. */
+  /** How long the calls of `readInTurn` share a transaction. Default: until the end of the event loop's turn. */
   readonly turnMs?: number;
 }
 
-/** A cursor reads most pages once. */
+/** The page cache of a cursor is small, as a cursor reads most pages once. */
 const CURSOR_CACHE_BYTES = 2 * 1024 * 1024;
 
 /** A read-only connection to state.db, for any thread. Reader and writer never wait for each other. */
@@ -59,11 +59,11 @@ export class StateDatabase implements StateSource {
     before.db.close();
   }
 
-  read<T>(look: (view: StateView) => T): T {
+  read<T>(query: (view: StateView) => T): T {
     return this.#reading(() => {
       this.#endTransaction();
       try {
-        return this.#look(look);
+        return this.#runQuery(query);
       } finally {
         this.#endTransaction();
       }
@@ -75,13 +75,13 @@ export class StateDatabase implements StateSource {
    * enough, as starting and ending one costs more than reading a leaf. So `atLeast` must be the newest version that any
    * client may know.
    */
-  readInTurn<T>(atLeast: Version, look: (view: StateView) => T): T {
+  readInTurn<T>(atLeast: Version, query: (view: StateView) => T): T {
     return this.#reading(() => {
       const { db, view } = this.#connection;
       if (db.inTransaction && view.version() < atLeast) this.#endTransaction();
       this.#endWithTurn();
       try {
-        return this.#look(look);
+        return this.#runQuery(query);
       } catch (error) {
         this.#endTransaction();
         throw error;
@@ -89,7 +89,9 @@ export class StateDatabase implements StateSource {
     });
   }
 
-  /** Makes the next `readInTurn` see everything that is applied by now. Some writes, such as reports, make no version. */
+  /**
+   * Makes the next `readInTurn` see everything that is applied by now. Some writes, such as reports, make no version.
+   */
   renewTurn(): void {
     assert(!this.#isReading, 'no read is under way');
     namingFile(this.#connection.file, () => this.#endTransaction());
@@ -109,7 +111,7 @@ export class StateDatabase implements StateSource {
         db.exec('BEGIN');
         // The first read determines the version that the transaction sees.
         view.version();
-        return { view, read: (look) => namingFile(file, () => look(view)), close: () => db.close() };
+        return { view, read: (query) => namingFile(file, () => query(view)), close: () => db.close() };
       });
     } catch (error) {
       db.close();
@@ -131,13 +133,13 @@ export class StateDatabase implements StateSource {
     }
   }
 
-  #look<T>(look: (view: StateView) => T): T {
+  #runQuery<T>(query: (view: StateView) => T): T {
     const { db, view, begin } = this.#connection;
     if (!db.inTransaction) {
       begin.run();
       view.renew();
     }
-    const seen = look(view);
+    const seen = query(view);
     assert(!(seen instanceof Promise), 'a read must not return a promise: its transaction ends first');
     return seen;
   }

@@ -37,7 +37,7 @@ import { StickyError } from '../files/sticky-error.ts';
 import { decoding, isFull, namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
 import { readCommand } from './entry-command.ts';
-import { FileLoans } from './file-loans.ts';
+import { LargeJobs } from './file-loans.ts';
 import type { Preview, PreviewOptions } from './preview.ts';
 import { Previewer } from './previewer.ts';
 import { StateCheckpoints } from './state-checkpoints.ts';
@@ -71,13 +71,13 @@ export class StateMachine {
   #used: { readonly index: number; readonly bytes: number } | null = null;
   readonly #walIndex: number;
   /**
-   * Whether the file had a table of the old layout when it was opened. If not, it never gets one.
+   * Whether the file had a table of the old layout (see table-layout.ts) when it was opened. If not, it never gets one.
    * @internal
    */
   readonly hasOldLayout: boolean;
-  /** Whether this is the second connection of a worker: then the first one moves the write-ahead log. */
+  /** Whether this is a worker's connection. It runs no checkpoints: the connection of the consensus thread does. */
   readonly #isInWorker: boolean;
-  readonly #loans: FileLoans;
+  readonly #largeJobs: LargeJobs;
   #previewer: Previewer | null = null;
   #position: Position;
   /** Starts at zero, as the writes of the last process may not be on the disk. */
@@ -91,7 +91,7 @@ export class StateMachine {
     this.#error = new StickyError(file);
     this.#db = db;
     this.#commands = new CommandApplier(db, limits);
-    this.#loans = new FileLoans(file, limits);
+    this.#largeJobs = new LargeJobs(file, limits);
     this.#settings = new SettingsTable(db);
     this.#checkpoints = new StateCheckpoints(file, db, this.#error);
     this.#size = new DatabaseSize(file, db);
@@ -190,7 +190,7 @@ export class StateMachine {
   }
 
   /**
-   * The size of a copy of the state, at most.
+   * The size of all pages in use. A copy of the state in the same layout is no larger.
    * @internal
    */
   get usedBytes(): number {
@@ -205,11 +205,15 @@ export class StateMachine {
     return version(Number(this.#error.run(() => this.#settings.get(ERASED_SETTING))));
   }
 
+  /** How far state.db can grow before it needs more disk space. */
   get room(): FileRoom {
     return this.#size.room;
   }
 
-  /** Whether a request with this key was applied, so that another one, proposed at `now`, would change nothing. */
+  /**
+   * Whether a request with this key was applied, so that another write with it, proposed at `now`, would change
+   * nothing.
+   */
   hasRequest(idempotencyKey: string, now: number): boolean {
     return this.#error.run(() => this.#commands.hasRequest(idempotencyKey, now, this.#position));
   }
@@ -223,9 +227,12 @@ export class StateMachine {
     return this.#apply(entries, false);
   }
 
-  /** Applies the entries before the first large one, which may be none. During a large preview, each entry counts as large. */
+  /**
+   * Applies the entries before the first large one, which may be none. During a large preview, each entry counts as
+   * large.
+   */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
-    if (!this.#loans.isPreviewing) return this.#apply(entries, true);
+    if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true);
     return { batch: { applied: this.applied, version: this.version, changes: [] }, results: [] };
   }
 
@@ -234,14 +241,14 @@ export class StateMachine {
    * process then applies the entry. Rejects with `full` if the disk is full; the entry can be applied again.
    */
   async applyLarge(entry: Entry): Promise<AppliedEntries> {
-    while (this.#loans.isPreviewing) {
-      await this.#loans.ended();
-      this.#loans.throwIfClosed();
+    while (this.#largeJobs.isPreviewing) {
+      await this.#largeJobs.ended();
+      this.#largeJobs.throwIfClosed();
       const applied = this.applyUpToLarge([entry]);
       if (applied.results.length > 0) return applied;
     }
     return await this.#error.attemptAsync(async () => {
-      const applied = await this.#loans.lend<AppliedEntries>({ entry });
+      const applied = await this.#largeJobs.run<AppliedEntries>({ entry });
       this.#position = this.#readPosition();
       this.#recount();
       this.#checkpoints.runIfLong();
@@ -250,19 +257,21 @@ export class StateMachine {
   }
 
   /**
-   * Applies a write as if it were the next entry, and rolls it back. A large one takes a worker thread, for which entries
-   * wait. Rejects if the state is closed first, or with a StoreError, which has no lasting effect.
+   * Applies a write as if it were the next entry, and rolls it back. A large one takes a worker thread, for which
+   * entries wait. Rejects if the state is closed first, or with a StoreError, which has no lasting effect.
    * @internal
    */
   async preview(write: WriteCommand, options: PreviewOptions = {}): Promise<Preview> {
-    while (this.#loans.isLent) await this.#loans.ended();
-    this.#loans.throwIfClosed();
+    while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
+    this.#largeJobs.throwIfClosed();
     const isLarge = this.#error.run(() => this.#commands.isLarge(write));
-    return isLarge ? await this.#loans.lend<Preview>({ write, options }) : this.previewHere(write, options);
+    return isLarge
+      ? await this.#largeJobs.run<Preview>({ write, options })
+      : this.previewHere(write, options);
   }
 
   /**
-   * `preview` that blocks this thread.
+   * Like `preview`, but always runs on this thread, and blocks it.
    * @internal
    */
   previewHere(write: WriteCommand, options: PreviewOptions = {}): Preview {
@@ -295,39 +304,42 @@ export class StateMachine {
     checkPages(this.#file, this.#db);
   }
 
-  /** See StateCheckpoints. */
+  /** From now on a worker thread runs the checkpoints, so that no batch waits for their syncs. */
   startCheckpoints(): void {
     this.#checkpoints.startThread();
   }
 
-  /** @deprecated Use `moveLog`. This moves a shorter log too. */
+  /** @deprecated Use `moveLog`. This runs a checkpoint whatever the number of pages. */
   checkpointBeyond(_pages: number): void {
     this.moveLog();
   }
 
-  /** Moves the write-ahead log into the file, however short it is. Throws `full` if the file cannot grow. */
+  /**
+   * Runs a checkpoint: copies SQLite's write-ahead log into the file, however short it is. Throws `full` if the file
+   * cannot grow.
+   */
   moveLog(): void {
     // A worker that is writing would block this thread.
-    if (!this.#loans.isLent) this.#checkpoints.run();
+    if (!this.#largeJobs.isRunning) this.#checkpoints.run();
   }
 
   /**
    * Keeps the write-ahead log short. Call it now and then while the disk has little space. Needs `startCheckpoints`.
    */
   shortenLog(): void {
-    if (!this.#loans.isLent) this.#checkpoints.shorten();
+    if (!this.#largeJobs.isRunning) this.#checkpoints.shorten();
   }
 
   close(): void {
     if (!this.#db.open) return;
-    this.#loans.close();
+    this.#largeJobs.close();
     this.#checkpoints.close();
     this.#db.close();
     closeSync(this.#walIndex);
   }
 
   #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
-    assert(!this.#loans.isLent, 'a worker is applying an entry');
+    assert(!this.#largeJobs.isRunning, 'a worker is applying an entry');
     const [position, result] = this.#commit(entries, stopsAtLarge);
     this.#position = position;
     if (!this.#isInWorker) this.#checkpoints.runIfLong();
@@ -359,7 +371,7 @@ export class StateMachine {
         command === null ? this.#applyOther(entry, position) : this.#commands.apply(command, position);
       changes.push(...effect.changes);
       results.push(effect.result);
-      position = advance(position, entry, effect.moves);
+      position = advance(position, entry, effect.updates);
     }
     if (position.membership === this.#position.membership)
       this.#saveProgress.run(...encodeProgress(position));
@@ -392,5 +404,5 @@ export class StateMachine {
 }
 
 function unchanged({ version }: Position): Effect {
-  return { result: { type: 'applied', version }, changes: [], moves: {} };
+  return { result: { type: 'applied', version }, changes: [], updates: {} };
 }

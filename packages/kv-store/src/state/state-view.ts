@@ -1,6 +1,6 @@
 import { assert, type LogId } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
-import { type Erasable, findErasable } from '../apply/erase.ts';
+import { type ErasableVersions, findErasable } from '../apply/erase.ts';
 import { type HiddenPage, readHiddenPage } from '../apply/hidden-rows.ts';
 import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history-changes.ts';
 import { IS_UNDOABLE } from '../apply/kept-values.ts';
@@ -17,16 +17,19 @@ import { type KeptBranch, KeptBranches } from './kept-branches.ts';
 import { VersionEffects } from './version-effects.ts';
 
 export interface StateReader {
-  /** Runs `look` in one read transaction, so it sees one version. It must not keep the view or return a promise. */
-  read<T>(look: (view: StateView) => T): T;
+  /** Runs `query` in one read transaction, so it sees one version. It must not keep the view or return a promise. */
+  read<T>(query: (view: StateView) => T): T;
 }
 
 /** A version that a write made. */
 export interface HistoryEntry {
   readonly version: Version;
-  /** When the leader proposed the write, in milliseconds since 1970. From feature level 4, it can go back if clocks are set back. */
+  /**
+   * When the leader proposed the write, in milliseconds since 1970. From feature level 4, it can go back if clocks are
+   * set back.
+   */
   readonly time: number;
-  /** See WriteCommand. */
+  /** The client's address, or `name (address)`; empty if unknown. */
   readonly author: string;
   /** In no particular order. Null if they were too large to keep, or if the version was made by restoring a backup. */
   readonly changes: readonly HistoryChange[] | null;
@@ -34,10 +37,10 @@ export interface HistoryEntry {
   readonly isUndoable: boolean;
 }
 
-/** A value, or the rules of a host, that a version set or removed. */
+/** A value, a record, or the rules of a client, that a version set or removed. */
 export interface HistoryChange {
   readonly kind: ChangeKind;
-  /** The client, for rules; the name, for a record. */
+  /** The path in the tree. For rules it is the client, and for a record its name. */
   readonly path: string;
   /** The value before, or the text of the rules for `decodeRules`; null if there was none. */
   readonly before: string | null;
@@ -78,12 +81,12 @@ export class StateView {
     return decodeLogId(this.#row().applied);
   }
 
-  /** See StateMachine. */
+  /** The feature level of the cluster at this version. */
   featureLevel(): number {
     return this.#row().featureLevel;
   }
 
-  /** See StateMachine. */
+  /** SHA-256 in hex. Equal on all nodes that have applied the same entries. */
   digest(): string {
     return this.#row().digest;
   }
@@ -178,7 +181,7 @@ export class StateView {
    * Finds what an erase of the path would remove.
    * @internal
    */
-  erasable(path: string): Generator<undefined, Erasable, undefined> {
+  erasable(path: string): Generator<undefined, ErasableVersions, undefined> {
     this.#open();
     return findErasable(this.#db, path);
   }
@@ -219,7 +222,7 @@ export class StateView {
   }
 
   /**
-   * What single versions have done.
+   * Reads what single versions have changed, and who gained access by them.
    * @internal
    */
   effects(): VersionEffects {
@@ -268,7 +271,7 @@ export class StateView {
     return this.#openAdditions().settings.all(prefix, `${prefix}\u{10ffff}`);
   }
 
-  /** All rule sets, in byte order of the hosts. */
+  /** All rule sets, in byte order of the clients. */
   allRules(): (readonly [host: string, rules: readonly AccessRule[]])[] {
     return this.#open()
       .allRules.all()
@@ -276,14 +279,14 @@ export class StateView {
   }
 
   /**
-   * `allRules`, in the manner of `eachValue`.
+   * `allRules`, with only one rule set in memory. The view can't be used for anything else until the iteration ends.
    * @internal
    */
   *eachRules(): Generator<readonly [host: string, rules: readonly AccessRule[]]> {
     for (const [host, rules] of this.#open().allRules.iterate()) yield [host, decodeRules(rules)];
   }
 
-  /** The first `limit` rule sets after the host `after` (null = from the start). */
+  /** The first `limit` rule sets after the client `after` (null = from the start). */
   rulesPage(after: string | null, limit: number): (readonly [host: string, rules: readonly AccessRule[]])[] {
     return this.#open()
       .rulesPage.all(after ?? '', limit)

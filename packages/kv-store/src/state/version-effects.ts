@@ -25,7 +25,7 @@ export interface HostAccess extends HostGrants, Pick<HostRecord, 'id' | 'tenant'
   readonly session: string | null;
 }
 
-interface Both<Value> {
+interface BeforeAndAfter<Value> {
   readonly name: string;
   readonly before: Value;
   readonly after: Value;
@@ -34,20 +34,25 @@ interface Both<Value> {
 /** A part of a version that may change who reads what. */
 export type AccessChange =
   /** `hasOlderData`: the host is new, and its branch has values from before this version. */
-  | ({ readonly type: 'host'; readonly hasOlderData: boolean } & Both<HostAccess | null>)
-  /** An address that now has no registered host. `hasOlderData` is about the branch that its key `node` newly leads to. */
-  | ({ readonly type: 'client'; readonly hasOlderData: boolean } & Both<Grant>)
-  | ({ readonly type: 'range' } & Both<Grant | null>)
-  | ({ readonly type: 'network' } & Both<string | null>)
+  | ({ readonly type: 'host'; readonly hasOlderData: boolean } & BeforeAndAfter<HostAccess | null>)
+  /**
+   * An address that now has no registered host. `hasOlderData` is about the branch that its key `node` newly leads to.
+   */
+  | ({ readonly type: 'client'; readonly hasOlderData: boolean } & BeforeAndAfter<Grant>)
+  | ({ readonly type: 'range' } & BeforeAndAfter<Grant | null>)
+  | ({ readonly type: 'network' } & BeforeAndAfter<string | null>)
   /** An undo has restored values of a host that has changed since. Only below `LEASES_LEVEL`, which refuses that. */
   | { readonly type: 'restored'; readonly name: string; readonly after: HostAccess }
   /** The old values were not kept. */
   | { readonly type: 'unknown' };
 
-/** A host that a version removed, or an address without one that had this name's data as its key `node`. */
+/** A host that a version removed. If only a removed key `node` led to its data, its id and tenant are empty. */
 export type EndedHost = readonly [name: string, host: Pick<HostRecord, 'id' | 'networks' | 'tenant'>];
 
-/** Reads what a version has done, from its old values and the present rows. Must run inside a transaction. */
+/**
+ * Reads what a version has changed, above all who gained which access, from its old values and the present rows. The
+ * manage API uses it inside a preview, and after a real write. Must run inside a transaction.
+ */
 export class VersionEffects {
   readonly #db: Database.Database;
   readonly #rows: ClientRows;
@@ -61,7 +66,7 @@ export class VersionEffects {
     this.#statements = prepareStatements(db);
   }
 
-  /** Undefined if the history lacks the version. */
+  /** The author of a version; undefined if the history lacks the version. */
   author(version: Version): string | undefined {
     return this.#statements.author.get(version);
   }
@@ -76,8 +81,8 @@ export class VersionEffects {
   }
 
   /**
-   * Of the next addresses of hosts after `after`, those that may reach another host's data. It looks only at texts, and errs
-   * towards too many. `last` is null after the last address.
+   * Checks the next `limit` addresses of hosts after `after`, and returns those that may read another host's data. It
+   * only searches the texts of their grants, so it may return too many. `last` is null after the last address.
    */
   wideAddresses(after: string, limit: number): { readonly names: string[]; readonly last: string | null } {
     const last = this.#statements.lastAddress.get(after, limit) ?? null;
@@ -89,7 +94,7 @@ export class VersionEffects {
     return this.#statements.narrow.get(client) !== undefined;
   }
 
-  /** The old values in the history; null if it has only names, or nothing. */
+  /** The old values that the history lists for a version; null if it has only their names, or nothing. */
   listed(version: Version): readonly PriorValue[] | null {
     const text = this.#statements.changes.get(version);
     return text == null ? null : decodeValues(text);
@@ -101,9 +106,12 @@ export class VersionEffects {
     for (const kind of ['file', 'data']) yield* this.#statements.keptOf.iterate(version, kind);
   }
 
-  /** A page of the old values of one kind, as `kept` has them, but those of the data are empty. Null: they are not all kept. */
+  /**
+   * A page of the kept old values of one kind. Values of the data are replaced by ''. Null if the table `kept` lacks
+   * some.
+   */
   keptPage(version: Version, kind: ChangeKind, page: { readonly after: string; readonly limit: number }) {
-    if (this.#statements.isWhole.get(version) !== 1 || this.hasTables(version)) return null;
+    if (this.#statements.isWhole.get(version) !== 1 || this.hasAsideTables(version)) return null;
     return this.#statements.keptPage.all(version, kind, page.after, page.limit);
   }
 
@@ -112,27 +120,30 @@ export class VersionEffects {
     return new EarlierAccess(this.#rows, this.#registry, priors);
   }
 
-  /** Whether the version was a very large deletion. */
-  hasTables(version: Version): boolean {
+  /** Whether the version was a very large deletion, whose old values are in aside tables. */
+  hasAsideTables(version: Version): boolean {
     return asideTables(this.#db, version).length > 0;
   }
 
-  /** The hosts that the next versions after `after` removed, as far as they are kept. `last` is null after the newest. */
+  /**
+   * The hosts that the next `versions` kept versions after `after` removed. `last` is the last of those versions, or
+   * null.
+   */
   endedHosts(after: number, versions: number): { readonly hosts: EndedHost[]; readonly last: number | null } {
     const last = this.#statements.lastKept.get(after, versions) ?? null;
     const rows = last === null ? [] : this.#statements.ended.all(after, last);
     const hosts = rows.flatMap(([kind, name, before]): EndedHost[] => {
       if (kind === 'host') return [[name, JSON.parse(before)]];
       const [client, host] = [clientAt(name), hostNamedBy(before)];
-      const isClaim = host !== null && name === `/${client}/node`;
-      return isClaim ? [[host, { id: '', networks: [networkNameOf(client)], tenant: '' }]] : [];
+      const isNodeKey = host !== null && name === `/${client}/node`;
+      return isNodeKey ? [[host, { id: '', networks: [networkNameOf(client)], tenant: '' }]] : [];
     });
     return { hosts, last };
   }
 
   /**
-   * Like `accessChanges` for a write with these operations that has ended at `version`. A registration needs no old values
-   * for that, and no look at the rows that it has added.
+   * Like `accessChanges` for a write with these operations that has ended at `version`. A registration needs no old
+   * values for that, and need not read the rows that it has added.
    */
   *accessChangesBy(operations: Operations, version: Version): Generator<AccessChange | undefined> {
     const found = hostsToRegister(operations);
@@ -155,7 +166,7 @@ export class VersionEffects {
     return record?.born === version && record.isRegistered ? record : null;
   }
 
-  /** What a registration changes for one of its hosts. */
+  /** The change of access that a registration makes for one of its hosts. */
   accessOfNew(put: PutHost, record: HostRecord): Extract<AccessChange, { type: 'host' }> {
     const { name, session = null } = put;
     const { id, born, tenant, networks, parked } = record;
@@ -165,7 +176,10 @@ export class VersionEffects {
     return { type: 'host', name, before: null, after, hasOlderData: this.#hasOlderData(name, born) };
   }
 
-  /** Yields undefined where it has worked without a result. `undone` is the version that this one undid. */
+  /**
+   * Yields the changes of access that a version made. Also yields undefined between steps, so that the caller can
+   * pause. `undone` is the version that this one undid, if it is an undo.
+   */
   *accessChanges(version: Version, undone: Version | null): Generator<AccessChange | undefined> {
     const listed = this.listed(version);
     if (undone !== null) yield* this.#restored(listed, version, undone);
@@ -204,13 +218,16 @@ export class VersionEffects {
     }
   }
 
-  #ofClient(change: Both<Grant>, version: Version): AccessChange {
+  #ofClient(change: BeforeAndAfter<Grant>, version: Version): AccessChange {
     const host = hostClaimedBy(change.after);
     const isNew = host !== null && host !== hostClaimedBy(change.before);
     return { type: 'client', ...change, hasOlderData: isNew && this.#hasOlderData(host, version) };
   }
 
-  /** Without a list of the restored values, each changed host that has data counts. */
+  /**
+   * Yields the `restored` changes of an undo. Without a list of the restored values, each changed host that has data
+   * counts.
+   */
   *#restored(
     listed: readonly PriorValue[] | null,
     version: Version,
@@ -240,7 +257,7 @@ export class VersionEffects {
   }
 }
 
-/** Empty for a path outside the branches of hosts. */
+/** Returns NAME for a path at or below `/nodes/NAME`; empty for any other path. */
 export function hostAbove(path: string): string {
   const [top, name = ''] = segmentsOf(path);
   return top === 'nodes' ? name : '';
@@ -259,7 +276,10 @@ function addressesWith(condition: string): string {
     LEFT JOIN rules ON rules.host = name`;
 }
 
-/** A target may be layers, or a path that is not canonical. */
+/**
+ * SQL: whether an address may read data of another host. It allows for targets that are layers, or paths that are not
+ * canonical.
+ */
 const MAY_BE_WIDE = `iif(rules.host IS NOT NULL,
   instr(replace(rules, '"' || own || '"', ''), '"/nodes') OR instr(rules, '"/*') OR instr(rules, '"/"'),
   EXISTS (SELECT 1 FROM mapping WHERE path >= '/' || name || '/' AND path < '/' || name || '0' AND value != own

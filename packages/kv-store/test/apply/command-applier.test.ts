@@ -245,16 +245,16 @@ describe('unchangedSince', () => {
 
   test('holds for the root of an empty tree that has not changed', () => {
     const { state } = openBoth();
-    const verdicts = (tree: TreeName, ...versions: number[]) =>
+    const holdsAt = (tree: TreeName, ...versions: number[]) =>
       versions.map((at) => {
         const preconditions: Precondition[] = [{ ...since('/', at), tree }];
         return only(apply(state, writeOf([], { preconditions }))).type === 'applied';
       });
-    expect(verdicts('data', 0)).toEqual([true]);
+    expect(holdsAt('data', 0)).toEqual([true]);
     apply(state, writeOf([set('/a')]), writeOf([remove('/')]));
     apply(state, writeOf([{ type: 'setRules', rules: [['10.0.0.1', []]] }]));
-    expect(verdicts('data', 0, 1, 2, 3)).toEqual([false, false, true, true]);
-    expect(verdicts('mapping', 0, 3)).toEqual([true, true]);
+    expect(holdsAt('data', 0, 1, 2, 3)).toEqual([false, false, true, true]);
+    expect(holdsAt('mapping', 0, 3)).toEqual([true, true]);
   });
 
   test('fails for a future version, even for a leaf that never changes', () => {

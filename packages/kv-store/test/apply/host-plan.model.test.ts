@@ -72,9 +72,11 @@ const step = fc.oneof(
 
 /** A guest's report, which the state accepts if the address has an owner. */
 function reportFrom({ records }: Rows, client: string): ContentCommand {
-  const { host, tenure = 'none' }: Partial<Binding> = JSON.parse(records.get(`address ${client}`) ?? '{}');
+  const { host, tenure: leaseId = 'none' }: Partial<Binding> = JSON.parse(
+    records.get(`address ${client}`) ?? '{}',
+  );
   const { instanceId = 'none' }: Partial<HostRecord> = JSON.parse(records.get(`host ${host}`) ?? '{}');
-  return { type: 'addReport', address: client, tenure, instanceId, part: 'boot', value: '' };
+  return { type: 'addReport', address: client, tenure: leaseId, instanceId, part: 'boot', value: '' };
 }
 
 test.for([3, 4, 5])(

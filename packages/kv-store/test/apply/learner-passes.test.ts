@@ -1,6 +1,6 @@
 import { type NodeRecord, nodeId } from '@metad/raft-core';
 import { expect, test } from 'vitest';
-import { MAX_FORMER_PASSES, PASS_SETTING, readPass, readUses } from '../../src/apply/learner-passes.ts';
+import { MAX_FORMER_RECORDS, PASS_SETTING, readPass, readUses } from '../../src/apply/learner-passes.ts';
 import { decodeMembership, encodeMembership } from '../../src/log/entry-codec.ts';
 import { entry, membershipOf, openBoth } from '../support/fixtures.ts';
 
@@ -17,41 +17,45 @@ function open() {
     step(() => nodes.set(nodeId(id), { addr: 'name', instance, invitation }));
   const leave = (id: number) => step(() => nodes.delete(nodeId(id)));
   const uses = (invitation: string) => reader.read((view) => readUses(view, invitation));
-  const pass = (id: number) => reader.read((view) => readPass(view, id));
-  return { state, reader, step, join, leave, uses, pass };
+  const rejoinRecord = (id: number) => reader.read((view) => readPass(view, id));
+  return { state, reader, step, join, leave, uses, rejoinRecord };
 }
 
-test('a join counts one use and stores a pass, without a version', () => {
-  const { state, step, join, uses, pass } = open();
+test('a join counts one use and stores a rejoin record, without a version', () => {
+  const { state, step, join, uses, rejoinRecord } = open();
   expect(join(7).batch.changes).toEqual([]);
   join(8);
   step(() => undefined);
   expect([uses('first'), uses('other'), state.version]).toEqual([2, 0, 0]);
-  expect(pass(7)).toMatchObject({ key: 'key-7', invitation: 'first' });
+  expect(rejoinRecord(7)).toMatchObject({ key: 'key-7', invitation: 'first' });
 });
 
 test('a return uses nothing up, unless it has another key or invitation', () => {
-  const { join, leave, uses, pass } = open();
+  const { join, leave, uses, rejoinRecord } = open();
   for (const [invitation, key] of [['first'], ['first'], ['first', 'new'], ['second', 'new']]) {
     join(7, invitation, key);
     leave(7);
   }
   expect([uses('first'), uses('second')]).toEqual([2, 1]);
-  expect(pass(7)).toMatchObject({ key: 'new', invitation: 'second' });
+  expect(rejoinRecord(7)).toMatchObject({ key: 'new', invitation: 'second' });
 });
 
-test('of the former members, those that left first lose their passes', () => {
-  const { reader, join, leave, pass } = open();
+test('of the former members, those that left first lose their rejoin records', () => {
+  const { reader, join, leave, rejoinRecord } = open();
   const [stays, leavesLast, leavesFirst] = [2, 3, 4];
   for (const id of [stays, leavesLast]) join(id);
-  for (let id = leavesFirst; id < leavesFirst + MAX_FORMER_PASSES; id += 1) {
+  for (let id = leavesFirst; id < leavesFirst + MAX_FORMER_RECORDS; id += 1) {
     join(id);
     leave(id);
   }
-  expect(pass(leavesFirst)).not.toBeNull();
+  expect(rejoinRecord(leavesFirst)).not.toBeNull();
   leave(leavesLast);
-  expect([stays, leavesLast, leavesFirst].map((id) => pass(id) !== null)).toEqual([true, true, false]);
-  expect(reader.read((view) => view.settings(PASS_SETTING))).toHaveLength(1 + MAX_FORMER_PASSES);
+  expect([stays, leavesLast, leavesFirst].map((id) => rejoinRecord(id) !== null)).toEqual([
+    true,
+    true,
+    false,
+  ]);
+  expect(reader.read((view) => view.settings(PASS_SETTING))).toHaveLength(1 + MAX_FORMER_RECORDS);
 });
 
 test('a stored membership keeps the invitation of a record', () => {

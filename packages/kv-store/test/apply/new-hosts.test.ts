@@ -13,12 +13,12 @@ import { StateView } from '../../src/state/state-view.ts';
 import { applyCommands, temporaryDirectory } from '../support/fixtures.ts';
 
 /** These change nothing, but a write with them is no registration, and fills no empty branch. */
-const FULL_WAY: ContentCommand[] = [
+const NO_SHORTCUT: ContentCommand[] = [
   { type: 'deleteValue', tree: 'data', path: '/none' },
   { type: 'deleteValue', tree: 'mapping', path: '/10.9.9.9/none' },
 ];
 const TABLES = { data: 1, mapping: 1, rules: 1, registry: '1, 2', history: 1, kept: '1, 2, 3', undo: 1 };
-/** The history has room for the old values of one host only. */
+/** The history holds the old values of one host only. */
 const TIGHT = { ...STATE_LIMITS, history: { ...STATE_LIMITS.history, maxVersionBytes: 300 } };
 
 const is = fc.constant;
@@ -100,56 +100,59 @@ function tryOut(db: Database.Database, commands: CommandApplier, write: WriteCom
   const before = decodePosition(db.prepare<[], PositionRow>(READ_POSITION).raw().get() as PositionRow);
   const reset = commands.mark();
   db.exec('BEGIN');
-  const { result, changes, moves } = commands.apply(write, before);
+  const { result, changes, updates } = commands.apply(write, before);
   const rows = Object.entries(TABLES).map(([table, key]) =>
     db.prepare(`SELECT * FROM ${table} ORDER BY ${key}`).raw().all(),
   );
   db.exec('ROLLBACK');
   reset();
-  return JSON.stringify({ result, changes, moves, rows }, null, 1);
+  return JSON.stringify({ result, changes, updates, rows }, null, 1);
 }
 
-test.for([3, 4])('at level %i, a registration has the rows, preview and access of the full way', (level) => {
-  const seen = { planned: 0, refused: 0 };
-  const steps = fc.array(step, { minLength: 15, maxLength: 20 });
-  const property = fc.property(steps, fc.boolean(), (steps, isTight) => {
-    const [file, limits] = [join(temporaryDirectory(), 'state.db'), isTight ? TIGHT : STATE_LIMITS];
-    const state = StateMachine.open(file, limits);
-    const db = new Database(file);
-    const effects = new StateView(db, () => true).effects();
-    applyCommands(
-      state,
-      { type: 'setFeatureLevel', level },
-      merge('data', '/seed/meta-data/instance-id', 'i'),
-    );
-    for (const { operations, undoBytes, isByAdmin } of steps) {
-      const quick = { ...writeOf(operations), time: 1, undoBytes, ...(isByAdmin && { isByAdmin }) };
-      const full = { ...quick, operations: [...operations, ...FULL_WAY] };
-      const commands = new CommandApplier(db, limits);
-      expect(tryOut(db, commands, quick)).toBe(tryOut(db, commands, full));
+test.for([3, 4])(
+  'at level %i, a registration has the rows, preview and access of a write without its shortcuts',
+  (level) => {
+    const seen = { planned: 0, refused: 0 };
+    const steps = fc.array(step, { minLength: 15, maxLength: 20 });
+    const property = fc.property(steps, fc.boolean(), (steps, isTight) => {
+      const [file, limits] = [join(temporaryDirectory(), 'state.db'), isTight ? TIGHT : STATE_LIMITS];
+      const state = StateMachine.open(file, limits);
+      const db = new Database(file);
+      const effects = new StateView(db, () => true).effects();
+      applyCommands(
+        state,
+        { type: 'setFeatureLevel', level },
+        merge('data', '/seed/meta-data/instance-id', 'i'),
+      );
+      for (const { operations, undoBytes, isByAdmin } of steps) {
+        const quick = { ...writeOf(operations), time: 1, undoBytes, ...(isByAdmin && { isByAdmin }) };
+        const full = { ...quick, operations: [...operations, ...NO_SHORTCUT] };
+        const commands = new CommandApplier(db, limits);
+        expect(tryOut(db, commands, quick)).toBe(tryOut(db, commands, full));
 
-      const [planned, tried] = [state.previewHere(quick), state.previewHere(full)];
-      const [one, other] = [planned, tried].map((preview) => ({
-        ...preview,
-        changes: isTight ? inAnyOrder(preview.changes) : preview.changes,
-        access: inAnyOrder(preview.access),
-      }));
-      expect(one).toEqual(other);
-      const brief = state.previewHere(quick, { isBrief: true });
-      seen.planned += Number(brief.changes.length < planned.changes.length);
-      seen.refused += Number(tried.result.type !== 'applied');
+        const [planned, tried] = [state.previewHere(quick), state.previewHere(full)];
+        const [one, other] = [planned, tried].map((preview) => ({
+          ...preview,
+          changes: isTight ? inAnyOrder(preview.changes) : preview.changes,
+          access: inAnyOrder(preview.access),
+        }));
+        expect(one).toEqual(other);
+        const brief = state.previewHere(quick, { isBrief: true });
+        seen.planned += Number(brief.changes.length < planned.changes.length);
+        seen.refused += Number(tried.result.type !== 'applied');
 
-      applyCommands(state, quick);
-      if (state.version > tried.version)
-        expect(inAnyOrder(effects.accessChangesBy(operations, state.version))).toEqual(other?.access);
-    }
-    db.close();
-    state.close();
-  });
-  fc.assert(property, { numRuns: isLong ? 100 : 7 });
-  expect(seen.planned).toBeGreaterThan(10);
-  expect(seen.refused).toBeGreaterThan(10);
-});
+        applyCommands(state, quick);
+        if (state.version > tried.version)
+          expect(inAnyOrder(effects.accessChangesBy(operations, state.version))).toEqual(other?.access);
+      }
+      db.close();
+      state.close();
+    });
+    fc.assert(property, { numRuns: isLong ? 100 : 7 });
+    expect(seen.planned).toBeGreaterThan(10);
+    expect(seen.refused).toBeGreaterThan(10);
+  },
+);
 
 test.for([
   { limit: 'changes', values: 10_050, length: 1 },
@@ -162,7 +165,7 @@ test.for([
     { type: 'putHost', name: 'a', creates: true, takesOver: false, addresses: ['10.0.0.1'] },
     { type: 'merge', tree: 'data', leaves },
   ];
-  const [quick, full] = [operations, [...operations, ...FULL_WAY]].map((one) =>
+  const [quick, full] = [operations, [...operations, ...NO_SHORTCUT]].map((one) =>
     state.previewHere(writeOf(one)),
   );
   expect(state.previewHere(writeOf(operations), { isBrief: true }).changes).toEqual([]);
@@ -175,7 +178,7 @@ test.for<Partial<PutHost>>([
   { addresses: ['10.0.0.1'], takesOver: true },
   { addresses: ['10.0.0.2'], mapping: [['/cloud-init', '/seed']] },
   { addresses: ['10.0.0.2'], mapping: [] },
-])('a new host with %j has the rows and the preview of the full way', (parts) => {
+])('a new host with %j has the rows and the preview of a write without its shortcuts', (parts) => {
   const file = join(temporaryDirectory(), 'state.db');
   const state = StateMachine.open(file);
   const put: PutHost = {
@@ -192,7 +195,7 @@ test.for<Partial<PutHost>>([
     merge('data', '/seed/meta-data/instance-id', 'i'),
   );
   const db = new Database(file);
-  const [quick, full] = [[], FULL_WAY].map((more) => {
+  const [quick, full] = [[], NO_SHORTCUT].map((more) => {
     const write = writeOf([{ ...put, name: 'b', ...parts }, ...more]);
     return [tryOut(db, new CommandApplier(db, STATE_LIMITS), write), state.previewHere(write)];
   });

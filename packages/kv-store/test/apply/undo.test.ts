@@ -139,7 +139,7 @@ describe.each([
     const data = merge(['/secret/a', '1'], ['/secret/b', '2'], ['/secret/c', '3']);
     apply(state, writeOf([data, map('/10.0.0.1/s', '/secret'), allow('10.0.0.1', '/public')]));
     apply(state, remove('/secret'));
-    const judged = (later: ContentCommand, back: ContentCommand) => {
+    const undoAfter = (later: ContentCommand, back: ContentCommand) => {
       apply(state, later);
       const [result] = apply(state, undo(2));
       apply(state, back);
@@ -147,12 +147,12 @@ describe.each([
     };
     const free = (host: string): ContentCommand => ({ type: 'deleteRules', hosts: [host] });
     const exposes = (host: string) => ({ type: 'exposes', host });
-    expect(judged(allow('10.0.0.2', '/'), free('10.0.0.2'))).toEqual(exposes('10.0.0.2'));
-    expect(judged(allow('10.0.0.2', '/secret/*'), free('10.0.0.2'))).toEqual(exposes('10.0.0.2'));
+    expect(undoAfter(allow('10.0.0.2', '/'), free('10.0.0.2'))).toEqual(exposes('10.0.0.2'));
+    expect(undoAfter(allow('10.0.0.2', '/secret/*'), free('10.0.0.2'))).toEqual(exposes('10.0.0.2'));
     const unmap: ContentCommand = { type: 'delete', tree: 'mapping', paths: ['/10.0.0.3'] };
-    expect(judged(map('/10.0.0.3/x', '/secret/a'), unmap)).toEqual(exposes('10.0.0.3'));
+    expect(undoAfter(map('/10.0.0.3/x', '/secret/a'), unmap)).toEqual(exposes('10.0.0.3'));
     // A host without rules may read the targets of its mapping.
-    expect(judged(free('10.0.0.1'), allow('10.0.0.1', '/public'))).toEqual(exposes('10.0.0.1'));
+    expect(undoAfter(free('10.0.0.1'), allow('10.0.0.1', '/public'))).toEqual(exposes('10.0.0.1'));
     apply(state, allow('10.0.0.4', '/secrets'), map('/10.0.0.5/x', '/elsewhere'), allow('10.0.0.6', '/'));
     expect(apply(state, undo(2))).toMatchObject([{ obstacle: exposes('10.0.0.6') }]);
     expect(apply(state, undo(2, { exposes: true }))).toMatchObject([{ type: 'applied' }]);
@@ -358,7 +358,7 @@ test.each([
   ['with tables of removed rows', { large: { rows: 0, bytes: 1e9, names: 1e9 } }],
   ['with both', { large: { rows: 1, bytes: 1e9, names: 1e9 } }],
   [
-    'with little room',
+    'with a small budget',
     { large: { rows: 1, bytes: 1e9, names: 1e9 }, kept: { maxVersions: 3, purgedRows: 1 } },
   ],
 ])('an undo restores the old values, and changes nothing else: %s', (_, limits) => {

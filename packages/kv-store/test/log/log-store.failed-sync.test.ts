@@ -84,7 +84,7 @@ test('after a failed sync, the next process writes the log again before it syncs
   log.append({ entries: [blank(1)], hardState: { ...log.hardState, term: term(1) }, sync: true });
   disk.fails = true;
   expect(() => log.syncNow()).toThrow(failure(file));
-  // A copy, as after kill -9: closing the log would move the write-ahead log.
+  // A copy, as after kill -9: closing the log would run a checkpoint.
   const left = join(temporaryDirectory(), 'log.db');
   for (const suffix of ['', '-wal']) copyFileSync(file + suffix, left + suffix);
   log.close();

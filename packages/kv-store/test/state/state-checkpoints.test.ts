@@ -12,7 +12,7 @@ function writeBatch(store: Store): void {
   writeCommands(store, ...Array.from({ length: 20 }, (_, at) => put(`/n/${(next + at * 101) % 500}`, value)));
 }
 
-test('a write that makes the write-ahead log too long moves it', () => {
+test('a write that makes the write-ahead log too long runs a checkpoint', () => {
   const store = openStore();
   let longest = 0;
   for (let batch = 0; batch < 250; batch++) {
@@ -26,7 +26,7 @@ test('a write that makes the write-ahead log too long moves it', () => {
   expect(statSync(store.stateFile).size).toBeGreaterThan(1024 * 1024);
 });
 
-test('an open reader delays a checkpoint, and a later one moves its pages', () => {
+test('an open reader delays a checkpoint, and a later one copies its pages', () => {
   const store = openStore();
   writeBatch(store);
   const database = StateDatabase.open(store.stateFile);
@@ -39,7 +39,7 @@ test('an open reader delays a checkpoint, and a later one moves its pages', () =
   database.close();
 });
 
-test('a thread moves the write-ahead log of the state during writes', async () => {
+test('a thread runs the checkpoints of the state during writes', async () => {
   const store = openStore();
   store.startCheckpoints();
   await vi.waitFor(

@@ -63,11 +63,11 @@ function manyLeaves(): ContentCommand {
 }
 
 function precondition(index: number): Precondition {
-  const place = { tree: tree(), path: path() } as const;
+  const target = { tree: tree(), path: path() } as const;
   const since = version(Math.max(0, index - below(300)));
   return below(3) === 0
-    ? { type: 'present', ...place }
-    : { type: 'unchangedSince', ...place, version: since };
+    ? { type: 'present', ...target }
+    : { type: 'unchangedSince', ...target, version: since };
 }
 
 function write(index: number): WriteCommand {

@@ -104,20 +104,20 @@ export const compactingScript = `
 `;
 
 /**
- * Script of a process that writes to the log or the state, and moves its write-ahead log after each batch, until that
+ * Script of a process that writes to the log or the state, and runs a checkpoint after each batch, until that
  * fails. Prints that error, and the error of the next write. Arguments: directory, `log` or `state`.
  */
-export const movingScript = `
+export const checkpointScript = `
   import { encodeCommand, Store } from '${new URL('../../src/index.ts', import.meta.url).href}';
   const store = Store.open(process.argv[1]);
-  const moved = process.argv[2];
+  const database = process.argv[2];
   let index = 0;
   const write = () => {
     index += 1;
     const leaves = [['/n/' + index, 'x'.repeat(3000)]];
     const data = encodeCommand({ type: 'merge', tree: 'data', leaves });
     const entries = [{ term: 1, leader: 1, index, payload: { type: 'command', data } }];
-    if (moved === 'state') store.state.apply(entries);
+    if (database === 'state') store.state.apply(entries);
     else {
       store.write({ snapshot: null, entries, hardState: null, mustSync: true });
       store.log.syncNow();
@@ -127,7 +127,7 @@ export const movingScript = `
     for (;;) {
       write();
       try {
-        store[moved].moveLog();
+        store[database].moveLog();
       } catch (error) {
         console.log('checkpoint', error.name, error.code);
         write();

@@ -59,7 +59,7 @@ export function findViolations(step: Step): string[] {
       ]),
     ),
     ...[...is.bindings].flatMap(([client, binding]) =>
-      broken(client, ofTenure(client, binding, was, is, step)),
+      broken(client, ofLease(client, binding, was, is, step)),
     ),
     ...broken('registry', ofTable(is)),
     ...broken('command', ofCommand(was, is, step)),
@@ -91,7 +91,7 @@ class Registry {
   }
 
   /** The target of the key `node`, unless keys below it hide it. */
-  claim(client: string): string | undefined {
+  nodeTarget(client: string): string | undefined {
     const keys = this.grant(client).mapping.filter(([key]) => `${key}/`.startsWith('/node/'));
     return keys.every(([key]) => key === '/node') ? keys[0]?.[1] : undefined;
   }
@@ -143,7 +143,7 @@ function* ofRows(name: string, host: HostRecord, is: Registry): Iterable<Check> 
   ];
   if (host.isRegistered) return;
   yield [
-    host.addresses.length > 0 && host.addresses.every((one) => is.claim(one) === `/nodes/${name}`),
+    host.addresses.length > 0 && host.addresses.every((one) => is.nodeTarget(one) === `/nodes/${name}`),
     'unregistered, it consists of addresses whose key `node` names it',
   ];
   yield [isDeepStrictEqual(host.networks, ['default']), 'unregistered, it is only in the default network'];
@@ -167,7 +167,7 @@ function* ofLife(name: string, host: HostRecord, was: Registry, { result }: Step
 }
 
 /** The owner of an address against the one before the command. */
-function* ofTenure(
+function* ofLease(
   client: string,
   binding: Binding,
   was: Registry,
@@ -175,12 +175,12 @@ function* ofTenure(
   step: Step,
 ): Iterable<Check> {
   const old = was.bindings.get(client);
-  yield [binding.since <= step.result.version, 'its tenure does not begin in the future'];
+  yield [binding.since <= step.result.version, 'its address lease does not begin in the future'];
   if (old?.tenure !== binding.tenure) return;
   const [from, to] = [was.hosts.get(old.host), is.hosts.get(binding.host)];
-  // A mapping that names another host keeps the tenure, so that its waits go on.
-  const isRemapped = is.claim(client) === `/nodes/${binding.host}` && to?.isRegistered === false;
-  yield [from?.id === to?.id || isRemapped, 'it comes to a registered host with a new tenure'];
+  // A mapping that names another host keeps the address lease, so that its waits go on.
+  const isRemapped = is.nodeTarget(client) === `/nodes/${binding.host}` && to?.isRegistered === false;
+  yield [from?.id === to?.id || isRemapped, 'it comes to a registered host with a new address lease'];
 }
 
 /** The table as a whole. */
@@ -188,7 +188,7 @@ function* ofTable({ rows, hosts, bindings, granted }: Registry): Iterable<Check>
   yield [isUnique([...hosts.values()].map(({ id }) => id)), 'no two hosts have the same id'];
   yield [
     isUnique([...bindings.values()].map(({ tenure }) => tenure)),
-    'no two addresses have the same tenure',
+    'no two addresses have the same address lease',
   ];
   const owned = [...hosts.values()].flatMap(({ addresses }) => addresses);
   yield [isUnique(owned), 'no address has two owners'];

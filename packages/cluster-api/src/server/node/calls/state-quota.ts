@@ -4,7 +4,7 @@ import { mayGrowState } from '@metad/kv-store/internal';
 /**
  * Limits the size of the state. The leader checks the limit before it proposes a command. No node checks it when it
  * applies one, because applying must have the same result on every node. So commands in flight may exceed the limit,
- * and the disk needs some room above it, also for deletions.
+ * and the disk needs some free space above it, also for deletions.
  */
 export class StateQuota {
   /** 0 = no limit. */
@@ -14,7 +14,7 @@ export class StateQuota {
    * How much the state may grow before its size must be read again. Reading it costs half as much as applying a
    * command.
    */
-  #roomBytes = 0;
+  #remainingBytes = 0;
   #checkedAt = 0;
 
   constructor(options: { readonly maxBytes: number; readonly usedBytes: () => number }) {
@@ -22,24 +22,24 @@ export class StateQuota {
     this.#usedBytes = options.usedBytes;
   }
 
-  /** Whether the last check found no room. Then removed data is not kept for an undo. */
+  /** Whether the last check found the quota used up. Then removed data is not kept for an undo. */
   get isFull(): boolean {
-    return this.maxBytes > 0 && this.#checkedAt > 0 && this.#roomBytes <= 0;
+    return this.maxBytes > 0 && this.#checkedAt > 0 && this.#remainingBytes <= 0;
   }
 
-  /** Whether the state has room for the command, which is encoded by `encodeCommand`. */
+  /** Whether the quota allows the command, which is encoded by `encodeCommand`. */
   admits(command: Uint8Array): boolean {
-    return this.maxBytes === 0 || this.#hasRoomFor(command);
+    return this.maxBytes === 0 || this.#hasQuotaFor(command);
   }
 
-  #hasRoomFor(command: Uint8Array): boolean {
-    this.#roomBytes -= growthAtMost(command);
+  #hasQuotaFor(command: Uint8Array): boolean {
+    this.#remainingBytes -= growthAtMost(command);
     const now = performance.now();
-    // An old value may be wrong, because another node may have been the leader since.
-    if (this.#roomBytes > 0 && now - this.#checkedAt < MAX_CHECK_AGE_MS) return true;
-    this.#roomBytes = this.maxBytes - this.#usedBytes();
+    // An old reading of the size may be wrong, because another node may have been the leader since.
+    if (this.#remainingBytes > 0 && now - this.#checkedAt < MAX_CHECK_AGE_MS) return true;
+    this.#remainingBytes = this.maxBytes - this.#usedBytes();
     this.#checkedAt = now;
-    return this.#roomBytes > 0;
+    return this.#remainingBytes > 0;
   }
 }
 
@@ -51,7 +51,10 @@ function growthAtMost(command: Uint8Array): number {
   return PAGE_BYTES * (4 + Math.ceil(command.byteLength / 4));
 }
 
-/** Whether the leader proposes the command even without quota or free space, as it only removes data or changes settings. */
+/**
+ * Whether the leader proposes the command even without quota or free space, as it only removes data or changes
+ * settings.
+ */
 export function isRemoval(command: Command): boolean {
   return !mayGrowState(command);
 }
