@@ -1,27 +1,23 @@
-import type { ChangeKind } from '../commands/command.ts';
+import type { Version } from '../commands/version.ts';
+import type { ChangedName, PriorValue } from './history-changes.ts';
 import type { KeptWriter } from './kept-values.ts';
-
-/**
- * The value of a path, or the rules of a host, before a change; null if there were none. The fourth item is 1 if the
- * change removed it, and `ERASED` if the value is no longer known.
- */
-export type PriorValue = readonly [
-  kind: ChangeKind,
-  name: string,
-  before: string | null,
-  removed?: 1 | typeof ERASED,
-];
-
-export const ERASED = 2;
-
-/** `name` is a path or a host. */
-export type ChangedName = readonly [kind: ChangeKind, name: string];
 
 /** Size of a value in the JSON text, without its name and the old value. */
 const overhead = 16;
 
-/** The write is from a cluster at the first feature level: its values are only in the history, as in release 0.1.0. */
+/**
+ * Stands for the KeptWriter if the write is from a cluster at the first feature level. Only the history gets its
+ * values.
+ */
 export const HISTORY_ONLY = 'historyOnly';
+
+/** Tells the tables which version a change makes, and where its old values go. */
+export interface Recording {
+  /** The version of changed rows; 0 for a command outside a write. */
+  readonly version: Version;
+  /** Gets the old values; null if they are not recorded. */
+  readonly prior: PriorValues | null;
+}
 
 /**
  * Collects the old values that one write replaces. They go to two tables:
@@ -63,7 +59,7 @@ export class PriorValues {
     return this.#removesAny && !this.#holdsValues && (this.#keptWriter === null || this.#keptWriter.isOver);
   }
 
-  /** Call it once for each name. */
+  /** Adds the old value of a changed name. Call it once for each name. */
   note(value: PriorValue): void {
     const [kind, name, before, removed] = value;
     if (removed === 1) this.#removesAny = true;
@@ -78,7 +74,8 @@ export class PriorValues {
   }
 
   /**
-   * For a change with too many names. The caller must keep the old values with the returned object, unless it is null.
+   * Notes a removal of too many names to list. The caller must keep the old values with the returned writer, unless it
+   * is null.
    */
   noteMany(): KeptWriter | null {
     if (this.#holdsValues) this.#dropValues();
@@ -87,7 +84,7 @@ export class PriorValues {
     return this.#keptWriter;
   }
 
-  /** For an undo that moves rows back without naming them: nothing of this write is kept. */
+  /** Keeps nothing of this write. An undo calls it when it moves rows back without naming them. */
   keepNothing(): void {
     this.#keptWriter?.cancel();
     this.#keptWriter = null;
@@ -128,25 +125,4 @@ export class PriorValues {
   #keepNoted(): void {
     for (const value of this.#noted ?? []) if (value.length !== 2) this.#keptWriter?.add(value);
   }
-}
-
-/** Reads the column `changes`; null if it has only names. */
-export function decodeValues(text: string): readonly PriorValue[] | null {
-  const list: readonly PriorValue[] | readonly ChangedName[] = JSON.parse(text);
-  return hasValues(list) ? list : null;
-}
-
-/** Whether the history is enough to undo them. Removed values can be undone only with KeptValues, and expire there. */
-export function areUndoable(values: readonly PriorValue[]): boolean {
-  return values.every(([, , , removed]) => removed === undefined);
-}
-
-/** Reads the names in the column `changes`. */
-export function decodeNames(text: string): readonly (ChangedName | PriorValue)[] {
-  return JSON.parse(text);
-}
-
-/** Either all items have a value or none has. */
-function hasValues(list: readonly PriorValue[] | readonly ChangedName[]): list is readonly PriorValue[] {
-  return list[0]?.length !== 2;
 }

@@ -1,8 +1,9 @@
 import type Database from 'better-sqlite3';
-import { asideTables } from '../apply/large-edits.ts';
-import type { ChangeKind, TreeName } from '../commands/command.ts';
+import { asideTables } from '../apply/aside-tables.ts';
+import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
+import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 
 /** The deepest branch that contains all values of one tree that a version changed. */
@@ -64,7 +65,7 @@ export class KeptBranches {
     return RECORD_KINDS.flatMap((kind) => ofKind.all(version, kind));
   }
 
-  /** One for each table that has names of the version. */
+  /** Returns a Seek for each table that has old values of the version: `kept`, and its aside tables. */
   #seeks(version: Version, kind: ChangeKind): Seek[] {
     const aside = asideTables(this.#db, version)
       .filter(({ tree }) => tree === kind)
@@ -77,7 +78,10 @@ export class KeptBranches {
   }
 }
 
-/** Skips from branch to branch. The first and the last name are not enough: `/a-b` lies between `/a` and `/a/b`. */
+/**
+ * Whether all kept names are inside the branches. Skips from branch to branch. Checking the first and the last name is
+ * not enough: in byte order `/a-b` lies between `/a` and `/a/b`.
+ */
 function isWithin(seek: Seek, branches: readonly string[]): boolean {
   for (let from = ''; ; ) {
     const name = seek(from);

@@ -1,18 +1,18 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { STATE_LIMITS } from '../../src/apply/command-applier.ts';
+import type { PriorValue } from '../../src/apply/history-changes.ts';
 import { KeptWriter } from '../../src/apply/kept-values.ts';
 import { MAX_LOOK_BACK_VERSIONS } from '../../src/apply/preconditions.ts';
-import { type PriorValue, PriorValues } from '../../src/apply/prior-values.ts';
+import { PriorValues } from '../../src/apply/prior-values.ts';
 import {
   type ContentCommand,
   type Precondition,
-  type Setting,
-  type TreeName,
   type WriteCommand,
   type WriteResult,
   writeOf,
 } from '../../src/commands/command.ts';
+import type { Setting, TreeName } from '../../src/commands/state-content.ts';
 import { version } from '../../src/commands/version.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
@@ -245,16 +245,16 @@ describe('unchangedSince', () => {
 
   test('holds for the root of an empty tree that has not changed', () => {
     const { state } = openBoth();
-    const verdicts = (tree: TreeName, ...versions: number[]) =>
+    const holdsAt = (tree: TreeName, ...versions: number[]) =>
       versions.map((at) => {
         const preconditions: Precondition[] = [{ ...since('/', at), tree }];
         return only(apply(state, writeOf([], { preconditions }))).type === 'applied';
       });
-    expect(verdicts('data', 0)).toEqual([true]);
+    expect(holdsAt('data', 0)).toEqual([true]);
     apply(state, writeOf([set('/a')]), writeOf([remove('/')]));
     apply(state, writeOf([{ type: 'setRules', rules: [['10.0.0.1', []]] }]));
-    expect(verdicts('data', 0, 1, 2, 3)).toEqual([false, false, true, true]);
-    expect(verdicts('mapping', 0, 3)).toEqual([true, true]);
+    expect(holdsAt('data', 0, 1, 2, 3)).toEqual([false, false, true, true]);
+    expect(holdsAt('mapping', 0, 3)).toEqual([true, true]);
   });
 
   test('fails for a future version, even for a leaf that never changes', () => {
