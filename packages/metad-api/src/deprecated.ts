@@ -81,7 +81,7 @@ export interface BodySource {
 /** @deprecated Use `createPortApp`, which reads bodies itself. */
 export const nodeBody = (incoming: IncomingMessage): BodySource => oldBody(currentNodeBody(incoming));
 
-function oldBody(source: body.BodySource): BodySource {
+function oldBody(source: ApiRequest['body']): BodySource {
   return {
     announced: source.announced,
     isHeldBack: source.awaitsContinue,
@@ -103,7 +103,7 @@ export async function readBody(source: BodySource, maxBytes: number): Promise<St
   return withStatus(await body.readBody(request, { maxBytes, budget }));
 }
 
-function currentBody(source: BodySource): body.BodySource {
+function currentBody(source: BodySource): ApiRequest['body'] {
   return {
     announced: source.announced,
     awaitsContinue: source.isHeldBack,

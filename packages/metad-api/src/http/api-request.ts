@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Answer } from './answer.ts';
 import { type Claimant, claimantAt } from './budget.ts';
-import type { BodySource } from './read-body.ts';
 
 /** An HTTP request. The APIs depend on this interface, not on `node:http` or the Web's Request. */
 export interface ApiRequest {
@@ -25,6 +24,25 @@ export interface ApiRequest {
   /** Calls `listener` once, when the client has received the whole answer or has disconnected. */
   onDone(listener: () => void): void;
 }
+
+/** The unread body of a request. */
+export interface BodySource {
+  /** The length in bytes that the client announced. 0 if it did not. */
+  readonly announced: number;
+  /** Whether the client waits for `100 Continue` before it sends the body. */
+  readonly awaitsContinue: boolean;
+  read(sink: BodySink): void;
+}
+
+export interface BodySink {
+  /** Takes the next chunk. Returns false to stop reading. */
+  take(chunk: Uint8Array): boolean;
+  /** Called once, after the last chunk. */
+  end(how: BodyEnd): void;
+}
+
+/** `brokenOff`: the client disconnected or was too slow. */
+export type BodyEnd = 'read' | 'brokenOff';
 
 /** A client that waits for an answer, and may disconnect before it gets one. */
 export type Asker = Pick<ApiRequest, 'claimant' | 'onGone'>;

@@ -1,11 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
-import type { ApiRequest, ClaimantOf, EventSink, ResponseWriter } from './api-request.ts';
+import type { ApiRequest, BodySource, ClaimantOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { Claimant } from './budget.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
-import type { BodySource } from './read-body.ts';
 import { FREE_BYTES } from './transfers.ts';
 
 /** A client that reads nothing of a large answer for this time is disconnected, as the answer takes memory. */

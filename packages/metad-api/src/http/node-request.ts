@@ -1,7 +1,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Few, itemsOf, withItem, withoutItem } from '../few.ts';
-import type { BodySource } from './read-body.ts';
+import type { BodySource } from './api-request.ts';
 
 const CASE_BIT = 0x20;
 

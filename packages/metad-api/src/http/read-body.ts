@@ -1,5 +1,5 @@
 import { TextDecoder } from 'node:util';
-import type { ApiRequest } from './api-request.ts';
+import type { ApiRequest, BodyEnd, BodySink } from './api-request.ts';
 import type { Budget, Share } from './budget.ts';
 import { type Checked, CLIENT_GONE, invalidJson, ok, type Problem, refuse, tooLarge } from './problem.ts';
 import { FREE_BYTES } from './transfers.ts';
@@ -16,25 +16,6 @@ export interface BodyLimits {
   /** Total size of all bodies in memory. The first `FREE_BYTES` of each body do not count. */
   readonly budget: Budget;
 }
-
-/** The unread body of a request. */
-export interface BodySource {
-  /** The length in bytes that the client announced. 0 if it did not. */
-  readonly announced: number;
-  /** Whether the client waits for `100 Continue` before it sends the body. */
-  readonly awaitsContinue: boolean;
-  read(sink: BodySink): void;
-}
-
-interface BodySink {
-  /** Takes the next chunk. Returns false to stop reading. */
-  take(chunk: Uint8Array): boolean;
-  /** Called once, after the last chunk. */
-  end(how: BodyEnd): void;
-}
-
-/** `brokenOff`: the client disconnected or was too slow. */
-type BodyEnd = 'read' | 'brokenOff';
 
 /** Reads the body of a request, which must be UTF-8. Never keeps more than the limits allow, whatever length was announced. */
 export function readBody(

@@ -1,5 +1,4 @@
-import { type ApiRequest, type ClaimantOf, operatorOf } from '../http/api-request.ts';
-import type { BodySource } from '../http/read-body.ts';
+import { type ApiRequest, type BodySource, type ClaimantOf, operatorOf } from '../http/api-request.ts';
 
 /** `target` is given separately, because a Web Request has already resolved the dots in its path. */
 export function apiRequestOf(
